@@ -10,7 +10,7 @@ export const doubling = saga('doubling', async (step, count: number) => {
 
 export const RULE = { limit: 3, windowMs: 3_600_000, whenAway: 'refuse', timeoutMs: 30_000 } as const;
 
-/** Checks that two apps on new data share a lock, a queue, a stream and a limit. */
+/** Asserts that two apps on the same empty backend share a lock, a queue, a stream and a rate limit. */
 export async function expectSharedParts(one: App, other: App): Promise<void> {
   await Promise.all([one.ready(), other.ready()]);
   const mutexOf = ({ store }: App) => new Mutex(store, 'books', { unsafe: store.caps.fencing === 'none' });
@@ -29,7 +29,10 @@ export async function expectSharedParts(one: App, other: App): Promise<void> {
   expect(await one.rateLimiter('logins', RULE).allow('ann')).toBe(true);
 }
 
-/** Checks that the first app runs `doubling`, with events from the other. Five at once share their statements. */
+/**
+ * Asserts that the first app runs `doubling` with events sent by the second. Five sagas run concurrently, so that their
+ * statements are batched.
+ */
 export async function expectSharedSagas(one: App, other: App): Promise<void> {
   const results = [1, 2, 3, 4, 5].map(async (count) => {
     await one.sagas.start(doubling, `t${count}`, count);
@@ -39,5 +42,5 @@ export async function expectSharedSagas(one: App, other: App): Promise<void> {
   expect(await Promise.all(results)).toEqual([12, 14, 16, 18, 20]);
 }
 
-/** The options of an app that runs `doubling`, and notices others soon. */
+/** Options for an app that runs the `doubling` saga and polls often. */
 export const RUNNING = { sagas: [doubling], coordinator: { pollMs: 20 }, pollMs: 20 };

@@ -8,7 +8,7 @@ import { saga } from 'quorate/transaction';
 async function open() {
   const clock = new VirtualClock();
   const app = await openApp('memory:', { clock });
-  /** Lets work begin, and returns how long `close` takes, in whole seconds. */
+  /** Lets pending work start, then returns how long `close` takes, in whole seconds. */
   const secondsToClose = async (): Promise<number> => {
     await clock.run(100);
     const closed = app.close().then(() => Math.round(clock.now() / 1000));
@@ -18,7 +18,7 @@ async function open() {
   return { app, clock, mutex: new Mutex(app.store, 'books'), secondsToClose };
 }
 
-it('lets a function under a lock finish, and take further locks', async () => {
+it('close lets a callback that holds a permit finish and acquire more locks', async () => {
   const { app, clock, mutex, secondsToClose } = await open();
   const result = new Semaphore(app.store, 'exports', 2).run(async (permit) => {
     await pause(clock, 3000);
@@ -28,7 +28,7 @@ it('lets a function under a lock finish, and take further locks', async () => {
   await result;
 });
 
-it('ends a loop that holds a lock until its signal aborts, after its cleanup', async () => {
+it('close aborts the signal of a loop that holds a lock, and waits for its cleanup', async () => {
   const { clock, mutex, secondsToClose } = await open();
   const lead = async (): Promise<never> => {
     for (;;) await mutex.run(({ signal }) => pause(clock, 1e6, signal).then(() => pause(clock, 2000)));
@@ -38,19 +38,19 @@ it('ends a loop that holds a lock until its signal aborts, after its cleanup', a
   expect(await error).toMatchObject({ code: 'closed' });
 });
 
-it('gives up on a function that keeps its lock', async () => {
+it('close stops waiting after 9 s for a callback that never releases its lock', async () => {
   const { clock, mutex, secondsToClose } = await open();
   void mutex.run(() => pause(clock, 1e6));
   expect(await secondsToClose()).toBe(9);
 });
 
-it.each([0, 2])('does not wait for a function under a lock that calls close after %i s', async (seconds) => {
+it.each([0, 2])('close does not wait for a lock callback that itself calls close after %i s', async (seconds) => {
   const { app, clock, mutex, secondsToClose } = await open();
   void mutex.run(() => pause(clock, seconds * 1000).then(app.close));
   expect(await secondsToClose()).toBe(seconds);
 });
 
-it('stops waiting for a write that the engine does not answer', async () => {
+it('close stops waiting for a write that the engine never answers', async () => {
   const { app, secondsToClose } = await open();
   vi.spyOn(app.jobs.engine, 'add').mockReturnValue(new Promise(() => {}));
   const error = app.jobs
@@ -61,7 +61,7 @@ it('stops waiting for a write that the engine does not answer', async () => {
   expect(await error).toMatchObject({ code: 'closed', outcome: 'unknown' });
 });
 
-it('lets a draining handler start the first saga of its process', async () => {
+it("a job handler can start the process's first saga while the app is closing", async () => {
   const { app, clock, secondsToClose } = await open();
   const order = saga('order', () => {});
   const worker = app.jobs.queue('orders').work(() => pause(clock, 1000).then(() => app.sagas.start(order, 'o1')));

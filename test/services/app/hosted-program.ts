@@ -1,3 +1,3 @@
-/** What the hosted database tests bundle. */
+/** The entry point that the hosted database tests bundle. */
 export { openApp } from '../../../src/entries/app.js';
 export { openDatabase } from '../../../src/tools/cli/transactions/load.js';

@@ -47,7 +47,7 @@ describe.runIf(isInstalled('postgres') && isInstalled('pgbouncer'))('hosted Post
   });
   afterAll(() => Promise.all([pooler.stop(), standby.stop(), server.stop()]));
 
-  it('has commands that find the tables of a schema through a pooler', async () => {
+  it("CLI commands find a schema's tables through a connection pooler", async () => {
     await administer(server.port, 'CREATE SCHEMA "Shop"');
     const url = urlWith('schema=Shop', pooler);
     await using app = await openApp(url, { log() {} });
@@ -80,7 +80,7 @@ describe.runIf(isInstalled('postgres') && isInstalled('pgbouncer'))('hosted Post
     );
 
     it.each(driver === 'pg' ? ['require', 'prefer', 'allow'] : ['no-verify', 'required'])(
-      'verifies with sslmode=%s as the driver does, and names the remedy',
+      'verifies the certificate with sslmode=%s as the driver does, and suggests the fix',
       (mode) =>
         expect(program.openApp(urlWith(`sslmode=${mode}`))).rejects.toThrow('sslmode=require&uselibpqcompat=true'),
     );
@@ -91,7 +91,7 @@ describe.runIf(isInstalled('postgres') && isInstalled('pgbouncer'))('hosted Post
       await firstRow(`${url}&uselibpqcompat=true`);
     });
 
-    it('times out the BEGIN of a silent connection, but not a long statement', async () => {
+    it('times out BEGIN on an unresponsive connection, but lets a long statement finish', async () => {
       const app = await program.openApp(postgresUrl(server.port), { timeoutMs: 3000 });
       onTestFinished(() => app.close());
       const long = app.database!.transaction((query) => query('SELECT pg_sleep(3.5)'));
@@ -117,7 +117,7 @@ describe.runIf(isInstalled('postgres') && isInstalled('pgbouncer'))('hosted Post
       expect(await firstRow(url, 'SELECT inet_server_port() AS port')).toEqual({ port: server.port });
     });
 
-    it('takes the host from a parameter', async () => {
+    it('reads the host from a query parameter', async () => {
       await firstRow(`postgres://postgres@/postgres?host=127.0.0.1&port=${server.port}`);
     });
 

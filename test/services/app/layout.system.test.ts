@@ -19,7 +19,7 @@ const warnings = (): string => JSON.stringify(log.mock.calls);
 const open = (place: string | Database) => openApp(place as string, { log });
 beforeEach(() => void log.mockClear());
 
-/** Leaves one item in each of the five parts, and returns how many of them were there already. */
+/** Writes one item to each of the five parts, and returns how many of the items already existed. */
 async function visit(place: string | Database): Promise<number> {
   await using app = await open(place);
   const found = [
@@ -59,7 +59,7 @@ describe.runIf(isInstalled('postgres'))('an app on PostgreSQL', () => {
   const schema = (name: string): string => `CREATE SCHEMA "${name}" AUTHORIZATION shop;`;
 
   it.each([
-    ['its role is named like its prefix', 'prefix=shop', '', ''],
+    ['its role has the same name as its prefix', 'prefix=shop', '', ''],
     ['its prefix is on the search path', `prefix=work&${path('work,public')}`, '', ''],
     ['its prefix is the schema of a table named store', 'prefix=public', 'CREATE TABLE store (id int)', ''],
     ['its role gets a schema', '', '', schema('shop')],
@@ -75,7 +75,7 @@ describe.runIf(isInstalled('postgres'))('an app on PostgreSQL', () => {
   });
 
   it.each(['', 'CREATE SCHEMA AUTHORIZATION web'])(
-    'needs only to read and write after a migration: %s',
+    'needs only read and write privileges once the tables exist: %s',
     async (more) => {
       await (await open(postgresDatabase(poolOf('shop')))).close();
       await run(`${GRANT}; ${more}`);
@@ -90,33 +90,36 @@ describe.runIf(isInstalled('postgres'))('an app on PostgreSQL', () => {
     expect([await visit(at('shop', query)), await visit(at('shop', query)), warnings()]).toEqual([0, 5, '[]']);
   });
 
-  it("hides none of the user's tables", async () => {
+  it("does not shadow the user's tables", async () => {
     await run('CREATE TABLE sessions AS SELECT 1 AS own', 'shop');
     await visit(at('shop', 'prefix=shop'));
     expect((await run('SELECT * FROM sessions', 'shop')).rows).toEqual([{ own: 1 }]);
   });
 
-  it('has one store if it is first opened by a URL and on a pool at once', async () => {
+  it('creates a single store when first opened concurrently by URL and by pool', async () => {
     const apps = await Promise.all([at('shop'), postgresDatabase(poolOf('shop')), at('shop')].map(open));
     const locks = await Promise.all(apps.map(({ store }) => new Mutex(store, 'books').tryLock()));
     await Promise.all(apps.map((app) => app.close()));
     expect(locks.filter(Boolean).length).toBeLessThanOrEqual(1);
   });
 
-  it.each([true, false])('keeps the positions of a consumer on any pool (first on its own: %s)', async (isOwn) => {
-    await run(schema('staging'));
-    const [pool, handle] = [postgresDatabase(poolOf('shop')), vi.fn()];
-    for (const round of [1, 2, 3]) {
-      await using app = await (round === 2
-        ? openApp(pool, { prefix: 'staging.quorate' })
-        : open(at('shop', 'schema=staging')));
-      const [sales, database] = [app.streams.stream('sales'), round === 1 && !isOwn ? pool : app.database!];
-      await sales.append({ data: round });
-      sales.consume('revenue', handle, { database });
-      await sales.group('revenue', { database }).untilCaughtUp();
-    }
-    expect(handle).toHaveBeenCalledTimes(3);
-  });
+  it.each([true, false])(
+    "keeps a consumer's offsets across pools (starting on the app's own pool: %s)",
+    async (isOwn) => {
+      await run(schema('staging'));
+      const [pool, handle] = [postgresDatabase(poolOf('shop')), vi.fn()];
+      for (const round of [1, 2, 3]) {
+        await using app = await (round === 2
+          ? openApp(pool, { prefix: 'staging.quorate' })
+          : open(at('shop', 'schema=staging')));
+        const [sales, database] = [app.streams.stream('sales'), round === 1 && !isOwn ? pool : app.database!];
+        await sales.append({ data: round });
+        sales.consume('revenue', handle, { database });
+        await sales.group('revenue', { database }).untilCaughtUp();
+      }
+      expect(handle).toHaveBeenCalledTimes(3);
+    },
+  );
 
   it("keeps an outbox in the URL's schema whatever the search path is", async () => {
     await run(schema('My-Shop'));
@@ -130,11 +133,11 @@ describe.runIf(isInstalled('postgres'))('an app on PostgreSQL', () => {
     await expect.poll(() => send).toHaveBeenCalledOnce();
   });
 
-  it('names a missing schema', async () => {
+  it('reports the name of a schema that does not exist', async () => {
     await expect(open(at('shop', 'schema=typo'))).rejects.toThrow('the schema typo does not exist');
   });
 
-  it('joins transactions on a pool of one connection, and leaves it open', async () => {
+  it('joins user transactions on a single-connection pool, and leaves the pool open', async () => {
     const pool = poolOf('shop', 1);
     const app = await open(postgresDatabase(pool));
     await expectOwnTransactions(app);
@@ -142,7 +145,7 @@ describe.runIf(isInstalled('postgres'))('an app on PostgreSQL', () => {
     expect((await pool.query('SELECT FROM orders')).rowCount).toBe(3);
   });
 
-  it('lends its own pool, on which strings and arrays have the types that the server expects', async () => {
+  it('exposes its pool as app.database, which binds array and JSON parameters correctly', async () => {
     await using app = await open(at('shop'));
     await expectOwnTransactions(app);
     const [row] = await app.database!.connection((query) =>
@@ -151,24 +154,27 @@ describe.runIf(isInstalled('postgres'))('an app on PostgreSQL', () => {
     expect(row).toEqual({ ids: [1, 2], json: [3] });
   });
 
-  it('renews a lock while the user holds its whole pool', async () => {
+  it("renews a lock while the user's queries occupy the whole pool", async () => {
     await using app = await openApp(at('shop'), { poolSize: 4 });
     const lock = await new Mutex(app.store, 'kept', { ttlMs: 2000 }).lock();
     await Promise.all([1, 2, 3, 4].map(() => app.database!.connection((query) => query('SELECT pg_sleep(2.2)'))));
     expect(lock.signal.aborted).toBe(false);
   });
 
-  describe('whose store is in a schema that is named like its role', () => {
+  describe('with the store in a schema named after the role', () => {
     beforeEach(async () => {
       await (await connectPostgres({ url: at('shop'), schema: 'shop' })).close();
       await visit(at('shop', `prefix=shop&${path('public')}`));
     });
 
-    it.each(['', path('shop,public')])('keeps its tables behind that schema: %s', async (query) => {
-      expect([await visit(at('shop', `prefix=shop&${query}`)), warnings()]).toEqual([5, '[]']);
-    });
+    it.each(['', path('shop,public')])(
+      'keeps using its existing tables, which are later on the search path: %s',
+      async (query) => {
+        expect([await visit(at('shop', `prefix=shop&${query}`)), warnings()]).toEqual([5, '[]']);
+      },
+    );
 
-    it('reports a split, and recovers as the guide says', async () => {
+    it("warns of tables split across two schemas, and recovers with the guide's procedure", async () => {
       const [oldUrl, newUrl] = [at('shop', `prefix=shop&${path('public')}`), at('shop', 'prefix=shop&schema=shop')];
       await (await open(newUrl)).close();
       await run('DROP TABLE shop.shop_store_head');
@@ -201,13 +207,16 @@ describe.runIf(isInstalled('postgres'))('an app on PostgreSQL', () => {
   });
 });
 
-it.runIf(isInstalled('mariadb'))('an app on a MariaDB pool is the app of its URL, and joins transactions', async () => {
-  const server = await startMariadb();
-  onTestFinished(() => server.stop());
-  const url = `mysql://root@127.0.0.1:${server.port}/test`;
-  const pool = createPool(url);
-  onTestFinished(() => pool.end());
-  expect([await visit(url), await visit(mysqlDatabase(pool))]).toEqual([0, 5]);
-  await using app = await open(mysqlDatabase(pool));
-  await expectOwnTransactions(app);
-});
+it.runIf(isInstalled('mariadb'))(
+  'an app on a MariaDB pool shares data with an app opened by URL, and joins transactions',
+  async () => {
+    const server = await startMariadb();
+    onTestFinished(() => server.stop());
+    const url = `mysql://root@127.0.0.1:${server.port}/test`;
+    const pool = createPool(url);
+    onTestFinished(() => pool.end());
+    expect([await visit(url), await visit(mysqlDatabase(pool))]).toEqual([0, 5]);
+    await using app = await open(mysqlDatabase(pool));
+    await expectOwnTransactions(app);
+  },
+);

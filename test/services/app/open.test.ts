@@ -15,7 +15,7 @@ const state = defineState({ stock: counter() }, { restock: ({ stock }, count: nu
 const SECRET = 'sixteen-bytes-or-more';
 const HOUR_MS = 3_600_000;
 
-describe('the URL of an app', () => {
+describe('readAppUrl', () => {
   it.each([
     ['memory:\n', { engine: 'memory' }],
     ['sqlite://app.db?prefix=shop', { engine: 'sql', url: 'sqlite:app.db', prefix: 'shop' }],
@@ -26,7 +26,7 @@ describe('the URL of an app', () => {
       'quorate://a=one:1,b=[::1]:2,c=one:3/?cluster=shop&secret=s',
       { members: { a: 'one:1', b: '[::1]:2', c: 'one:3' }, cluster: 'shop', secret: 's' },
     ],
-  ])('may be %j', async (url, place) => {
+  ])('parses %j', async (url, place) => {
     expect(await readAppUrl(url)).toMatchObject(place);
   });
 
@@ -48,7 +48,7 @@ describe('the URL of an app', () => {
     ['quorate://:hidden@a=one:1', 'secret-file'],
     ['quorate://a=one:1/shop', '?cluster='],
     ['quorate://a=one:1?secert=hidden', 'found secert'],
-  ])('is refused without showing a secret: %j', async (url, said) => {
+  ])('rejects %j without revealing a secret', async (url, said) => {
     const reading = readAppUrl(url);
     await expect(reading).rejects.toMatchObject({ code: 'invalid-option', message: expect.stringContaining(said) });
     await expect(reading).rejects.not.toThrow('hidden');
@@ -56,14 +56,14 @@ describe('the URL of an app', () => {
 });
 
 describe('the parts of an app', () => {
-  it.each([undefined, state])('work together in memory (%#)', async (state) => {
+  it.each([undefined, state])('all parts work together in memory (%#)', async (state) => {
     await using app = await openApp('memory:', { ...RUNNING, state } as AppOptions);
     await expectSharedParts(app, app);
     await expectSharedSagas(app, app);
     expect(Object.keys(app.state ?? {})).toEqual(state ? ['restock'] : []);
   });
 
-  it('are shared through a file of SQLite, unless the prefix differs', async () => {
+  it('apps on the same SQLite file share all parts, unless their prefixes differ', async () => {
     const url = `sqlite:${await temporaryDirectory()}/app.db`;
     await using one = await openApp(url, RUNNING);
     await using other = await openApp(url);
@@ -77,7 +77,7 @@ describe('the parts of an app', () => {
     await expect(apart.sagas.result('t1')).rejects.toMatchObject({ code: 'unknown-transaction' });
   });
 
-  it('are shared by a member and a client, with the secret and the cluster of the URL', async () => {
+  it('a client that has the secret and cluster name in its URL shares all parts with a member', async () => {
     const directory = await temporaryDirectory();
     await writeFile(join(directory, 'secret'), `${SECRET}\n`);
     const url = `quorate://a=127.0.0.1:${(await freePorts(1))[0]}`;
@@ -89,7 +89,7 @@ describe('the parts of an app', () => {
     expect([member.state, client.member]).toEqual([undefined, undefined]);
   });
 
-  it('retry a job and a record through an outage of an hour, with the shortest pauses', async () => {
+  it('jobs and stream records are retried through a one-hour outage, even with minimal backoff', async () => {
     const clock = new VirtualClock();
     const app = await openApp('memory:', { clock, random: () => 0, pollMs: HOUR_MS, onError() {} });
     const endsAt = clock.now() + HOUR_MS;
@@ -107,7 +107,7 @@ describe('the parts of an app', () => {
     await Promise.all([app.close(), clock.run(1000)]);
   });
 
-  it('stay open for a handler that runs while the app closes, and are then closed', async () => {
+  it('parts stay usable by a running handler during close, and reject calls afterwards', async () => {
     const app = await openApp('memory:', { stopOnSignals: true });
     const listeners = process.listenerCount('SIGTERM');
     let appended = 0;
@@ -123,14 +123,14 @@ describe('the parts of an app', () => {
       await expect(call()).rejects.toMatchObject({ code: 'closed' });
   });
 
-  it('include a coordinator from the start only if there are sagas', async () => {
+  it('the saga coordinator is created eagerly only if sagas are configured', async () => {
     await using without = await openApp('memory:');
     await using running = await openApp('memory:', RUNNING);
     expect(partsOf(running)!.coordinator).toBeDefined();
     expect([{ ...without }.sagas, { ...running }.sagas]).toEqual([undefined, running.sagas]);
   });
 
-  it('include one limiter for each name and rule, which refills', async () => {
+  it('rateLimiter returns one limiter per name and rule, and its tokens refill', async () => {
     const clock = new VirtualClock();
     await using app = await openApp('memory:', { clock });
     const limiter = app.rateLimiter('a', { limit: 3, windowMs: 3000 });

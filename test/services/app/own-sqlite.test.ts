@@ -8,7 +8,7 @@ import { temporaryDirectory } from '../../io/storage/temporary-place.js';
 import { expectOwnTransactions } from './own-transactions.js';
 
 describe("an app on the user's SQLite handle", () => {
-  it('joins transactions of the user, and leaves the handle open', async () => {
+  it("joins the user's transactions, and leaves the handle open", async () => {
     const handle = new Sqlite(':memory:');
     const app = await openApp(sqliteDatabase(handle));
     await expectOwnTransactions(app);
@@ -16,7 +16,7 @@ describe("an app on the user's SQLite handle", () => {
     expect(handle.prepare('SELECT * FROM orders').all()).toHaveLength(3);
   });
 
-  it('does not read a transaction that the user later rolls back', async () => {
+  it('does not read uncommitted changes that the user later rolls back', async () => {
     const handle = new Sqlite(':memory:');
     const database = sqliteDatabase(handle);
     await using app = await openApp(database);
@@ -47,13 +47,13 @@ describe("an app on the user's SQLite handle", () => {
     expect(await staging.store.get('bank')).toBeNull();
   });
 
-  it('names the wrapper that a bare handle needs', async () => {
+  it('suggests sqliteDatabase when given an unwrapped handle', async () => {
     await expect(openApp(new Sqlite(':memory:') as never)).rejects.toThrow('sqliteDatabase');
   });
 });
 
 describe('an app on a sqlite: URL', () => {
-  it('lends its database', async () => {
+  it("exposes app.database for the user's transactions", async () => {
     await using app = await openApp('sqlite::memory:');
     await expectOwnTransactions(app);
   });

@@ -3,7 +3,7 @@ import type { App } from '../../../src/entries/app.js';
 import type { Query } from '../../../src/entries/sql.js';
 import { BranchFence, inDatabase, saga } from '../../../src/entries/transaction.js';
 
-/** Checks that a job, a consumer and a saga step each commit with a row of the user's, through `app.database`. */
+/** Asserts that a job, a consumer and a saga step each commit atomically with a user's row, through `app.database`. */
 export async function expectOwnTransactions(app: App): Promise<void> {
   const database = app.database!;
   const mark = database.dialect === 'postgres' ? '$1' : '?';

@@ -15,7 +15,7 @@ import { administer, postgresUrl, startPostgres, type PostgresServer } from '../
 import { startRedis, startRedisCluster } from '../../support/servers/redis.js';
 import { expectSharedParts, expectSharedSagas, RUNNING } from './all-parts.js';
 
-/** Both apps create the tables at once. */
+/** Opens two apps concurrently, so that they race to create the tables, and checks that they share all parts. */
 async function expectAllParts(url: string): Promise<void> {
   const onError = vi.fn();
   const opened = await Promise.all([openApp(url, { ...RUNNING, onError }), openApp(url, { poolSize: 4, onError })]);
@@ -49,7 +49,7 @@ describe.runIf(isInstalled('postgres'))('an app on PostgreSQL', () => {
       )
     ).length;
 
-  it.each(['postgres', 'pg'])('has all parts by the package %s, and leaves no connection', async (name) => {
+  it.each(['postgres', 'pg'])('supports all parts with the %s driver, and leaks no connection', async (name) => {
     const first = vi.spyOn(drivers['postgres:']!, 'postgres');
     onTestFinished(() => first.mockRestore());
     if (name === 'pg')
@@ -58,7 +58,7 @@ describe.runIf(isInstalled('postgres'))('an app on PostgreSQL', () => {
     await expect.poll(connections).toBe(0);
   });
 
-  it.each(['connectpostgres', 'sqlstore'])('shares the locks of a store that %s made', async (name) => {
+  it.each(['connectpostgres', 'sqlstore'])('shares locks with a store created by %s', async (name) => {
     await administer(server.port, `CREATE DATABASE ${name}`);
     const own = url.replace(/postgres$/, name);
     const database = postgresDatabase(poolAt(own));
@@ -79,7 +79,7 @@ describe.runIf(isInstalled('postgres'))('an app on PostgreSQL', () => {
     await next;
   });
 
-  it('renews a lock while calls of jobs and sagas hang on all other connections', async () => {
+  it('renews a lock while job and saga calls block all other connections', async () => {
     await using app = await openApp(url, { poolSize: 5 });
     const lock = await new Mutex(app.store, 'kept', { ttlMs: 1500 }).lock();
     const calls = await postgresDatabase(poolAt(url)).transaction(async (query) => {
@@ -93,7 +93,7 @@ describe.runIf(isInstalled('postgres'))('an app on PostgreSQL', () => {
     expect(lock.signal.aborted).toBe(false);
   });
 
-  it('names a refused login', async () => {
+  it('rejects with `unauthorized` when the login fails', async () => {
     await expect(openApp(postgresUrl(server.port, 'nobody'))).rejects.toMatchObject({ code: 'unauthorized' });
   });
 });
@@ -112,13 +112,13 @@ describe.runIf(isInstalled('redis'))('an app on Redis', () => {
     expect(() => one.sagas).toThrow('Redis cannot keep sagas');
   }
 
-  it('has all parts but sagas, under each prefix', async () => {
+  it('supports all parts except sagas, with or without a prefix', async () => {
     const server = await startRedis();
     onTestFinished(() => server.stop());
     for (const query of ['', '?prefix=shop:']) await expectAllButSagas(`redis://127.0.0.1:${server.port}${query}`);
   });
 
-  it.runIf(isThorough)('has them in a cluster', async () => {
+  it.runIf(isThorough)('supports all parts except sagas on Redis Cluster', async () => {
     const cluster = await startRedisCluster();
     onTestFinished(() => cluster.stop());
     await expectAllButSagas(`redis+cluster://127.0.0.1:${cluster.second.port}`);

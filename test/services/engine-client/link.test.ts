@@ -17,7 +17,7 @@ it.each([
   [['failed', 'failed', 'failed'], 'failed'],
   [['unknown', 'failed', 'failed'], 'unknown'],
   [['failed', 'unknown', 'failed'], 'unknown'],
-] as const)('a refusal after attempts that ended as %j has the outcome %s', async (outcomes, outcome) => {
+] as const)('a rejection after attempts with outcomes %j has the outcome %s', async (outcomes, outcome) => {
   const { clock, link } = open();
   const request = vi.fn().mockRejectedValue(new QuorateError('queue-full', 'full'));
   for (const earlier of outcomes) request.mockRejectedValueOnce(away(earlier));
@@ -25,7 +25,7 @@ it.each([
   expect(request).toHaveBeenCalledTimes(4);
 });
 
-it('each attempt without an answer is aborted, and the call ends at its own limit', async () => {
+it('aborts each unanswered attempt, and fails the call at its overall timeout', async () => {
   const { clock, link } = open();
   const request = vi.fn<(signal: AbortSignal) => Promise<never>>(never);
   const call = link.call(undefined, request, 7.5 * ATTEMPT_MS);
@@ -33,7 +33,7 @@ it('each attempt without an answer is aborted, and the call ends at its own limi
   expect(request.mock.calls.map(([signal]) => signal.aborted)).toEqual([true, true, true, true]);
 });
 
-it('logs an outage once a minute for all parts, but hides no other failure, and nothing from onError', async () => {
+it('throttles outage logs to one a minute for all parts, but not other failures or onError', async () => {
   const { clock, link } = open();
   const [log, onError] = [vi.fn(), vi.fn()];
   const reports = [{ log }, { log }, { log, onError }].map((options) => link.reporter(options, 'a part failed'));
@@ -58,7 +58,7 @@ it('closes all parts, then flushes, then closes the engine, once', async () => {
   expect(steps).toEqual(['part 10', 'part 20', 'part 30', 'flush', 'engine']);
 });
 
-it('closes although the flush hangs, and ends open calls as unknown', async () => {
+it('closes even if the flush hangs, and rejects pending calls with an unknown outcome', async () => {
   const { clock, link } = open();
   const call = link.call(undefined, never, Infinity).catch((error: unknown) => error);
   await drive(clock, link.close(never), 5000);
@@ -66,7 +66,7 @@ it('closes although the flush hangs, and ends open calls as unknown', async () =
 });
 
 it.each(['an error of the program', 'the reason of the signal'])(
-  'passes on %s unchanged after an unknown attempt',
+  'rethrows %s unchanged after an attempt with an unknown outcome',
   async (what) => {
     const { clock, link } = open();
     const caller = new AbortController();
@@ -80,13 +80,13 @@ it.each(['an error of the program', 'the reason of the signal'])(
   },
 );
 
-it('does not repeat a write that no standby has confirmed', async () => {
+it('does not retry a write that no standby has confirmed', async () => {
   const { clock, link } = open();
   const request = vi.fn().mockRejectedValueOnce(new UnconfirmedError('cancelled'));
   await expect(drive(clock, link.call(undefined, request), 100)).rejects.toMatchObject({ outcome: 'unknown' });
 });
 
-it('background requests get more time after slow ones, up to timeoutMs, and for a minute', async () => {
+it('slow background requests raise the attempt timeout for a minute, up to timeoutMs', async () => {
   const { clock, link } = open();
   const taking = (seconds: number) =>
     drive(

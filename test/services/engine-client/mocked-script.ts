@@ -2,7 +2,7 @@ import { onTestFinished, vi } from 'vitest';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { checkScriptOptions, ScriptClient } from '../../../src/io/redis/script-client.js';
 
-/** Replaces the calls of scripts in Redis, for one test. */
+/** Mocks the Redis script calls for the current test. */
 export function mockScript() {
   const run = vi.spyOn(ScriptClient.prototype, 'run').mockResolvedValue([]);
   const listen = vi.spyOn(ScriptClient.prototype, 'listen').mockReturnValue(() => {});

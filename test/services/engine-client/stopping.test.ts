@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
 import { closeOnSignals } from '../../../src/services/engine-client/node/close-on-signals.js';
 
-it('listens for signals only if it is asked to, and until it is closed', async () => {
+it('closeOnSignals listens for signals only with `stopOnSignals`, and only until closed', async () => {
   const before = process.listenerCount('SIGTERM');
   const close = vi.fn(async () => {});
   closeOnSignals({ close }, {});

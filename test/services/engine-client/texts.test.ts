@@ -6,7 +6,7 @@ it.each([
   ['é', 127],
   ['€', 85],
   ['😀', 63],
-])('255 bytes hold %s %i times', (sign, count) => {
+])('size limits count bytes: %s fits into 255 bytes %i times', (sign, count) => {
   const text = sign.repeat(count);
   expect(checkLabel('key', text)).toBe(text);
   expect(() => checkLabel('key', text + sign)).toThrow('255 bytes');

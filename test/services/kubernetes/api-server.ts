@@ -13,7 +13,7 @@ export interface LeaseObject {
 
 export interface Answer {
   readonly status: number;
-  /** A text is the page of a proxy. */
+  /** A string body stands for a proxy's error page. */
   readonly body: object | string;
 }
 
@@ -24,14 +24,14 @@ export const refusal = (status: number, reason: string, message = reason): Answe
   body: { kind: 'Status', reason, message },
 });
 
-/** What kube-apiserver does with one Lease. `real-server.system.test.ts` sends the same requests to both. */
+/** A fake kube-apiserver that stores one Lease. `real-server.system.test.ts` checks it against the real server. */
 export class LeaseServer {
   lease: LeaseObject | null = null;
-  /** Of the whole store. */
+  /** The revision of the whole store, not of this Lease. */
   revision = 100n;
-  /** What the server makes of the revision. */
+  /** Converts a revision to a `resourceVersion`. */
   versionOf = (revision: bigint): string => `${revision}`;
-  /** What a mutating webhook changes in each write. */
+  /** Fields that a mutating admission webhook overrides in every write. */
   admitted: LeaseObject['spec'] = {};
 
   handle(method: Method, given?: LeaseObject): Answer {

@@ -1,4 +1,7 @@
-/** A candidate that prints when each of its terms begins and ends. It leads at a time if `requireHeld` passes after that time. */
+/**
+ * A candidate process that prints the start and end of each of its terms. It counts as leader at time t if
+ * `requireHeld` succeeds after t.
+ */
 import { pause } from '../../../src/base/waiting/index.js';
 import { systemClock } from '../../../src/entries/core.js';
 import { connectKubernetes, LeaseElection, type KubernetesOptions } from '../../../src/entries/kubernetes.js';

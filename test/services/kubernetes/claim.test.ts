@@ -5,7 +5,7 @@ import { recordOf, checkStored, parseLease, type Lease } from '../../../src/serv
 
 const metadata = { uid: 'u', resourceVersion: '1' };
 
-it('a claim releases what its first write took late, though its second write met a conflict', async () => {
+it('a claim releases a Lease that its first write acquired late, even if the retry conflicted', async () => {
   const read = vi.fn(async (): Promise<object> => ({ lease: null, holder: null }));
   const write = vi.fn(async (_current: Lease | null, spec: Lease['spec']): Promise<Lease | null> => ({
     metadata,
@@ -26,11 +26,11 @@ it.each<Partial<Lease>>([
   { spec: { leaseDurationSeconds: 1 } },
   { spec: { acquireTime: 'now' } },
   { spec: { leaseTransitions: 1 } },
-])('a record with %j is a new one, though its renewTime is the same', (change) => {
+])('a Lease record with %j counts as changed even if its renewTime is the same', (change) => {
   expect(recordOf({ metadata, spec: {}, ...change })).not.toBe(recordOf({ metadata, spec: {} }));
 });
 
-it('gives each of several renewals at one moment a later second', async () => {
+it('advances renewTime by one second for each renewal made at the same instant', async () => {
   const read = async () => ({ lease: null, holder: null });
   const write = vi.fn(async (_: unknown, spec: Lease['spec']) => ({ metadata, spec }));
   const claim = new Claim({ read, write, settings: { owner: 'a', ttlMs: 3000, clock: new VirtualClock() } } as never);
@@ -39,11 +39,14 @@ it('gives each of several renewals at one moment a later second', async () => {
   expect(write.mock.calls.map(([, spec]) => Date.parse(spec.renewTime!))).toEqual([0, 1000, 2000, 3000]);
 });
 
-it.each(['uid', 'resourceVersion'])('refuses an empty %s, which a write would not compare', (field) => {
-  expect(() => parseLease('k', { metadata: { ...metadata, [field]: '' } })).toThrow(field);
-});
+it.each(['uid', 'resourceVersion'])(
+  'rejects a Lease with an empty %s, which would make a write unconditional',
+  (field) => {
+    expect(() => parseLease('k', { metadata: { ...metadata, [field]: '' } })).toThrow(field);
+  },
+);
 
-it('lets the server leave out an empty holder, but not the duration', () => {
+it('accepts a stored Lease that omits an empty holder, but not one that omits the duration', () => {
   const sent = { holderIdentity: '', leaseDurationSeconds: 1 };
   expect(() => checkStored('k', sent, { leaseDurationSeconds: 1 })).not.toThrow();
   expect(() => checkStored('k', sent, {})).toThrow('leaseDurationSeconds');

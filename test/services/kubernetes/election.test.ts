@@ -4,7 +4,7 @@ import type { Grant } from '../../../src/entries/coordination.js';
 import { refusal } from './api-server.js';
 import { forbidden, watch, World, type Pod } from './world.js';
 
-/** Runs work that takes so long to stop. */
+/** Calls `election.run` with work that takes `stopMs` to stop after its signal aborts. */
 function running(pod: Pod, stopMs = 0, signal?: AbortSignal) {
   const [election, grants, stopped] = [pod.election(), [] as Grant[], [] as Grant[]];
   const work = async (grant: Grant): Promise<void> => {
@@ -18,7 +18,7 @@ function running(pod: Pod, stopMs = 0, signal?: AbortSignal) {
 }
 
 describe('campaign and resign', () => {
-  it('hand the Lease to the next candidate, with a higher token', async () => {
+  it('resign hands the Lease to the next candidate, which gets a higher token', async () => {
     const world = new World();
     const election = world.pod('a').election();
     const first = await world.settled(election.campaign());
@@ -30,14 +30,14 @@ describe('campaign and resign', () => {
     expect(world.clock.now()).toBeLessThan(5000);
   });
 
-  it('abort the signal of a leader that releases its grant', async () => {
+  it("releasing a leader's grant aborts its signal", async () => {
     const world = new World();
     const grant = await world.settled(world.pod('a').election().campaign());
     void grant.release();
     expect(grant.signal.reason).toMatchObject({ code: 'closed' });
   });
 
-  it('end a campaign whose write is on its way, and leave the Lease free', async () => {
+  it('resign cancels a campaign whose write is in flight, and leaves the Lease free', async () => {
     const world = new World();
     const a = world.pod('a');
     a.once('POST', { answerMs: 1000 });
@@ -50,7 +50,7 @@ describe('campaign and resign', () => {
     expect((await world.settled(election.campaign())).signal.aborted).toBe(false);
   });
 
-  it('are over after close', async () => {
+  it('campaign, run and observe reject after close', async () => {
     const election = new World().pod('a').election();
     await election.close();
     for (const call of [election.campaign(), election.run(() => {}), election.observe().next()]) {
@@ -59,8 +59,8 @@ describe('campaign and resign', () => {
   });
 });
 
-describe('run', () => {
-  it('tells the work of a loss, and campaigns again', async () => {
+describe('LeaseElection.run', () => {
+  it('aborts the work when the Lease is lost, and campaigns again', async () => {
     const world = new World();
     const a = world.pod('a');
     const { grants, stopped } = running(a);
@@ -73,7 +73,7 @@ describe('run', () => {
     expect(grants[1]!.token).toBeGreaterThan(grants[0]!.token);
   });
 
-  it('does not begin the next term while the work of the last one runs, and reports work that outlives the Lease', async () => {
+  it('reports work that outlives the Lease, and starts no new term until that work stops', async () => {
     const world = new World();
     const a = world.pod('a');
     const { grants, stopped } = running(a, 40_000);
@@ -109,8 +109,8 @@ describe('run', () => {
   });
 
   it.each([
-    ['the reason of its signal', (reason: unknown) => reason],
-    ['an error that the reason caused', (cause: unknown) => new Error('aborted', { cause })],
+    ['the abort reason', (reason: unknown) => reason],
+    ['an error caused by the abort reason', (cause: unknown) => new Error('aborted', { cause })],
   ])('does not report work that stops with %s', async (_, errorOf) => {
     const world = new World();
     const a = world.pod('a');
@@ -152,7 +152,7 @@ describe('run', () => {
     expect([world.spec.holderIdentity?.startsWith('a_'), pod.errors]).toEqual([false, []]);
   });
 
-  it('lets close give up on work that does not stop, and keeps the Lease for it', async () => {
+  it('keeps the Lease when close times out on work that does not stop', async () => {
     const world = new World();
     const pod = world.pod('a');
     const a = running(pod, 60_000);
@@ -165,7 +165,7 @@ describe('run', () => {
     await world.until(() => b.grants.length === 1);
   });
 
-  it('ends on close while it is a candidate', async () => {
+  it('returns on close while still campaigning', async () => {
     const world = new World();
     world.server.edit({ holderIdentity: 'other' });
     const a = running(world.pod('a'));
@@ -174,7 +174,7 @@ describe('run', () => {
     expect([a.grants, world.spec.holderIdentity]).toEqual([[], 'other']);
   });
 
-  it('rejects in the end when it may create the Lease, but not update it', async () => {
+  it('eventually rejects if it has permission to create the Lease but not to update it', async () => {
     const world = new World();
     const a = world.pod('a');
     a.fateOf = ({ method }) => (method === 'PUT' ? { answer: forbidden('update') } : {});
@@ -182,7 +182,7 @@ describe('run', () => {
   });
 });
 
-describe('observe', () => {
+describe('LeaseElection.observe', () => {
   function observing(pod: Pod) {
     const [election, seen] = [pod.election(), [] as (string | null)[]];
     const ended = (async () => {
@@ -192,7 +192,7 @@ describe('observe', () => {
     return { election, seen, ended };
   }
 
-  it('tells each change once, also the expiry of a leader that is silent, and only reads', async () => {
+  it("yields each leader change once, including a silent leader's expiry, and never writes", async () => {
     const world = new World();
     const [a, b, observer] = [world.pod('a'), world.pod('b'), world.pod('observer')];
     const { seen } = observing(observer);
@@ -207,7 +207,7 @@ describe('observe', () => {
     expect(observer.sent.filter(({ method }) => method !== 'GET')).toEqual([]);
   });
 
-  it('reports an outage, goes on after it, and rejects on close', async () => {
+  it('reports an outage, continues after it, and rejects on close', async () => {
     const world = new World();
     const a = world.pod('a');
     a.fateOf = ({ at }) => (at < 10_000 ? { answer: refusal(503, 'ServiceUnavailable') } : {});
@@ -218,7 +218,7 @@ describe('observe', () => {
     expect([seen, a.errors.length]).toEqual([[null], 1]);
   });
 
-  it('throws without the right to read', async () => {
+  it('throws without permission to read the Lease', async () => {
     const world = new World();
     const a = world.pod('a');
     a.fateOf = () => ({ answer: forbidden('get') });
@@ -226,7 +226,7 @@ describe('observe', () => {
   });
 });
 
-it('run reports work that fails for a reason of its own while it stops', async () => {
+it('run reports an unrelated error that the work throws while stopping', async () => {
   const world = new World();
   const a = world.pod('a');
   const election = a.election();

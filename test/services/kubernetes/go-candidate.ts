@@ -4,11 +4,17 @@ import type { Pod } from './world.js';
 
 const [DURATION_MS, DEADLINE_MS, PERIOD_MS] = [15_000, 10_000, 2000];
 
-/** A model of a candidate in Go with the default times, from the description of client-go's election. It never releases. */
+/**
+ * A model of a client-go leader election candidate with the default timings, written from its documentation. It never
+ * releases the Lease.
+ */
 export class GoCandidate {
-  /** Until when others must leave it the Lease, by its own clock: a duration from the start of its last successful attempt. */
+  /**
+   * The time, on this candidate's clock, before which no rival may take the Lease: one lease duration after the start
+   * of the last successful attempt.
+   */
   entitledUntil = -Infinity;
-  /** How often it has begun to lead. */
+  /** How many times this candidate has become leader. */
   terms = 0;
   readonly #pod: Pod;
   readonly #identity: string;

@@ -34,7 +34,7 @@ async function losing(acquire: (client: KubernetesClient) => Promise<unknown>): 
 const mutex = (client: KubernetesClient, options?: object): LeaseMutex => new LeaseMutex(client, 'a', options);
 const election = (client: KubernetesClient, options?: object): LeaseElection => new LeaseElection(client, 'a', options);
 
-/** For the table of `quorate/kubernetes`. */
+/** The Lease rows of the API conventions table for `quorate/kubernetes`. */
 export const leaseRows: Readonly<Record<string, Row>> = {
   LeaseMutex: {
     make: (more, { clock }) => mutex(clientOf(clock), more),

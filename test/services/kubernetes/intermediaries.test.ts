@@ -4,14 +4,14 @@ import { watch, World } from './world.js';
 
 const page = (status: number): Answer => ({ status, body: '<html>no route</html>' });
 
-describe('admission that changes a Lease', () => {
+describe('an admission webhook that mutates a Lease', () => {
   const changes = [
     ['holderIdentity', ''],
     ['leaseDurationSeconds', 2],
     ['renewTime', '2001-01-01T00:00:00.000000Z'],
   ] as const;
 
-  it.each(changes)('gives no grant if it sets %s to %j, and leaves the Lease free', async (field, value) => {
+  it.each(changes)('lock fails and leaves the Lease free if the webhook sets %s to %j', async (field, value) => {
     const world = new World();
     world.server.admitted = { [field]: value };
     await expect(world.settled(world.pod('a').mutex().lock())).rejects.toMatchObject({
@@ -22,7 +22,7 @@ describe('admission that changes a Lease', () => {
     expect(world.spec.holderIdentity).toBe('');
   });
 
-  it.each(changes)('ends a grant at the first renewal in which it sets %s to %j', async (field, value) => {
+  it.each(changes)('a grant is lost at the first renewal in which the webhook sets %s to %j', async (field, value) => {
     const world = new World();
     const grant = await world.settled(world.pod('a').mutex().lock());
     world.server.admitted = { [field]: value };
@@ -30,7 +30,7 @@ describe('admission that changes a Lease', () => {
     expect(grant.signal.reason).toMatchObject({ code: 'session-lost', message: expect.stringContaining(field) });
   });
 
-  it('may make the duration longer', async () => {
+  it('a webhook that extends the lease duration is tolerated', async () => {
     const world = new World();
     const a = world.pod('a');
     world.server.admitted = { leaseDurationSeconds: 60 };
@@ -42,14 +42,14 @@ describe('admission that changes a Lease', () => {
 });
 
 describe('a proxy that answers in place of the API server', () => {
-  it('does not make a Lease look free by a 404', async () => {
+  it("a proxy's 404 is not mistaken for a free Lease", async () => {
     const world = new World();
     const a = world.pod('a');
     a.fateOf = () => ({ answer: page(404) });
     await expect(world.settled(a.mutex().holder())).rejects.toThrow('no route');
   });
 
-  it('does not end a grant by a 404 that passes', async () => {
+  it('a grant survives a temporary 404 from a proxy', async () => {
     const world = new World();
     const a = world.pod('a');
     const grant = await world.settled(a.mutex().lock());
@@ -59,7 +59,7 @@ describe('a proxy that answers in place of the API server', () => {
   });
 
   it.each([page(200), page(403), page(404), page(409), refusal(401, 'Unauthorized')])(
-    'does not end a candidate whose first write it answers with $status',
+    'a candidate retries when a proxy answers its first write with $status',
     async (answer) => {
       const world = new World();
       world.server.edit({ holderIdentity: '' });
@@ -71,13 +71,13 @@ describe('a proxy that answers in place of the API server', () => {
   );
 });
 
-describe('an API server that is too busy', () => {
+describe('an API server that responds with 429', () => {
   const busy = (retryAfterSeconds: number): Answer => ({ status: 429, body: { details: { retryAfterSeconds } } });
 
-  describe.each(['campaign', 'observe'])('gets the next read of %s', (call) => {
+  describe.each(['campaign', 'observe'])('the next read by %s', (call) => {
     it.each([
-      ['when it asks for it', 8, 8000],
-      ['after ttlMs at the latest', 3600, 15_000],
+      ['waits for the requested retry delay', 8, 8000],
+      ['waits at most ttlMs, even if a longer delay is requested', 3600, 15_000],
     ])('%s', async (_, seconds, ms) => {
       const world = new World();
       const a = world.pod('a');
@@ -89,7 +89,7 @@ describe('an API server that is too busy', () => {
     });
   });
 
-  it('is given up at the time limit of the client, however long the Lease lasts', async () => {
+  it("tryLock fails at the client's timeout, however long the lease duration is", async () => {
     const world = new World();
     const a = world.pod('a');
     a.isCutOff = true;

@@ -6,7 +6,7 @@ import { refusal } from './api-server.js';
 import { forbidden, watch, World } from './world.js';
 
 describe('a LeaseMutex', () => {
-  it('serves the calls of one object in order, one at a time, without waiting for a poll', async () => {
+  it('serves calls on the same mutex in order, one at a time, without waiting for a poll', async () => {
     const world = new World();
     const a = world.pod('a');
     const [mutex, events] = [a.mutex(), [] as string[]];
@@ -46,7 +46,7 @@ describe('a LeaseMutex', () => {
     expect(await world.settled(mutex.holder())).toBeNull();
   });
 
-  it('takes only a free lock with a time limit of 0', async () => {
+  it('acquires a free lock with `timeoutMs: 0`, and times out on a held lock', async () => {
     const world = new World();
     const mutex = world.pod('a').mutex();
     await world.settled(mutex.lock({ timeoutMs: 0 }));
@@ -54,7 +54,7 @@ describe('a LeaseMutex', () => {
     await expect(world.settled(mutex.lock({ timeoutMs: 0 }))).rejects.toMatchObject(error);
   });
 
-  it('gets the lock of a crashed holder by tryLock only a duration after its first look', async () => {
+  it('tryLock takes over from a crashed holder only one lease duration after the first read', async () => {
     const world = new World();
     world.server.edit({ holderIdentity: 'crashed', leaseDurationSeconds: 5 });
     await world.run(10_000);
@@ -68,7 +68,7 @@ describe('a LeaseMutex', () => {
     ['10.0.0.1:80_0123456789abcdef', '10.0.0.1:80'],
     ['node-1_5f0c1b1e-8a0e-4c57-9d0e-3c1f6f3f7a11', 'node-1'],
     ['my_pod', 'my_pod'],
-  ])('names the holder %s as %s', async (identity, owner) => {
+  ])('parses the holder identity %s as the owner %s', async (identity, owner) => {
     const world = new World();
     world.server.edit({ holderIdentity: identity });
     expect(await world.settled(world.pod('a').mutex().holder())).toEqual({ identity, owner });
@@ -82,7 +82,7 @@ describe('a LeaseMutex', () => {
     expect(a.errors).toMatchObject([{ code: 'unavailable' }]);
   });
 
-  it('names the last error in the timeout of each waiting call', async () => {
+  it('includes the last server error in the timeout error of each waiting call', async () => {
     const world = new World();
     const a = world.pod('a');
     a.fateOf = () => ({ answer: refusal(503, 'ServiceUnavailable', 'shutting down') });
@@ -91,7 +91,7 @@ describe('a LeaseMutex', () => {
     expect(await world.settled(Promise.all(calls))).toEqual(Array(2).fill(expect.stringContaining('shutting down')));
   });
 
-  it('throws from tryLock while the server is away', async () => {
+  it('throws from tryLock while the server is unreachable', async () => {
     const world = new World();
     const a = world.pod('a');
     a.isCutOff = true;
@@ -102,7 +102,7 @@ describe('a LeaseMutex', () => {
     ['get', 'GET'],
     ['create', 'POST'],
     ['update', 'PUT'],
-  ])('throws at once without the right to %s, and names the rule to add', async (verb, refused) => {
+  ])('throws immediately without the %s permission, and names the RBAC rule to add', async (verb, refused) => {
     const world = new World();
     if (verb === 'update') world.server.edit({ holderIdentity: '' });
     const a = world.pod('a');
@@ -110,7 +110,7 @@ describe('a LeaseMutex', () => {
     await expect(world.settled(a.mutex().lock())).rejects.toThrow(`verbs: ["${verb}"]`);
   });
 
-  it('goes on waiting when a right that it had is gone for a while, and reports that', async () => {
+  it('keeps waiting, and reports an error, when a permission is temporarily revoked', async () => {
     const world = new World();
     world.server.edit({ holderIdentity: 'crashed', leaseDurationSeconds: 5 });
     const a = world.pod('a');
@@ -144,7 +144,7 @@ describe('a LeaseMutex', () => {
     ['holderIdentity', { metadata, spec: { holderIdentity: 7 } }],
     ['leaseDurationSeconds', { metadata, spec: { leaseDurationSeconds: '15' } }],
     ['leaseTransitions', { metadata, spec: { leaseTransitions: -1 } }],
-  ])('refuses an answer with a wrong %s, and writes nothing', async (field, body) => {
+  ])('rejects a response with an invalid %s, and writes nothing', async (field, body) => {
     const world = new World();
     const a = world.pod('a');
     a.fateOf = () => ({ answer: { status: 200, body } });
@@ -154,10 +154,10 @@ describe('a LeaseMutex', () => {
   });
 });
 
-describe('the options of a Lease', () => {
+describe('LeaseMutex options', () => {
   const { client } = new World().pod('a');
 
-  it.each(['Jobs/x', '', 'a..b', '-a', 'a_b', 'a'.repeat(254), 7])('refuse the name %j', (name) => {
+  it.each(['Jobs/x', '', 'a..b', '-a', 'a_b', 'a'.repeat(254), 7])('rejects the name %j', (name) => {
     expect(() => new LeaseMutex(client, name as string)).toThrow(/^name is/);
   });
 
@@ -173,15 +173,15 @@ describe('the options of a Lease', () => {
     { owner: 'a'.repeat(254) },
     { owner: '\ud800' },
     { random: 0.5 as never },
-  ])('refuse %j', (options) => {
+  ])('rejects the options %j', (options) => {
     expect(() => new LeaseMutex(client, 'jobs', options)).toThrow(new RegExp(`^${Object.keys(options)[0]} is`));
   });
 
-  it('refuse a client that was not awaited', () => {
+  it('rejects a client that was not awaited', () => {
     expect(() => new LeaseMutex(Promise.resolve(client) as never, 'jobs')).toThrow('await connectKubernetes()');
   });
 
-  it('have the host name as the owner', async () => {
+  it('uses the host name as the default owner', async () => {
     const world = new World();
     const mutex = new LeaseMutex(world.pod('a').client, 'jobs');
     await world.settled(mutex.lock());
@@ -189,7 +189,7 @@ describe('the options of a Lease', () => {
   });
 });
 
-it('a grant has freed its Lease once it is disposed of', async () => {
+it('disposing of a grant frees its Lease', async () => {
   const world = new World();
   const grant = await world.settled(world.pod('a').mutex().lock());
   expect(await world.settled(Promise.resolve(grant[Symbol.asyncDispose]()).then(() => world.spec.holderIdentity))).toBe(
@@ -197,14 +197,14 @@ it('a grant has freed its Lease once it is disposed of', async () => {
   );
 });
 
-it('tryLock does not repeat a write that was forbidden', async () => {
+it('tryLock does not retry a forbidden write', async () => {
   const world = new World();
   const a = world.pod('a');
   a.once('POST', { answer: forbidden('create') });
   await expect(world.settled(a.mutex().tryLock())).rejects.toThrow('create');
 });
 
-it('reports once that tokens went back, after a restore of etcd', async () => {
+it('reports once that fencing tokens went backwards after an etcd restore', async () => {
   const world = new World();
   const a = world.pod('a');
   const mutex = a.mutex();

@@ -19,7 +19,7 @@ async function held(options: LeaseOptions = {}) {
 const methods = ({ sent }: Pod): string[] => sent.map(({ method }) => method);
 
 describe('acquiring a Lease', () => {
-  it('creates a missing one with no transitions, and with times of six decimals', async () => {
+  it('creates a missing Lease with zero transitions and microsecond timestamps', async () => {
     const { world, a } = await held();
     expect(methods(a)).toEqual(['GET', 'POST']);
     const time: unknown = expect.stringMatching(/^2030-01-01T00:00:00\.\d{6}Z$/);
@@ -45,7 +45,7 @@ describe('acquiring a Lease', () => {
     expect(locking.isSettled()).toBe(true);
   });
 
-  it('counts the duration from the answer that showed the record, not from the request', async () => {
+  it('counts the lease duration from the response that showed the record, not from the request', async () => {
     const world = new World();
     const a = world.pod('a');
     a.once('GET', { requestMs: 4000 });
@@ -56,7 +56,7 @@ describe('acquiring a Lease', () => {
     expect(locking.isSettled()).toBe(false);
   });
 
-  it('waits for its own duration when the record has none', async () => {
+  it('falls back to its own ttlMs when the record has no duration', async () => {
     const world = new World();
     world.server.edit({ holderIdentity: 'by-hand' });
     await world.settled(world.pod('a').mutex({ ttlMs: 6000 }).lock());
@@ -74,7 +74,7 @@ describe('acquiring a Lease', () => {
     expect(locking.isSettled()).toBe(false);
   });
 
-  it('does not take a changed annotation for a renewal', async () => {
+  it('does not mistake a changed annotation for a renewal', async () => {
     const world = new World();
     world.server.edit(RIVAL);
     const locking = watch(world.pod('a').mutex().lock());
@@ -99,7 +99,7 @@ describe('acquiring a Lease', () => {
   it.each([
     [4, 5],
     [2 ** 31 - 1, 2 ** 31 - 1],
-  ])('sets the time of acquiring, and makes %i transitions %i', async (before, leaseTransitions) => {
+  ])('sets acquireTime, and updates leaseTransitions from %i to %i', async (before, leaseTransitions) => {
     const world = new World();
     world.server.edit({ ...RIVAL, holderIdentity: '', leaseTransitions: before });
     await world.settled(world.pod('a').mutex().lock());
@@ -117,7 +117,7 @@ describe('acquiring a Lease', () => {
     expect(world.server.lease).toMatchObject({ metadata, spec: { ...spec, holderIdentity: '' } });
   });
 
-  it.each(['missing', 'released'])('gives a %s one to one of two that write at the same time', async (state) => {
+  it.each(['missing', 'released'])('grants a %s Lease to only one of two concurrent candidates', async (state) => {
     const world = new World();
     if (state === 'released') world.server.edit({ holderIdentity: '' });
     const pods = [world.pod('a'), world.pod('b')];
@@ -126,7 +126,7 @@ describe('acquiring a Lease', () => {
     expect(grants.filter((grant) => grant !== null)).toHaveLength(1);
   });
 
-  it('keeps apart two processes with the same owner and the same seed', async () => {
+  it('distinguishes two processes with the same owner and the same random seed', async () => {
     const world = new World();
     const tryLock = () =>
       world.settled(
@@ -139,17 +139,20 @@ describe('acquiring a Lease', () => {
     expect(await tryLock()).toBeNull();
   });
 
-  it.each(['lock', 'tryLock'] as const)('%s finds out that a write without an answer took it', async (call) => {
-    const world = new World();
-    const a = world.pod('a');
-    a.once('POST', { answerMs: Infinity });
-    const grant = await world.settled(a.mutex()[call]());
-    expect(methods(a)).toEqual(['GET', 'POST', 'GET', 'PUT']);
-    expect(world.spec.leaseTransitions).toBe(0);
-    expect(grant!.validUntil).toBe(a.sent[3]!.at + 10_000);
-  });
+  it.each(['lock', 'tryLock'] as const)(
+    '%s detects that a write whose response was lost acquired the Lease',
+    async (call) => {
+      const world = new World();
+      const a = world.pod('a');
+      a.once('POST', { answerMs: Infinity });
+      const grant = await world.settled(a.mutex()[call]());
+      expect(methods(a)).toEqual(['GET', 'POST', 'GET', 'PUT']);
+      expect(world.spec.leaseTransitions).toBe(0);
+      expect(grant!.validUntil).toBe(a.sent[3]!.at + 10_000);
+    },
+  );
 
-  it('gives back what a write without an answer took, when the caller gives up', async () => {
+  it('releases a Lease acquired by an unanswered write when the caller times out', async () => {
     const world = new World();
     const a = world.pod('a');
     a.once('POST', { answerMs: Infinity });
@@ -158,7 +161,7 @@ describe('acquiring a Lease', () => {
     expect(world.spec.holderIdentity).toBe('');
   });
 
-  it('hands out no grant for an answer that it reads after the deadline', async () => {
+  it('returns no grant if the response is read after the renew deadline', async () => {
     const world = new World();
     const a = world.pod('a');
     a.once('POST', { answerMs: 1000 });
@@ -173,7 +176,7 @@ describe('acquiring a Lease', () => {
 });
 
 describe('holding a Lease', () => {
-  it('renews every 2 seconds without a read, and keeps the time of acquiring and the transitions', async () => {
+  it('renews every 2 seconds without a read, and preserves acquireTime and leaseTransitions', async () => {
     const { world, a, grant } = await held();
     const { acquireTime } = world.spec;
     await world.run(21_000);
@@ -182,20 +185,20 @@ describe('holding a Lease', () => {
     expect(() => grant.requireHeld()).not.toThrow();
   });
 
-  it('raises renewTime by the monotonic clock when the wall clock is set back', async () => {
+  it('advances renewTime by the monotonic clock when the wall clock is set back', async () => {
     const { world, a } = await held();
     a.wallOffsetMs = -3_600_000;
     await world.run(21_000);
     expect(world.spec.renewTime).toMatch(/^2030-01-01T00:00:20\./);
   });
 
-  it('does not run ahead of the clock with a retry period below a second', async () => {
+  it('keeps renewTime in step with the clock when the retry period is under a second', async () => {
     const { world } = await held({ ttlMs: 3000 });
     await world.run(20_500);
     expect(world.spec.renewTime).toMatch(/^2030-01-01T00:00:20\./);
   });
 
-  it('moves a renewal to the next second if the one that it replaces is in the same', async () => {
+  it('bumps renewTime by a second if the previous renewal was in the same second', async () => {
     const { world, a } = await held();
     const applied: string[] = [];
     a.fateOf = ({ method, body }) => {
@@ -209,7 +212,7 @@ describe('holding a Lease', () => {
     expect(applied).toEqual(['02', '03']);
   });
 
-  it('keeps a candidate in Go waiting, with the shortest duration', async () => {
+  it('keeps a client-go candidate waiting, even with the shortest lease duration', async () => {
     const { world, grant } = await held({ ttlMs: 3000 });
     const go = new GoCandidate(world.pod('go'), 'go');
     void go.run(world.random);
@@ -231,7 +234,7 @@ describe('holding a Lease', () => {
     expect((await world.settled(a.mutex().lock())).validUntil).toBe(a.sent[1]!.at + 10_000);
   });
 
-  it('is lost at the deadline, which also ends the request in flight', async () => {
+  it('loses the Lease at the renew deadline, and aborts the request in flight', async () => {
     const { world, a, grant } = await held();
     a.isCutOff = true;
     await world.run(grant.validUntil - world.clock.now() - 1);
@@ -242,14 +245,14 @@ describe('holding a Lease', () => {
     expect(a.errors.at(-1)).toBe(grant.signal.reason);
   });
 
-  it('outlasts one request that hangs, and reports nothing', async () => {
+  it('survives a single hanging request without reporting an error', async () => {
     const { world, a, grant } = await held();
     a.once('PUT', { requestMs: Infinity });
     await world.run(15_000);
     expect([grant.signal.aborted, a.errors]).toEqual([false, []]);
   });
 
-  it('is lost when writes fail while reads work, and names their error', async () => {
+  it('loses the Lease when writes fail but reads work, and reports the write error', async () => {
     const { world, a, grant } = await held();
     a.fateOf = ({ method }) => (method === 'GET' ? {} : { answer: refusal(500, 'InternalError', 'etcd is full') });
     await world.run(10_000);
@@ -259,21 +262,21 @@ describe('holding a Lease', () => {
     });
   });
 
-  it('is lost when each write meets a conflict, though reads still name the holder', async () => {
+  it('loses the Lease when every write conflicts, even if reads still show it as the holder', async () => {
     const { world, a, grant } = await held();
     a.fateOf = ({ method }) => (method === 'GET' ? {} : { answer: refusal(409, 'Conflict') });
     await world.run(10_000);
     expect(grant.signal.reason).toMatchObject({ cause: { code: 'conflict' } });
   });
 
-  it('reports a missing right to update at the first renewal', async () => {
+  it('reports a missing update permission at the first renewal', async () => {
     const { world, a } = await held();
     a.fateOf = () => ({ answer: forbidden('update') });
     await world.run(2200);
     expect(a.errors).toMatchObject([{ code: 'unauthorized', message: expect.stringContaining('verbs: ["update"]') }]);
   });
 
-  it('goes on after a renewal whose answer was lost', async () => {
+  it('keeps the Lease when the response to a renewal is lost', async () => {
     const { world, a, grant } = await held();
     a.once('PUT', { answerMs: Infinity });
     await world.run(20_000);
@@ -281,14 +284,14 @@ describe('holding a Lease', () => {
     expect(grant.signal.aborted).toBe(false);
   });
 
-  it('goes on after a label was added, and keeps the label', async () => {
+  it('keeps the Lease when a label is added, and preserves the label', async () => {
     const { world, server, grant } = await held();
     server.edit({}, { labels: { new: 'yes' } });
     await world.run(15_000);
     expect([grant.signal.aborted, server.lease!.metadata['labels']]).toEqual([false, { new: 'yes' }]);
   });
 
-  it('is lost at the next renewal after it was overwritten, and leaves the new holder alone', async () => {
+  it('loses an overwritten Lease at the next renewal, and leaves the new holder alone', async () => {
     const { world, server, grant } = await held();
     server.edit(RIVAL);
     await world.run(2200);
@@ -297,14 +300,14 @@ describe('holding a Lease', () => {
     expect(world.spec).toEqual(RIVAL);
   });
 
-  it('is lost at the next renewal after a delete, and does not create it again', async () => {
+  it('loses a deleted Lease at the next renewal, and does not recreate it', async () => {
     const { world, server, grant } = await held();
     server.lease = null;
     await world.run(2200);
     expect([grant.signal.aborted, server.lease]).toEqual([true, null]);
   });
 
-  it('is lost when it was deleted and restored from a copy', async () => {
+  it('loses a Lease that was deleted and restored from a copy', async () => {
     const { world, server, grant } = await held();
     const copy = world.spec;
     server.lease = null;
@@ -313,7 +316,7 @@ describe('holding a Lease', () => {
     expect(grant.signal.aborted).toBe(true);
   });
 
-  it('knows after a pause that it is lost, before any timer has fired', async () => {
+  it('detects the loss of the Lease after a process pause, before any timer fires', async () => {
     const { world, a, grant } = await held();
     a.pause();
     await world.run(10_000);
@@ -330,7 +333,7 @@ describe('holding a Lease', () => {
     expect([grant.signal.aborted, methods(a)]).toEqual([true, ['GET', 'POST']]);
   });
 
-  it('is not revived by an answer that it reads after the deadline', async () => {
+  it('does not revive a grant when a renewal response is read after the deadline', async () => {
     const { world, a, grant } = await held();
     a.once('PUT', { answerMs: 500 });
     await world.run(2200);
@@ -350,7 +353,7 @@ describe('releasing a Lease', () => {
     expect(() => grant.requireHeld()).toThrow('the Lease default/jobs is closed');
   });
 
-  it('is not undone by a renewal that arrives late', async () => {
+  it('a renewal that arrives late does not undo the release', async () => {
     const { world, a, grant } = await held();
     a.once('PUT', { requestMs: 1000 });
     await world.run(2200);
@@ -359,7 +362,7 @@ describe('releasing a Lease', () => {
     expect(world.spec.holderIdentity).toBe('');
   });
 
-  it('works while the answer to a renewal is on its way', async () => {
+  it('releases the Lease while a renewal response is in flight', async () => {
     const { world, a, grant } = await held();
     a.once('PUT', { answerMs: 1000 });
     await world.run(2200);
@@ -367,14 +370,14 @@ describe('releasing a Lease', () => {
     expect(world.spec.holderIdentity).toBe('');
   });
 
-  it('is tried again after an error', async () => {
+  it('retries the release after a server error', async () => {
     const { world, a, grant } = await held();
     a.once('PUT', { answer: refusal(503, 'ServiceUnavailable') });
     await world.settled(grant.release());
     expect([world.spec.holderIdentity, a.errors]).toEqual(['', []]);
   });
 
-  it('gives up at the deadline, and reports that', async () => {
+  it('gives up at the renew deadline, and reports the error', async () => {
     const { world, a, grant } = await held();
     a.fateOf = () => ({ answer: refusal(503, 'ServiceUnavailable') });
     await world.settled(grant.release());
@@ -382,7 +385,7 @@ describe('releasing a Lease', () => {
     expect(a.errors).toMatchObject([{ code: 'unavailable' }]);
   });
 
-  it('frees a Lease that was lost by the deadline and that nobody has taken', async () => {
+  it('frees a Lease whose deadline has passed if nobody else has taken it', async () => {
     const { world, a, grant } = await held();
     a.isCutOff = true;
     await world.run(10_000);
@@ -392,8 +395,8 @@ describe('releasing a Lease', () => {
   });
 });
 
-describe('tokens', () => {
-  it('stay the same over renewals, and grow across a delete, which lets a rival in at once', async () => {
+describe('fencing tokens', () => {
+  it('the token is stable across renewals, and a rival gets a higher token after a delete', async () => {
     const { world, server, grant } = await held();
     const { token } = grant;
     await world.run(4500);
@@ -405,20 +408,23 @@ describe('tokens', () => {
     expect(() => fence.check(grant)).toThrow('too old');
   });
 
-  it('are exact beyond 2^53', async () => {
+  it('tokens are exact beyond 2^53', async () => {
     const world = new World();
     world.server.revision = 2n ** 63n - 2n;
     expect((await world.settled(world.pod('a').mutex().lock())).token).toBe(2n ** 63n - 1n);
   });
 
-  it.each(['v7', '0x10', '1e3', '-5', ' 5', '1'.repeat(21)])('are refused for the version "%s"', async (version) => {
-    const world = new World();
-    world.server.versionOf = () => version;
-    await expect(world.settled(world.pod('a').mutex().lock())).rejects.toMatchObject({
-      code: 'no-fencing',
-      message: expect.stringContaining(`"${version}"`),
-    });
-    await world.run(500);
-    expect(world.spec.holderIdentity).toBe('');
-  });
+  it.each(['v7', '0x10', '1e3', '-5', ' 5', '1'.repeat(21)])(
+    'lock fails with `no-fencing` if resourceVersion is "%s"',
+    async (version) => {
+      const world = new World();
+      world.server.versionOf = () => version;
+      await expect(world.settled(world.pod('a').mutex().lock())).rejects.toMatchObject({
+        code: 'no-fencing',
+        message: expect.stringContaining(`"${version}"`),
+      });
+      await world.run(500);
+      expect(world.spec.holderIdentity).toBe('');
+    },
+  );
 });

@@ -29,7 +29,7 @@ async function mutex(name: string, token = server.token, options: LeaseOptions =
   return new LeaseMutex(client, name, { ttlMs: 60_000, retryPeriodMs: 100, onError: () => {}, ...options });
 }
 
-/** Sends what an election must know the answers to, and returns those. */
+/** Sends each request whose response the election relies on, and returns the results by request name. */
 async function probe(send: (method: Method, lease?: LeaseObject) => Promise<Answer>, remove: () => unknown) {
   const answers: Record<string, unknown> = {};
   const ask = async (what: string, method: Method, metadata?: object, spec: object = {}): Promise<LeaseObject> => {
@@ -57,9 +57,12 @@ async function probe(send: (method: Method, lease?: LeaseObject) => Promise<Answ
   return answers;
 }
 
-/** The rounds of two rivals. In each, the leader is frozen or cut off until the other one leads. */
+/**
+ * A contest between our candidate and the Go candidate. In each round, the leader is frozen or partitioned until its
+ * rival takes over.
+ */
 class Contest {
-  /** By term of Go that had ended in a freeze: when the freeze began, and Go's last `renewTime`. */
+  /** For each Go term that ended in a freeze: when the freeze began, and the last `renewTime` that Go wrote. */
   readonly freezes = new Map<Term, { readonly at: number; readonly renewedAt: number }>();
   readonly faults = { 'ours frozen': 0, 'ours cut off': 0, 'Go frozen': 0, 'Go cut off': 0, short: 0 };
   readonly #random = seededRandom(1);
@@ -95,7 +98,7 @@ class Contest {
     this.faults[`${leader === this.#go ? 'Go' : 'ours'} ${fault}`]++;
   }
 
-  /** Until the leader has renewed, and the other side has said that its term is over. */
+  /** Waits until the leader has renewed and its rival has logged the end of its own term. */
   async untilRenewed(): Promise<void> {
     const renewTime = async () => ((await read('contest')) as Partial<LeaseObject>).spec?.renewTime;
     await expect.poll(renewTime).not.toBe(await renewTime());
@@ -103,7 +106,7 @@ class Contest {
     await expect.poll(() => leading().length === 1 && leading()[0] === this.leader).toBe(true);
   }
 
-  /** Shorter than the margin of Go, so that it must keep to its deadline all the same. */
+  /** Injects a fault shorter than the Go candidate's safety margin, so its deadline must still hold. */
   async #shortFault(): Promise<void> {
     await this.untilRenewed();
     const side = this.#random() < 0.5 ? this.#ours : this.#go;
@@ -120,7 +123,7 @@ if (isInstalled('kubernetes')) {
     beforeAll(async () => void (server = await startKubernetes()), 180_000);
     afterAll(() => server.stop());
 
-    it('get the answers that the server of the other tests gives', async () => {
+    it('the fake LeaseServer returns the same statuses as the real server', async () => {
       const model = new LeaseServer();
       const pathOf = (method: Method): string => (method === 'POST' ? LEASES : `${LEASES}/probe`);
       const real = await probe(
@@ -136,7 +139,7 @@ if (isInstalled('kubernetes')) {
       ).toEqual(real);
     });
 
-    it('are acquired, renewed and released with three verbs, and keep labels and strategy', async () => {
+    it('locking needs only get, create and update, and preserves labels and strategy', async () => {
       const given = { metadata: { name: 'kept', labels: { app: 'shop' } }, spec: { strategy: 'example.com/own' } };
       const created = (await server.request<LeaseObject>('POST', LEASES, given)).body;
       await (
@@ -151,7 +154,7 @@ if (isInstalled('kubernetes')) {
       });
     });
 
-    it('give a higher token after a delete, and the former holder learns of it', async () => {
+    it('after a delete, the next holder gets a higher token and the former holder loses its grant', async () => {
       const first = await (await mutex('deleted')).lock();
       await server.request('DELETE', `${LEASES}/deleted`);
       await using second = await (await mutex('deleted')).tryLock();
@@ -159,7 +162,7 @@ if (isInstalled('kubernetes')) {
       await expect.poll(() => first.signal.reason as unknown).toMatchObject({ code: 'session-lost' });
     });
 
-    it.each(VERBS)('name the rule to add when the verb %s is missing', async (verb) => {
+    it.each(VERBS)('the error names the RBAC rule to add when the verb %s is missing', async (verb) => {
       if (verb === 'update') await server.request('POST', LEASES, { metadata: { name: verb } });
       const token = await account(
         `no-${verb}`,
@@ -168,15 +171,16 @@ if (isInstalled('kubernetes')) {
       await expect((await mutex(verb, token)).lock()).rejects.toThrow(`resources: ["leases"], verbs: ["${verb}"]`);
     });
 
-    it('cannot be created in a namespace that is missing', async () => {
+    it('lock rejects if the namespace does not exist', async () => {
       const locking = (await mutex('jobs', server.token, { namespace: 'missing' })).lock();
       await expect(locking).rejects.toThrow('namespaces "missing" not found');
     });
 
-    // client-go has no way to know that it was frozen: it leads on after it wakes, until its renewals have failed for the renew deadline.
-    // So such a term counts until the freeze, and ours must begin a whole duration after its last renewal. All other terms count in full.
+    // client-go cannot detect a freeze: after waking, it keeps leading until its renewals have failed for the renew
+    // deadline. Such a term therefore counts only until the freeze, and our term must begin a full lease duration after
+    // Go's last renewal. All other terms count in full.
     it.runIf(isThorough)(
-      'never have two leaders in a contest with kube-controller-manager',
+      'there are never two leaders when competing with kube-controller-manager',
       { timeout: ROUNDS * 60_000 },
       async () => {
         await using ours = await startOurs(server, 'contest', await account('candidate', VERBS));

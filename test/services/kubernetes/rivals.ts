@@ -10,14 +10,14 @@ import { pause } from '../../e2e/process/pause.js';
 /** The duration of the Lease on both sides. */
 export const TTL_MS = 5000;
 
-/** When a process said that it led, by the wall clock of this machine. */
+/** A period during which a process claimed to be leader, in this machine's wall time. */
 export interface Term {
   readonly from: number;
   to: number;
   readonly token?: bigint;
 }
 
-/** A real process that contends for a Lease, through a relay of its own. It is started again when it ends. */
+/** A real process that competes for a Lease through its own relay. It is restarted whenever it exits. */
 export class Rival implements AsyncDisposable {
   readonly terms: Term[] = [];
   readonly relay: Relay;
@@ -34,7 +34,7 @@ export class Rival implements AsyncDisposable {
     this.#run();
   }
 
-  /** Stops the process by SIGSTOP, or silences its relay. Resolves with the function that ends the fault. */
+  /** Freezes the process with SIGSTOP, or stalls its relay. Resolves with a function that heals the fault. */
   async disturb(fault: 'frozen' | 'cut off'): Promise<() => unknown> {
     if (fault === 'frozen') return pause(this.#process.pid!);
     this.relay.stall();
@@ -83,7 +83,7 @@ export async function startOurs({ port, ca }: KubernetesServer, name: string, to
   });
 }
 
-/** Starts kube-controller-manager, whose log has its terms. It ends when it has lost the Lease. */
+/** Starts kube-controller-manager and reads its terms from its log. The process exits when it loses the Lease. */
 export async function startGo(server: KubernetesServer, name: string): Promise<Rival> {
   const relay = await Relay.open(server.port);
   const args = [

@@ -4,13 +4,16 @@ import { refusal } from './api-server.js';
 import { GoCandidate } from './go-candidate.js';
 import { World, type Fate, type Pod } from './world.js';
 
-/** Holders of ours and a candidate in Go, with pauses, cuts, late and lost messages, and clocks that differ. */
+/**
+ * Simulates our candidates and a client-go candidate under pauses, partitions, delayed and lost messages, and clock
+ * drift.
+ */
 export class Simulation extends World {
   readonly problems: string[] = [];
-  /** When each term began, and whose it was. */
+  /** The holder and start time of each term. */
   readonly terms: string[] = [];
   readonly #pods: Pod[] = [];
-  /** By name: whether a process is still entitled to the Lease. */
+  /** Maps a process name to a check of whether that process is still entitled to the Lease. */
   readonly #holders = new Map<string, () => boolean>();
   #token = 0n;
   #isCalm = false;
@@ -62,7 +65,7 @@ export class Simulation extends World {
       () => (pod.pause(), later(() => pod.resume())),
       cutOff,
       () => {
-        // The answer to a write is slow, and is the last one for a while.
+        // Delay the response to the next write, then partition the pod.
         const answerMs = this.random() * 5000;
         pod.fateOf = ({ method }) => {
           if (method !== 'PUT') return {};
@@ -91,11 +94,14 @@ export class Simulation extends World {
     void go.run(this.random, () => {
       if (go.terms > terms) this.terms.push(`go ${this.clock.now()}`);
       terms = go.terms;
-      this.#begin('go', () => pod.now() < go.entitledUntil - 150); // less the drift of the clocks
+      this.#begin('go', () => pod.now() < go.entitledUntil - 150); // minus the clock drift
     });
   }
 
-  /** Work is entitled until it has stopped, but at most for the margin after its deadline, less the drift of the clocks. */
+  /**
+   * Work is entitled to the Lease until it stops, but at most until its deadline plus the safety margin, minus the
+   * clock drift.
+   */
   async #work(name: string, pod: Pod, ttlMs: number, grant: Grant, workMs: number): Promise<void> {
     if (grant.token <= this.#token) this.problems.push(`the token ${grant.token} of ${name} follows ${this.#token}`);
     this.#token = grant.token;
@@ -111,13 +117,13 @@ export class Simulation extends World {
     const election = pod.election({ ttlMs });
     void election.run((grant) => this.#work(name, pod, ttlMs, grant, Infinity));
     const resign = (): void => {
-      election.resign().catch(() => {}); // slow work outlasts it
+      election.resign().catch(() => {}); // times out if the work is slow to stop
       pod.after(this.random() * 60_000, resign);
     };
     resign();
   }
 
-  /** Two callers in one process, which also give up. */
+  /** Starts two callers that share one mutex and sometimes time out. */
   #startMutex(name: string): void {
     const [pod, ttlMs] = [this.#join(name), this.#pick([3000, 15_000])];
     const mutex = pod.mutex({ ttlMs });

@@ -5,7 +5,7 @@ import { Simulation } from './simulation-fixtures.js';
 const SEEDS = Number(process.env['SEEDS'] ?? budget(1, 100));
 
 it(
-  'never has two holders, gives growing tokens, and has a holder after the faults',
+  'a Lease never has two holders, its tokens increase, and it has a holder once faults stop',
   { timeout: 120_000 + SEEDS * 3000 },
   async () => {
     const terms = { ours: 0, go: 0 };

@@ -6,18 +6,18 @@ import type { Clock } from '../../../src/entries/core.js';
 import { SimulatedProcess } from '../coordination/simulated-process.js';
 import { LeaseServer, refusal, type Answer, type LeaseObject, type Method } from './api-server.js';
 
-/** What becomes of a request. `Infinity` for a time loses the message. */
+/** How the network delivers a request. A delay of `Infinity` drops the message. */
 export interface Fate {
   readonly requestMs?: number;
   readonly answerMs?: number;
-  /** Answered in place of the server. */
+  /** If set, this response is returned and the request never reaches the server. */
   readonly answer?: Answer;
 }
 
 export interface Sent {
   readonly method: Method;
   readonly body: LeaseObject | undefined;
-  /** By the clock of the world. */
+  /** The send time, on the world's clock. */
   readonly at: number;
   readonly signal: AbortSignal | undefined;
 }
@@ -26,7 +26,7 @@ export interface Sent {
 export const forbidden = (verb: string): Answer =>
   refusal(403, 'Forbidden', `User "system:serviceaccount:default:app" cannot ${verb} resource "leases"`);
 
-/** The real client, on a function that plays the network. */
+/** Creates the real client on top of a function that fakes the network. */
 export function clientOn(clock: Clock, exchange: (request: ApiRequest) => Promise<Answer>): KubernetesClient {
   async function send(request: ApiRequest): Promise<ApiResponse> {
     const { status, body } = await exchange(request);
@@ -40,7 +40,7 @@ export function clientOn(clock: Clock, exchange: (request: ApiRequest) => Promis
   return new KubernetesClient({ url: 'https://api.invalid', namespace: 'default', connection, clock, ...limits });
 }
 
-/** A process, its clock, and its way to the API server. */
+/** A simulated process with its own clock and its own connection to the API server. */
 export class Pod extends SimulatedProcess {
   readonly client = clientOn(this, ({ method, body, signal }) =>
     this.exchange(method as Method, body === undefined ? undefined : (JSON.parse(body) as LeaseObject), signal),
@@ -48,7 +48,7 @@ export class Pod extends SimulatedProcess {
   readonly sent: Sent[] = [];
   readonly errors: Error[] = [];
   fateOf: (request: Sent) => Fate = () => ({});
-  /** How far its wall clock is ahead. */
+  /** How far the pod's wall clock runs ahead. */
   wallOffsetMs = 0;
   readonly #name: string;
   readonly #world: World;
@@ -71,13 +71,13 @@ export class Pod extends SimulatedProcess {
     return new LeaseMutex(this.client, 'jobs', this.#options(options));
   }
 
-  /** Gives the next request with this method another fate. */
+  /** Overrides the delivery of the next request with this method. */
   once(method: Method, fate: Fate): void {
     const usual = this.fateOf;
     this.fateOf = (request) => (request.method === method ? ((this.fateOf = usual), fate) : usual(request));
   }
 
-  /** A request that was given up may still arrive. */
+  /** Sends a request. An aborted request may still reach the server. */
   exchange(method: Method, body?: LeaseObject, signal?: AbortSignal): Promise<Answer> {
     const { clock, server } = this.#world;
     const request = { method, body, at: clock.now(), signal };
@@ -129,7 +129,7 @@ export class World {
     }
   }
 
-  /** Moves time until a promise is settled. */
+  /** Advances the clock until the promise settles. */
   async settled<Result>(promise: Promise<Result>): Promise<Result> {
     const { isSettled } = watch(promise);
     await this.until(isSettled);
@@ -137,7 +137,7 @@ export class World {
   }
 }
 
-/** Tells whether a promise is settled, and takes its rejection. */
+/** Tracks whether a promise has settled, and marks its rejection as handled. */
 export function watch(promise: Promise<unknown>): { readonly isSettled: () => boolean } {
   let isSettled = false;
   const settle = (): void => void (isSettled = true);

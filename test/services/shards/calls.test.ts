@@ -11,7 +11,7 @@ const service = defineService('rooms', { say: method(values), read: method({ ...
 
 class Rooms extends World {
   readonly network = new MemoryNetwork();
-  /** The process of each call of a handler. */
+  /** The id of the process that handled each call, in order. */
   readonly handled: string[] = [];
   handle: (input: unknown, call: KeyedCall, id: string) => unknown = (_, __, id) => id;
 
@@ -51,7 +51,7 @@ describe.each(['a', 'gateway'])('a call from %s', (from) => {
     if (from === 'a') expect(output).not.toContain(lines);
   });
 
-  it('holds up a handover, and the next one waits for the new owner', async () => {
+  it('a running call delays a handover, and the next call waits for the new owner', async () => {
     const { world, rooms, key } = await scene();
     const done = deferred<string>();
     world.handle = (_, __, id) => (id === 'a' ? done.promise : id);
@@ -67,7 +67,7 @@ describe.each(['a', 'gateway'])('a call from %s', (from) => {
     expect(world.handled).toEqual(['a', 'b']);
   });
 
-  it('is unknown when a move cuts it, and is repeated only if it is idempotent', async () => {
+  it('a call interrupted by a move is retried if idempotent, and otherwise has an unknown outcome', async () => {
     const { world, rooms, key } = await scene();
     world.handle = (_, __, id) => (id === 'a' ? never() : id);
     const calls = Promise.allSettled([rooms.say(key, 1), rooms.read(key, 2)]);
@@ -78,7 +78,7 @@ describe.each(['a', 'gateway'])('a call from %s', (from) => {
     expect(world.handled).toEqual(['a', 'a', 'b']);
   });
 
-  it('is not repeated after an error of its handler', async () => {
+  it('a call is not retried after its handler throws', async () => {
     const { world, a, rooms, key } = await scene();
     const elsewhere = await world.join('other', { name: 'other', owns: false });
     const failures = [
@@ -93,7 +93,7 @@ describe.each(['a', 'gateway'])('a call from %s', (from) => {
     expect([world.handled.length, a.shards.status().owned.length]).toEqual([3, 4]);
   });
 
-  it('ends at its deadline and with its signal, also for the handler', async () => {
+  it("a timeout or abort rejects the call and aborts the handler's signal", async () => {
     const { world, rooms, key } = await scene();
     const [signals, controller] = [[] as AbortSignal[], new AbortController()];
     world.handle = (_, { context }) => (signals.push(context.signal), never());
@@ -107,8 +107,8 @@ describe.each(['a', 'gateway'])('a call from %s', (from) => {
   });
 });
 
-describe('calls for keys', () => {
-  it('wait for the first owner, and fail without an effect when none comes', async () => {
+describe('calls routed by key', () => {
+  it('a call waits for the first owner, and times out with outcome `failed` if there is none', async () => {
     const world = new Rooms();
     const { rooms } = await world.gateway();
     const timeout = { code: 'timeout', outcome: 'failed' };
@@ -118,7 +118,7 @@ describe('calls for keys', () => {
     expect(await world.settled(call)).toBe('a');
   });
 
-  it('are refused by a former owner, which forwards nothing, and the caller does not spin', async () => {
+  it('a former owner rejects calls without forwarding them, and the caller backs off', async () => {
     const world = new Rooms();
     const [a, behind] = [await world.start('a'), world.openCuttable()];
     const { rooms, key, transport } = await world.gateway(behind.store);
@@ -135,7 +135,7 @@ describe('calls for keys', () => {
     expect([await world.settled(call), world.handled]).toEqual(['b', ['b']]);
   });
 
-  it('are unknown if a crash cuts them; later and idempotent ones reach the next owner', async () => {
+  it("a crash leaves a call's outcome unknown; later and idempotent calls reach the next owner", async () => {
     const world = new Rooms();
     const crashing = world.openCuttable();
     const a = await world.start('a', crashing.store);
@@ -150,7 +150,7 @@ describe('calls for keys', () => {
     expect(await world.settled(cut)).toMatchObject([{ reason: { outcome: 'unknown' } }, { value: 'b' }]);
   });
 
-  it('stay unknown when a repeated one finds no owner, and reach a handler three times at most', async () => {
+  it('an idempotent call runs at most three times, and stays `unknown` if a retry finds no owner', async () => {
     const world = new Rooms();
     await world.start('a');
     const { rooms, key } = await world.gateway();
@@ -162,7 +162,7 @@ describe('calls for keys', () => {
     expect(await world.rejection(rooms.read(key, 1, { timeoutMs: 1000 }))).toMatchObject(timeout);
   });
 
-  it('give no answer from a process that was frozen meanwhile', async () => {
+  it('runOwned discards the result if the process was frozen during the call', async () => {
     const world = new Rooms();
     const frozen = world.openPausing();
     const { shards } = await world.start('a', frozen.store);
@@ -171,7 +171,7 @@ describe('calls for keys', () => {
     await expect(call).rejects.toMatchObject({ code: 'shard-moved', outcome: 'unknown' });
   });
 
-  it('do not deadlock when A calls B calls A, also during a handover', async () => {
+  it('nested calls from A to B to A do not deadlock, even during a handover', async () => {
     const world = new Rooms();
     const { rooms, shards, key } = await world.start('a');
     const begin = deferred();
@@ -189,7 +189,7 @@ describe('calls for keys', () => {
     expect(await world.settled(rooms.say(key, ['B', key]))).toBe('end');
   });
 
-  it('keep a room in memory as the guide shows: nothing is lost by a move, or by a write that fails', async () => {
+  it("the guide's in-memory chat room loses no data on a shard move or a failed write", async () => {
     const world = new Rooms();
     const store = world.open();
     const memory = new WeakMap<OwnedShard, Map<string, Promise<string[]>>>();
@@ -213,7 +213,7 @@ describe('calls for keys', () => {
     expect([(await store.get(`rooms/${key}`))!.text, loads]).toEqual(['["1","2","3","4","5"]', 3]);
   });
 
-  it('end with their client while they wait', async () => {
+  it('closing the client rejects waiting calls', async () => {
     const { rooms, client } = await new Rooms().gateway();
     const call = rooms.say('key', 1).catch((error: unknown) => error);
     await client.close();
@@ -221,7 +221,7 @@ describe('calls for keys', () => {
     await expect(rooms.say('key', 1)).rejects.toMatchObject({ code: 'closed' });
   });
 
-  it('refuse wrong keys, streams, and shards whose id is not that of the transport', async () => {
+  it('rejects invalid keys, streaming methods, and a shards id that differs from the transport id', async () => {
     const world = new Rooms();
     const { rooms, shards, client } = await world.start('a');
     for (const key of ['', undefined, '\ud800', 'k'.repeat(256)])
@@ -249,7 +249,7 @@ it('a client runs its middleware once around a call', async () => {
   expect(await world.settled(client.service(service).say(key, 1))).toEqual(['a']);
 });
 
-it('a repeated call ends with the very reason of its signal', async () => {
+it("aborting a retried call rejects with the signal's exact reason", async () => {
   const world = new Rooms();
   const { rooms, key } = await world.start('a');
   const caller = new AbortController();

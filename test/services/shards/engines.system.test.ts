@@ -42,7 +42,7 @@ async function untilOwned(shards: Shards, count: number): Promise<void> {
 }
 
 it.each(Object.keys(engines).filter((name) => name === 'embedded' || isInstalled(name as EngineName)))(
-  `${COUNT} shards on %s are taken, shared and handed back, with no needless move`,
+  `${COUNT} shards on %s are acquired, rebalanced and handed back without needless moves`,
   async (engine) => {
     const open = await engines[engine]!();
     let [starts, writes, since] = [0, 0, performance.now()];
@@ -75,7 +75,7 @@ it.each(Object.keys(engines).filter((name) => name === 'embedded' || isInstalled
   },
 );
 
-it('calls over TCP find their owners by the store, and none fails while members come and go', async () => {
+it('calls over TCP find their owners through the store, and none fails as members join and leave', async () => {
   await using store = memoryStore();
   const service = defineService('rooms', { say: method({ input: type<number>(), output: type<string>() }) });
   const [layout, heard] = [{ name: 'rooms', count: 8 }, [] as number[]];

@@ -15,14 +15,14 @@ function hold(run: () => unknown = () => {}) {
   return { ...rules, session, holding };
 }
 
-describe('a held shard', () => {
+describe('ShardOwnership', () => {
   it('aborts both signals at once when its session is lost', () => {
     const { session, holding } = hold();
     session.abort('lost');
     expect([holding.owned.signal.reason, holding.owned.releasing.reason]).toEqual(['lost', 'lost']);
   });
 
-  it('does not start when it is released at once, and is invalid afterwards', async () => {
+  it('never calls `run` if released immediately, and is invalid afterwards', async () => {
     const { run, holding } = hold(vi.fn());
     holding.release();
     await holding.ended;
@@ -30,18 +30,21 @@ describe('a held shard', () => {
     expect(holding.owned.requireValid).toThrow();
   });
 
-  it('does not pass on the refusal of another shard as its own, since the call has begun', async () => {
+  it("marks a handler's `not-owner` error as outcome `unknown`, since the call has started", async () => {
     const refusal = new QuorateError('not-owner', 'elsewhere', { outcome: 'failed' });
     await expect(hold().holding.call(() => Promise.reject(refusal))).rejects.toMatchObject({ outcome: 'unknown' });
   });
 
-  it.each([true, false])('reports an error during its release unless the release is its cause: %s', async (isCause) => {
-    const work = deferred();
-    const { holding, clock, report } = hold(() => work.promise);
-    await clock.run(1);
-    holding.release();
-    work.reject(new Error('stopped', isCause ? { cause: holding.owned.releasing.reason } : {}));
-    await holding.ended;
-    expect(report).toHaveBeenCalledTimes(isCause ? 0 : 1);
-  });
+  it.each([true, false])(
+    'reports an error during release unless the release caused it (caused by release: %s)',
+    async (isCause) => {
+      const work = deferred();
+      const { holding, clock, report } = hold(() => work.promise);
+      await clock.run(1);
+      holding.release();
+      work.reject(new Error('stopped', isCause ? { cause: holding.owned.releasing.reason } : {}));
+      await holding.ended;
+      expect(report).toHaveBeenCalledTimes(isCause ? 0 : 1);
+    },
+  );
 });

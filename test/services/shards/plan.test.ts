@@ -12,7 +12,7 @@ const countOf = (owners: Owners, member: string): number => owners.filter((owner
 const moved = (from: Owners, to: Owners): Owners => from.filter((owner, shard) => owner !== to[shard]);
 
 describe('plan', () => {
-  it('gives all shards to members, evenly within one, whatever their order', () => {
+  it('assigns all shards evenly (within one), regardless of member order', () => {
     fc.assert(
       fc.property(anyOwners, anyMembers, (owners, members) => {
         const planned = plan(owners, members);
@@ -24,7 +24,7 @@ describe('plan', () => {
     );
   });
 
-  it('moves only the smaller share to a member that joins, and only the shards of one that leaves', () => {
+  it('moves only a minimal share to a joining member, and only the shards of a leaving member', () => {
     fc.assert(
       fc.property(anyOwners, anyMembers, fc.constantFrom('0', 'z'), (owners, members, joining) => {
         const before = plan(owners, members);
@@ -36,7 +36,7 @@ describe('plan', () => {
     );
   });
 
-  it('stays the same at each step towards it, in any order, so no shard moves twice', () => {
+  it('returns the same plan after each step towards it, so no shard moves twice', () => {
     fc.assert(
       fc.property(anyOwners, anyMembers, fc.infiniteStream(fc.nat()), (start, members, choices) => {
         const [owners, goal] = [[...start], plan(start, members)];
@@ -51,7 +51,7 @@ describe('plan', () => {
     );
   });
 
-  it('plans nothing without members', () => {
+  it('leaves all shards unassigned when there are no members', () => {
     expect(plan(['a', undefined], [])).toEqual([undefined, undefined]);
   });
 });

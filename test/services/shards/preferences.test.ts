@@ -11,7 +11,7 @@ import { World } from './world.js';
 
 const fail = () => Promise.reject(new Error('no disk'));
 
-describe('failures', () => {
+describe('ShardFailures', () => {
   function open() {
     const clock = new VirtualClock();
     const failures = new ShardFailures(clock);
@@ -30,9 +30,9 @@ describe('failures', () => {
     [[0, 5000], Infinity],
     [[0, 1, 59_999], 60_000],
     [[0, 1, 60_000], Infinity],
-  ])('with the gaps %j decline a shard for %d ms', (gaps, ms) => expect(open()(gaps)).toBe(ms));
+  ])('failures at intervals of %j decline a shard for %d ms', (gaps, ms) => expect(open()(gaps)).toBe(ms));
 
-  it('double the pause up to a limit, until a minute passes without one', () => {
+  it('doubles the backoff up to a limit, and resets it after a minute without failures', () => {
     const failAfter = open();
     const pauses = [0, 1, 2, 4, 8, 9].map((minutes, at) => failAfter([minutes * 60_000, 1, 5000], at % 2) / 60_000);
     expect(pauses).toEqual([1, 2, 4, 8, 8, 1]);
@@ -42,11 +42,16 @@ describe('failures', () => {
 it.each<[string, string, (Partial<Preferences> | undefined)[], string]>([
   ['shares declined shards among the others', 'aabbcc', [{ declines: { 0: 1, 1: 1 } }, {}, {}], 'bcbbcc'],
   ['leaves a declined shard where it runs', 'cabbcc', [{ declines: { 0: 1 } }, {}, {}], 'cabbcc'],
-  ['returns a shard that all decline to the first', 'aaab', [{ declines: { 2: 9 } }, { declines: { 2: 1 } }], 'aabb'],
-  ['ignores preferences beside release 0.2.0', 'aabb', [{ declines: { 0: 1 } }, undefined], 'aabb'],
-  ['spreads if all ask for it', 'b', [{ spreads: true }, { spreads: true }], 'a'],
-  ['does not spread if only some ask for it', 'b', [{ spreads: true }, {}], 'b'],
-  ['gives the shards of a leaving member to a waiting one', 'aazz', [{}, { waits: true }], 'aabb'],
+  [
+    'assigns a shard that all members decline to the member that declined first',
+    'aaab',
+    [{ declines: { 2: 9 } }, { declines: { 2: 1 } }],
+    'aabb',
+  ],
+  ['ignores preferences while a member runs release 0.2.0', 'aabb', [{ declines: { 0: 1 } }, undefined], 'aabb'],
+  ['spreads shards if all members ask for spreading', 'b', [{ spreads: true }, { spreads: true }], 'a'],
+  ['does not spread shards if only some members ask for spreading', 'b', [{ spreads: true }, {}], 'b'],
+  ['assigns the shards of a leaving member to a waiting member', 'aazz', [{}, { waits: true }], 'aabb'],
 ])('the plan %s', (_, owners, all, planned) => {
   const members = all.map((some, at) => ({
     term: 'abc'[at]!,
@@ -56,7 +61,7 @@ it.each<[string, string, (Partial<Preferences> | undefined)[], string]>([
 });
 
 describe('shards', () => {
-  it('leave a process in which they fail, and return when it has recovered', async () => {
+  it('shards move off a process on which they fail, and return once it recovers', async () => {
     const world = new World();
     const a = await world.join('a', { run: () => world.clock.now() < 10_000 && fail() });
     const b = await world.join('b');
@@ -66,7 +71,7 @@ describe('shards', () => {
     expect(a.status().owned).toHaveLength(2);
   });
 
-  it('stay where they are beside one that fails everywhere', async () => {
+  it('healthy shards do not move when another shard fails on every process', async () => {
     const world = new World();
     const started = new Set<number>();
     const run = ({ shard }: OwnedShard) => (started.add(shard), shard === 1 && fail());
@@ -77,7 +82,7 @@ describe('shards', () => {
     expect([...started]).toEqual([1]);
   });
 
-  it('move once each in a rolling deploy with joinDelayMs, and are shared after the delay', async () => {
+  it('with joinDelayMs, a rolling deploy moves each shard once, and rebalances after the delay', async () => {
     const world = new World();
     let moves = 0;
     const old = await Promise.all([...'abcd'].map((id) => world.join(id, { count: 40 })));
@@ -94,7 +99,7 @@ describe('shards', () => {
   });
 });
 
-describe('partitions of groups', () => {
+describe('consumer group partitions', () => {
   function memberOf({ clock }: World, id: string): GroupMember {
     return { id, ttlMs: 3000, drainMs: 0, report() {}, run: ({ releasing }) => pause(clock, Infinity, releasing) };
   }
@@ -103,7 +108,7 @@ describe('partitions of groups', () => {
     ['unavailable', 'b'],
     ['trimmed', 'a'],
     ['foreign-position', 'a'],
-  ] as const)('that keep failing with %s in a end up in %s', async (code, owner) => {
+  ] as const)('a partition that keeps failing with %s on member a ends up on member %s', async (code, owner) => {
     const world = new World();
     const groups = storeGroups(world.open());
     const run = () => Promise.reject(new QuorateError(code, 'failed'));
@@ -114,7 +119,7 @@ describe('partitions of groups', () => {
     expect((await groups.get(infoOf(1), 'g')).partitions).toMatchObject([{ owner }]);
   });
 
-  it('spread over the processes if each group has one', async () => {
+  it('single-partition groups are spread across the processes', async () => {
     const world = new World();
     const names = [...'abcdefghijklmnopqrstuvwxyz'];
     for (const id of 'ab') {

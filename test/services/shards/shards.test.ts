@@ -5,8 +5,8 @@ import { openShards, type OwnedShard, type ShardsOptions } from '../../../src/en
 import { shardOf } from '../../../src/services/shards/layout.js';
 import { keyIn, never, World } from './world.js';
 
-describe('shards', () => {
-  it('are taken, shared and handed back while the clock stands still', async () => {
+describe('openShards', () => {
+  it('acquires, rebalances and hands back shards without waiting for any timer', async () => {
     const world = new World();
     const a = await world.join('a', { address: 'a:1' });
     for await (const { owned } of a.watch()) if (owned.length === 4) break;
@@ -23,7 +23,7 @@ describe('shards', () => {
     expect(world.errors).toEqual([]);
   });
 
-  it('start at the new owner only when `run` has returned at the old one, with a higher token', async () => {
+  it('starts a shard on its new owner, with a higher token, only after the old `run` returns', async () => {
     const world = new World();
     const done = deferred();
     const a = await world.join('a', { run: () => done.promise });
@@ -40,7 +40,7 @@ describe('shards', () => {
     expect(world.errors).toEqual([]);
   });
 
-  it('move after drainMs when `run` hangs, and say so', async () => {
+  it('moves a shard after drainMs if `run` hangs, and reports a timeout', async () => {
     const world = new World();
     const a = await world.join('a', { run: never, count: 1 });
     await world.has(a, 1);
@@ -51,7 +51,7 @@ describe('shards', () => {
     expect(world.errors).toMatchObject([{ code: 'timeout' }]);
   });
 
-  it('take no work when `run` has thrown, rest, and begin again with a new token', async () => {
+  it('backs off when `run` throws, then restarts the shard with a new token', async () => {
     const world = new World();
     const [runs, bug] = [[] as OwnedShard[], new Error('a bug')];
     const a = await world.join('a', { count: 1, run: (shard) => (runs.push(shard), Promise.reject(bug)) });
@@ -59,10 +59,10 @@ describe('shards', () => {
     expect([runs.length, a.owned(0), world.errors]).toEqual([1, undefined, [bug]]);
     await world.run(200);
     expect(runs[1]!.token).toBeGreaterThan(runs[0]!.token);
-    await a.close(); // does not wait for the rest
+    await a.close(); // does not wait for the backoff
   });
 
-  it('do not report a `run` that ends by its signal', async () => {
+  it('does not report a `run` that throws because its signal aborted', async () => {
     const world = new World();
     const wrapped = (cause: unknown) => Promise.reject(new Error('aborted', { cause }));
     const run = ({ shard, releasing }: OwnedShard) =>
@@ -73,7 +73,7 @@ describe('shards', () => {
     expect(world.errors).toEqual([]);
   });
 
-  it('come back when the member that they were handed to has crashed', async () => {
+  it('takes shards back when the member that they were handed to crashes', async () => {
     const world = new World();
     const done = deferred();
     const a = await world.join('a', { run: () => done.promise });
@@ -86,7 +86,7 @@ describe('shards', () => {
     await world.has(a, 4);
   });
 
-  it('take no work in a process that was frozen, before any of its timers has fired', async () => {
+  it('rejects work after a process freeze, before any timer has fired', async () => {
     const world = new World();
     const frozen = world.openPausing();
     const a = await world.join('a', {}, frozen.store);
@@ -100,7 +100,7 @@ describe('shards', () => {
     await world.has(a, 4);
   });
 
-  it('are lost at once when their key is deleted', async () => {
+  it('loses a shard immediately when its owner key is deleted', async () => {
     const world = new World();
     const a = await world.join('a');
     await world.has(a, 4);
@@ -110,7 +110,7 @@ describe('shards', () => {
     expect(old.signal.reason).toMatchObject({ code: 'not-held' });
   });
 
-  it('never start under a key that was given back, though the watch still shows it', async () => {
+  it('never starts a shard under a released key, even if the watch still shows the key', async () => {
     const world = new World();
     const [client, late] = [world.client(), [] as (() => unknown)[]];
     const arrival = deferred();
@@ -139,7 +139,7 @@ describe('shards', () => {
     await world.has(a, 2);
   });
 
-  it('tell processes apart that have the same id and the same random numbers', async () => {
+  it('distinguishes processes that have the same id and the same random numbers', async () => {
     const world = new World();
     const join = () => world.join('twin', {}, createStore(world.client(), { random: () => 0.5 }));
     const twins = [await join(), await join()];
@@ -147,13 +147,13 @@ describe('shards', () => {
     expect(twins.flatMap((twin) => twin.status().owned).sort()).toEqual([0, 1, 2, 3]);
   });
 
-  it('ignore a member that they did not write', async () => {
+  it('ignores a malformed member key', async () => {
     const world = new World();
     await world.open().put('shards/rooms/members/x', 'null');
     await world.has(await world.join('a'), 4);
   });
 
-  it('end with their store, and so do calls that wait', async () => {
+  it('stops its shards and rejects waiting calls when the store closes', async () => {
     const world = new World();
     const store = world.open();
     const a = await world.join('a', {}, store);
@@ -169,7 +169,7 @@ describe('shards', () => {
   });
 });
 
-describe('the layout', () => {
+describe('the shard layout', () => {
   it('puts a key into the same shard in every version', () => {
     expect(['hello', 'The quick brown fox jumps over the lazy dog'].map((key) => shardOf(key, 1024))).toEqual([
       0x248bfa47 % 1024,
@@ -177,7 +177,7 @@ describe('the layout', () => {
     ]);
   });
 
-  it.each([true, false])('refuses another count or hash, with owns: %s', async (owns) => {
+  it.each([true, false])('rejects a different shard count or hash (owns: %s)', async (owns) => {
     const world = new World();
     await world.join('a');
     await expect(world.join('b', { count: 5, owns })).rejects.toMatchObject({ code: 'layout-differs' });
@@ -185,7 +185,7 @@ describe('the layout', () => {
     await expect(world.join('b', { name: 'new', owns })).rejects.toMatchObject({ code: 'layout-differs' });
   });
 
-  it('stops a member under which it is replaced', async () => {
+  it('a running member stops when the layout is replaced', async () => {
     const world = new World();
     const a = await world.join('a');
     await world.has(a, 4);
@@ -206,14 +206,14 @@ describe('the layout', () => {
     { drainMs: -1 },
     { run: 1 as never },
     { owns: 'no' as never },
-  ])('is not written for %j', async (wrong) => {
+  ])('openShards rejects %j without writing the layout', async (wrong) => {
     const store = memoryStore();
     const refusal = { code: 'invalid-option', message: expect.stringContaining(Object.keys(wrong)[0]!) };
     await expect(openShards(store, { name: 'a', count: 1, ...wrong })).rejects.toMatchObject(refusal);
     expect((await store.list('')).entries).toEqual([]);
   });
 
-  it('needs unsafe on a store without fencing', async () => {
+  it('openShards requires `unsafe` on a store without fencing', async () => {
     const world = new World();
     const store = world.open({ caps: { ...world.client().caps, fencing: 'none' } });
     await expect(world.join('a', {}, store)).rejects.toMatchObject({ code: 'no-fencing' });
@@ -222,7 +222,7 @@ describe('the layout', () => {
 });
 
 describe('ownerOf', () => {
-  it('waits for an owner in a process that takes no shards', async () => {
+  it('waits for an owner when called from a process with `owns: false`', async () => {
     const world = new World();
     const gateway = await world.join('g', { owns: false });
     const timeout = { code: 'timeout', outcome: 'failed', message: expect.stringContaining('no process takes') };
@@ -234,7 +234,7 @@ describe('ownerOf', () => {
     await expect(gateway.ownerOf(7 as never)).rejects.toMatchObject({ code: 'invalid-option' });
   });
 
-  it('does not name this process while it hands the shard over', async () => {
+  it('does not return this process while it is handing the shard over', async () => {
     const world = new World();
     const a = await world.join('a', { run: never });
     await world.has(a, 4);
@@ -243,7 +243,7 @@ describe('ownerOf', () => {
     expect(await world.settled(a.ownerOf(keyIn(a, 3)))).toMatchObject({ id: 'b' });
   });
 
-  it('does not name a crashed process that had this address', async () => {
+  it('does not return a crashed process that had the same address', async () => {
     const world = new World();
     const crashing = world.openCuttable();
     await world.has(await world.join('old', { address: 'host:1' }, crashing.store), 4);
@@ -253,7 +253,7 @@ describe('ownerOf', () => {
   });
 });
 
-it('a shard is given back only after the last of three calls, and takes no new one meanwhile', async () => {
+it('a shard is released only after all running calls finish, and accepts no new calls meanwhile', async () => {
   const world = new World();
   const a = await world.join('a', { count: 1 });
   await world.has(a, 1);
@@ -270,7 +270,7 @@ it('a shard is given back only after the last of three calls, and takes no new o
   await closing;
 });
 
-it('a process forgets the members and owners that left while it was cut off', async () => {
+it('a process drops the members and owners that left while it was disconnected', async () => {
   const world = new World();
   const a = await world.join('a');
   const { store, cut, mend } = world.openCuttable();
@@ -283,35 +283,32 @@ it('a process forgets the members and owners that left while it was cut off', as
   expect(observer.status()).toEqual({ members: [], owners: [null, null, null, null], owned: [] });
 });
 
-it('of three processes that start at once with different counts, one opens', async () => {
+it('only one of three processes that start concurrently with different shard counts succeeds', async () => {
   const world = new World();
   const results = await Promise.allSettled([3, 5, 7].map((count) => world.join(`${count}`, { count })));
   const refused = { reason: { code: 'layout-differs' } };
   expect(results).toMatchObject([{ status: 'fulfilled' }, refused, refused]);
 });
 
-it.each(['put', 'delete'] as const)(
-  'a %s of an owner key that arrives late leaves the next owner alone',
-  async (call) => {
-    const world = new World();
-    const client = world.client();
-    const late: Record<typeof call, (() => Promise<unknown>)[]> = { put: [], delete: [] };
-    const noted = <Result>(kind: typeof call, key: string, send: () => Promise<Result>): Promise<Result> => {
-      if (key.includes('/owners/')) late[kind].push(send);
-      return send();
-    };
-    const store = world.open({
-      put: (key, value, conditions) => noted('put', key, () => client.put(key, value, conditions)),
-      delete: (key, conditions) => noted('delete', key, () => client.delete(key, conditions)),
-    });
-    await world.has(await world.join('a', {}, store), 4);
-    await world.has(await world.join('b'), 2);
-    const before = await client.list('');
-    expect(late[call].length).toBeGreaterThanOrEqual(2);
-    await Promise.allSettled(late[call].map((send) => send()));
-    expect((await client.list('')).revision).toBe(before.revision);
-  },
-);
+it.each(['put', 'delete'] as const)('a delayed %s of an owner key does not affect the next owner', async (call) => {
+  const world = new World();
+  const client = world.client();
+  const late: Record<typeof call, (() => Promise<unknown>)[]> = { put: [], delete: [] };
+  const noted = <Result>(kind: typeof call, key: string, send: () => Promise<Result>): Promise<Result> => {
+    if (key.includes('/owners/')) late[kind].push(send);
+    return send();
+  };
+  const store = world.open({
+    put: (key, value, conditions) => noted('put', key, () => client.put(key, value, conditions)),
+    delete: (key, conditions) => noted('delete', key, () => client.delete(key, conditions)),
+  });
+  await world.has(await world.join('a', {}, store), 4);
+  await world.has(await world.join('b'), 2);
+  const before = await client.list('');
+  expect(late[call].length).toBeGreaterThanOrEqual(2);
+  await Promise.allSettled(late[call].map((send) => send()));
+  expect((await client.list('')).revision).toBe(before.revision);
+});
 
 it('each of three watches sees a change, and ends on close', async () => {
   const world = new World();
@@ -331,14 +328,14 @@ it('each of three watches sees a change, and ends on close', async () => {
 it.each([
   ['owners/0', 'not JSON'],
   ['notes/0', '{"id":"x","term":"t"}'],
-])('the key %s with the value %s names no owner', async (key, value) => {
+])('the key %s with the value %s is not treated as an owner', async (key, value) => {
   const world = new World();
   await world.open().put(`shards/rooms/${key}`, value);
   const shards = await world.join('a', { count: 1, owns: false });
   await expect(world.settled(shards.ownerOf('k', { timeoutMs: 100 }))).rejects.toMatchObject({ code: 'timeout' });
 });
 
-it('opening fails when the store refuses the layout', async () => {
+it('openShards fails when the store rejects the layout write', async () => {
   const world = new World();
   const store = world.open();
   vi.spyOn(store, 'put').mockRejectedValueOnce(new Error('no right'));

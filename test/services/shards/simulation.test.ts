@@ -10,12 +10,12 @@ import { SimulatedProcess } from '../coordination/simulated-process.js';
 
 const [COUNT, TTL_MS] = [7, 1000];
 
-/** Members whose requests, answers and watches are late or lost, each on a clock of its own. */
+/** Simulates members, each with its own clock, whose requests, responses and watch events are delayed or lost. */
 class Simulation extends Owners {
   readonly problems: string[] = [];
   readonly members: { readonly process: SimulatedProcess; readonly shards: Promise<Shards> }[] = [];
   readonly random: () => number;
-  /** By shard, the last `run`. Each earlier one was invalid when that began. */
+  /** The latest `run` of each shard. Every earlier run was already invalid when the next one began. */
   readonly #runs = new Map<number, { readonly token: bigint; readonly isValid: () => boolean }>();
   starts = 0;
   isCalm = false;
@@ -117,7 +117,7 @@ class Simulation extends Owners {
 }
 
 it.each(seedsFor(1, 100))(
-  'a shard has one valid owner at a time, with growing tokens, and all come to rest evenly: seed %i',
+  'a shard has one valid owner at a time, tokens increase, and shards end up balanced: seed %i',
   async (seed) => {
     const simulation = new Simulation(seed);
     for (let step = 0; step < 60; step++) {

@@ -2,7 +2,7 @@ import { expect, it, vi } from 'vitest';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { Waiters } from '../../../src/services/shards/waiters.js';
 
-it('forgets a call that has timed out', async () => {
+it('Waiters drops a waiter that has timed out', async () => {
   const clock = new VirtualClock();
   const waiters = new Waiters(clock, 'the shards');
   const look = vi.fn(() => undefined);

@@ -13,13 +13,13 @@ export class World extends Owners {
     return openShards(store, { name: 'rooms', count: 4, id, ttlMs: 3000, drainMs: 1000, onError, ...options });
   }
 
-  /** Moves time until a process has so many shards. */
+  /** Advances the clock until the process owns `count` shards. */
   has(shards: Shards, count: number): Promise<void> {
     return this.until(() => shards.status().owned.length === count);
   }
 }
 
-/** A key of a shard. */
+/** Returns a key that hashes to the given shard. */
 export function keyIn(shards: Shards, shard: number): string {
   for (let n = 0; ; n++) if (shards.shardOf(`room ${n}`) === shard) return `room ${n}`;
 }

@@ -17,7 +17,7 @@ const writes: Record<string, (app: AppMember, id: string) => Promise<unknown>> =
 };
 
 it.each(Object.keys(writes))(
-  'the log, status, metrics and page all show that %s is filling before a write fails',
+  'the log, status, metrics and dashboard show that %s is nearly full before a write fails',
   (resource) =>
     inCluster('ab', async (cluster) => {
       const warn = vi.fn();
@@ -44,7 +44,7 @@ it.each(Object.keys(writes))(
 );
 
 it(
-  'expired buckets of rate limits do not count as used',
+  'expired rate limit buckets do not count as used capacity',
   inCluster('a', async (cluster) => {
     const app = await cluster.startAll({ maxBytes: 64_000 });
     const used = () => app.member.status().capacity!.find(({ resource }) => resource === 'rate-limits')!.used;

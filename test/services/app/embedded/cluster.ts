@@ -13,7 +13,7 @@ import {
 import type { EmbeddedParts } from '../../../../src/services/app/embedded/parts.js';
 import { drive } from '../../jobs/drive.js';
 
-/** Members of an application in memory. Call its methods inside {@link inCluster}. */
+/** An in-memory cluster of app members. Call its methods inside {@link inCluster}. */
 class Cluster {
   readonly clock = new VirtualClock(0, 1.8e12);
   readonly network = new MemoryNetwork({ clock: this.clock });
@@ -46,7 +46,7 @@ class Cluster {
     return app;
   }
 
-  /** Starts all members, and returns the first, which then leads. */
+  /** Starts all members, makes the first the leader, and returns it. */
   async startAll<State extends AnyState>(options: Partial<AppReplicaOptions<State>> = {}): Promise<AppMember<State>> {
     const [first] = await Promise.all(this.#ids.map((id) => this.start(id, options)));
     await first!.member.ready();
@@ -75,7 +75,10 @@ class Cluster {
   }
 }
 
-/** Makes a test that runs in the virtual time of a cluster. @param ids - a letter for each member */
+/**
+ * Wraps a test so that it runs against a cluster in virtual time.
+ * @param ids - one letter per member
+ */
 export function inCluster(ids: string, test: (cluster: Cluster) => Promise<void>): () => Promise<void> {
   return () => {
     const cluster = new Cluster(ids.split(''));
@@ -99,7 +102,7 @@ export async function writeToAll(app: Parts, id: string): Promise<void> {
   ]);
 }
 
-/** How many items of {@link writeToAll} each part has. */
+/** Counts the items that {@link writeToAll} has written to each part. */
 export async function countAll(app: Parts): Promise<number[]> {
   const records = [];
   for await (const record of app.streams.stream('sales').read()) records.push(record);

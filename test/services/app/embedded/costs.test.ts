@@ -10,7 +10,9 @@ import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
 import { openAppReplica } from '../../../../src/services/app/embedded/member.js';
 import { drive } from '../../jobs/drive.js';
 
-/** One member with real event loop turns, which form the batches. Its time stands still, so no timer adds a write. */
+/**
+ * Opens a single member. Batching uses real event loop turns, but the clock is frozen so that no timer adds a write.
+ */
 async function open() {
   const time = new VirtualClock(0, 1.8e12);
   const clock: Clock = {
@@ -38,7 +40,7 @@ async function open() {
   return { app, clock, costOf };
 }
 
-it('a put takes one commit, and a free lock two with its release', async () => {
+it('a put costs one commit, and acquiring and releasing a free lock costs two', async () => {
   const { app, costOf } = await open();
   expect(await costOf(() => app.store.put('key', 'value'))).toEqual({ commits: 1, entries: 1 });
   expect(await costOf(() => new Mutex(app.store, 'lock').run(() => {}))).toEqual({ commits: 2, entries: 2 });
@@ -60,7 +62,7 @@ it('concurrent sagas share log entries, and keep their own async context', async
   expect(entries / numbers.length).toBeLessThan(0.1);
 });
 
-it('one commit adds a job and gives it to an idle worker, whose handler starts after add has returned', async () => {
+it('one commit adds and claims a job for an idle worker, and the handler starts after add returns', async () => {
   const { app, costOf } = await open();
   const queue = app.jobs.queue('mails');
   const events: string[] = [];
@@ -74,7 +76,7 @@ it('one commit adds a job and gives it to an idle worker, whose handler starts a
   expect(commits).toBe(1);
 });
 
-it('stores a job although the worker that it woke closes before its claim', async () => {
+it('stores a job even if the worker that it woke closes before claiming it', async () => {
   const { app, costOf } = await open();
   const queue = app.jobs.queue('mails');
   const worker = queue.work(() => {});

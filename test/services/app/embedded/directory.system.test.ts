@@ -29,7 +29,7 @@ function contentsOf(name: string): string[] {
   return files.map((file) => `${file.name} ${readFileSync(join(folder, name, file.name), 'latin1')}`);
 }
 
-it('encrypts all parts, restores them from one backup, and grows by one change', async () => {
+it('encrypts all parts, restores them from one backup, and adds a member with one change', async () => {
   const key = randomBytes(32);
   const common = { state, encryption: { keys: [key] }, maxBytes: 160_000 };
   const first = await openAppMember({ ...at('old'), ...common });
@@ -67,7 +67,7 @@ it('encrypts all parts, restores them from one backup, and grows by one change',
   expect(['old', 'backup', 'new/b'].filter((name) => contentsOf(name).join().includes('secret'))).toEqual([]);
 });
 
-it('refuses the directory of another opener, which refuses that of an application, and changes neither', async () => {
+it("an app and a standalone service reject each other's data directory without modifying it", async () => {
   const openState = (place: ReturnType<typeof at>) => openMember({ ...place, state });
   const refusal = { code: 'journal-mismatch', message: expect.stringContaining('openApp cannot share') as string };
   const app = await openAppMember(at('app'));

@@ -11,7 +11,7 @@ import { sharesOf } from '../../../../src/services/app/embedded/state.js';
 import { storeState } from '../../../../src/services/coordination/embedded/state.js';
 import { countAll, inCluster, writeToAll } from './cluster.js';
 
-/** Its names are also those of jobs and sagas. */
+/** Deliberately uses names that the jobs and sagas states also use. */
 const shop = defineState(
   { rows: map<string, string>() },
   {
@@ -54,7 +54,7 @@ const release = (version: number, fails = false) =>
     },
   );
 
-describe('a member of an application', () => {
+describe('an app member', () => {
   it(
     'keeps all parts through a snapshot, a catch-up and a restart',
     inCluster('abc', async (cluster) => {
@@ -77,7 +77,7 @@ describe('a member of an application', () => {
   );
 
   it(
-    'serves others after its own handles are closed, and ends their sessions',
+    'keeps serving clients after its own handles are closed, and cleans up their sessions',
     inCluster('a', async (cluster) => {
       const a = await cluster.startAll();
       await Promise.all([a.store.close(), a.jobs.close(), a.streams.close()]);
@@ -110,7 +110,7 @@ describe('a member of an application', () => {
   );
 
   it(
-    'has room for locks when the queues are full',
+    'still has capacity for locks when the job quota is full',
     inCluster('a', async (cluster) => {
       expect(sharesOf({ maxBytes: 32e6 })).toEqual({ jobs: 12e6, sagas: 8e6, store: 8e6, groups: 2e6, limits: 2e6 });
       expect(sharesOf({ maxBytes: 16 }).groups).toBe(1024 ** 2);
@@ -141,7 +141,7 @@ describe('a member of an application', () => {
   );
 
   it(
-    'serves only the state of the user on a further transport',
+    "serves only the user's state on an additional transport",
     inCluster('a', async (cluster) => {
       const { clock } = cluster;
       const outside = new MemoryNetwork({ clock });
@@ -167,25 +167,27 @@ describe('a member of an application', () => {
   );
 
   it(
-    'serves the store outside the gate of a pod',
+    'serves the store even while the gate of a GatedTransport is closed',
     inCluster('a', async (cluster) => {
       await cluster.start('a', { transport: new GatedTransport(cluster.network.transport('a')) });
       expect(await cluster.client().store.get('k')).toBeNull();
     }),
   );
 
-  it.each([{ pollMs: -1 }, { electionTimeoutMs: -1 }])('frees its channels after a start with %o', (wrong) =>
-    inCluster('a', async (cluster) => {
-      const place = { transport: cluster.network.transport('x'), members: { x: null } };
-      await expect(cluster.start('a', { ...place, ...wrong })).rejects.toMatchObject({ code: 'invalid-option' });
-      await writeToAll(await cluster.start('a', place), 'one');
-    })(),
+  it.each([{ pollMs: -1 }, { electionTimeoutMs: -1 }])(
+    'releases its channels when the start fails because of %o',
+    (wrong) =>
+      inCluster('a', async (cluster) => {
+        const place = { transport: cluster.network.transport('x'), members: { x: null } };
+        await expect(cluster.start('a', { ...place, ...wrong })).rejects.toMatchObject({ code: 'invalid-option' });
+        await writeToAll(await cluster.start('a', place), 'one');
+      })(),
   );
 });
 
 describe('context.addJob', () => {
   it(
-    'adds jobs in the entry of the command, and none if that throws',
+    "adds jobs in the command's own log entry, and adds none if the command throws",
     inCluster('a', async (cluster) => {
       const a = await cluster.startAll({ state: shop });
       const mails = a.jobs.queue('mails');
@@ -199,7 +201,7 @@ describe('context.addJob', () => {
       await cluster.pass(100);
       await a.state.add('later', ['4'], { delayMs: 60_000 });
       await a.state.add('twice', ['5', '6'], { id: 'own' });
-      await cluster.pass(100); // far less than the pause between polls
+      await cluster.pass(100); // far less than the poll interval
       expect(handled).toEqual([
         [ids[0], '1'],
         [ids[1], '2'],
@@ -211,7 +213,7 @@ describe('context.addJob', () => {
   );
 
   it(
-    'leaves nothing of a refused job when the command catches the error',
+    'leaves no trace of a rejected job when the command catches the error',
     inCluster('a', async (cluster) => {
       const a = await cluster.startAll({ state: shop, maxBytes: 1600 });
       expect(await a.state.claim('x'.repeat(1000))).toBe('queue-full');
@@ -223,7 +225,7 @@ describe('context.addJob', () => {
   );
 
   it(
-    'keeps to maxJobs',
+    'rejects with `queue-full` when maxJobs is reached',
     inCluster('a', async (cluster) => {
       const { state } = await cluster.startAll({ state: shop });
       await state.add('one', ['1', '2', '3'], { maxJobs: 3 });
@@ -231,14 +233,14 @@ describe('context.addJob', () => {
     }),
   );
 
-  it('is refused outside an application', () => {
+  it('fails with `not-supported` outside an app', () => {
     expect(new Store(shop, null).run({ name: 'claim', args: [''] }, 1, 1)).toEqual({ value: 'not-supported' });
   });
 });
 
-describe('a release of the state of an application', () => {
+describe("upgrading an app's state", () => {
   it(
-    'stops only the functions of the user when its migration fails',
+    "a failed migration disables only the user's commands and queries",
     inCluster('a', async (cluster) => {
       await (await cluster.startAll({ state: release(2) })).state.add();
       const a = await cluster.start('a', { state: release(3, true) });
@@ -278,7 +280,7 @@ describe('a release of the state of an application', () => {
   );
 
   it(
-    'adds a state on the first member that has it, and gives members without one no say',
+    'adds a state as soon as one member defines it, and ignores members that define none',
     inCluster('abc', async (cluster) => {
       const a = await cluster.startAll();
       await writeToAll(a, 'one');
@@ -296,7 +298,7 @@ describe('a release of the state of an application', () => {
   );
 
   it(
-    'keeps the data through a start without the state',
+    "keeps the state's data across a restart without the `state` option",
     inCluster('a', async (cluster) => {
       await (await cluster.startAll({ state: release(2) })).state.add();
       await (await cluster.startAll()).member.node.snapshot();
@@ -306,11 +308,11 @@ describe('a release of the state of an application', () => {
   );
 });
 
-describe('the rate limits of an application', () => {
+describe("an app's rate limiters", () => {
   const rule = { limit: 3, windowMs: 30_000, whenAway: 'refuse' } as const;
 
   it(
-    'are shared by name and key, and refill',
+    'buckets are shared by limiter name and key, and refill over time',
     inCluster('a', async (cluster) => {
       const a = await cluster.startAll();
       const limiters = [a, cluster.client()].map((app) => app.rateLimiter('orders', rule));
@@ -324,13 +326,13 @@ describe('the rate limits of an application', () => {
   );
 
   it(
-    'keep to their share of memory, and forget full buckets',
+    'buckets stay within their memory quota, and are evicted once refilled',
     inCluster('a', async (cluster) => {
       const limiter = (await cluster.startAll({ maxBytes: 16 * 700 })).rateLimiter('orders', rule);
       for (const key of ['a', 'b', 'c', 'c']) await limiter.consume(key);
       await expect(limiter.consume('d')).rejects.toMatchObject({ code: 'limit-unavailable' });
       await cluster.pass(11_000);
-      await limiter.look('a').catch(() => {}); // finds the store again
+      await limiter.look('a').catch(() => {}); // makes the limiter notice that the store is available again
       await cluster.pass(10);
       for (const key of ['d', 'e']) await limiter.consume(key);
       expect(await limiter.look('c')).toMatchObject({ remaining: 2 });

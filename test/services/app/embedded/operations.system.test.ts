@@ -35,20 +35,20 @@ it('members and clients reread their certificate files', async () => {
   expect(await client.store.get('key')).toBeNull();
 });
 
-it('secret-file repeats in a URL and on the command line', async () => {
+it('secret-file can be repeated in a URL and on the command line', async () => {
   const files = ['old', 'next'].map((name) => write(name, `${name.repeat(8)}\n`));
   await using _member = await open('a', `${url}?secret-file=${files[0]}&secret-file=${files[1]}`);
   await using store = await connectTo(storeChoice({ 'secret-file': files.toReversed() }, { QUORATE_URL: url }));
   expect(await store.get('key')).toBeNull();
 });
 
-it('ready() of a client names a wrong secret', async () => {
+it("a client's ready() mentions the secret when the secret is wrong", async () => {
   await using _member = await open('a', url, { secret: 'x'.repeat(16) });
   await using client = await openApp(url, { secret: 'y'.repeat(16), log });
   await expect.poll(() => client.ready({ timeoutMs: 10 }).catch(String)).toContain('secret');
 });
 
-it('all parts of a client follow a member that one part has found', async () => {
+it('all parts of a client switch to a new member once any part has discovered it', async () => {
   await using old = await open('a', url);
   await using client = await openApp(url, { log });
   await client.store.put('key', 'value');
@@ -62,7 +62,7 @@ it('all parts of a client follow a member that one part has found', async () => 
 });
 
 it.each([{}, { encryption: { keys: [new Uint8Array(32).map((_, at) => at)] } }])(
-  'join works after a start without it (%#)',
+  'a member can join after it was first started without `join` (%#)',
   async (more) => {
     await using first = await open('a', url);
     await (await open('b', `${url},b=${b},c=${c}`, more)).close();

@@ -39,7 +39,7 @@ it(
 );
 
 it(
-  'compaction drops the payloads of events, runs and caught errors, and changes no answer',
+  'compaction drops the payloads of events, runs and caught errors without changing any result',
   inCluster('a', async (cluster) => {
     const { transactions: store, member } = await cluster.startAll(options);
     const body = 'x'.repeat(2000);
@@ -74,7 +74,7 @@ it(
 );
 
 it(
-  'events stay whole while dropping steps frees enough space',
+  'compaction keeps events intact if dropping steps frees enough space',
   inCluster('a', async (cluster) => {
     const { transactions: store } = await cluster.startAll(options);
     const event = { name: '~event paid', value: JSON.stringify({ ageMs: 0, result: 'x'.repeat(2000) }) };
@@ -107,7 +107,7 @@ it(
 );
 
 it(
-  'usage leaves out what compaction would free',
+  'reported usage excludes the space that compaction would free',
   inCluster('a', async (cluster) => {
     const { transactions: store, member } = await cluster.startAll(options);
     for (const id of 'ab') {

@@ -9,7 +9,7 @@ import { jobsState } from '../../../../src/services/jobs/embedded/state.js';
 import { transactionState } from '../../../../src/services/transaction/store/state.js';
 import { claimOf, newJob } from '../../jobs/embedded/drafts.js';
 
-/** Opens a state with extra commands, which write as a leader of version 0.3 does. */
+/** Opens a state with extra commands that write the way a version 0.3 leader does. */
 function open(state: AnyState, old: object) {
   const { store } = new MemoryAccess({ ...state, commands: { ...state.commands, ...old } }, new VirtualClock());
   let time = 0;
@@ -20,7 +20,7 @@ function open(state: AnyState, old: object) {
   return { run, usage: () => valueOf(store.query({ name: 'usage', args: [] }, { time })) };
 }
 
-it.each([3, 300])('%i done jobs of version 0.3 do not count as used', (count) => {
+it.each([3, 300])('%i jobs completed by version 0.3 do not count as used capacity', (count) => {
   const { run, usage } = open(jobsState(), {
     dropHistory({ queues }: Writable) {
       const { history: _, ...tally } = queues.get('q')!;

@@ -22,7 +22,7 @@ export function branchCases(here: DatabasesHere): void {
   const run = (text: string) => here.database.connection((query) => query(text));
   const rowsOf = async (table: string): Promise<unknown[][]> =>
     (await run(`SELECT * FROM ${table} ORDER BY 1`)).map((row) => Object.values(row));
-  /** Branches that give up a locked row twenty times as soon. */
+  /** Creates branches that time out on a locked row twenty times sooner. */
   const hasty = () =>
     new AtBranches(withClock(here.database, { ...systemClock, after: (ms, call) => systemClock.after(ms / 20, call) }));
   const start = async () => coordinator.context(await coordinator.begin(), 'branch');
@@ -36,7 +36,7 @@ export function branchCases(here: DatabasesHere): void {
     async (query) => {
       for (const text of texts) await query(text);
     };
-  /** Runs a branch that is cancelled at once. */
+  /** Runs the statements in a branch, then cancels the branch. */
   const undone = async (...texts: string[]): Promise<void> => {
     const [branch, context] = [at.branch(statements(...texts)), await start()];
     await branch.run(context);
@@ -56,7 +56,7 @@ export function branchCases(here: DatabasesHere): void {
     tables = [];
   });
 
-  describe('on accounts', () => {
+  describe('on an accounts table', () => {
     let credit: Required<Branch<unknown>>;
     const add = (query: Query) => query('UPDATE accounts SET balance = balance + 10 WHERE id = 1');
 
@@ -66,7 +66,7 @@ export function branchCases(here: DatabasesHere): void {
       credit = at.branch(add);
     });
 
-    it('takes effect at once, and leaves nothing behind when it is confirmed', async () => {
+    it('applies changes immediately, and leaves no undo or lock rows after confirm', async () => {
       const context = await start();
       const branch = at.branch(async (query) => {
         await add(query);
@@ -103,7 +103,7 @@ export function branchCases(here: DatabasesHere): void {
       }
     });
 
-    it('ends apart from the other branches of its transaction, and is undone once', async () => {
+    it('confirms or cancels each branch of a transaction independently, and undoes it only once', async () => {
       const transaction = await coordinator.begin();
       const of = (id: number) => coordinator.context(transaction, `${id}`);
       const insert = at.branch((query, { branch }) => query(`INSERT INTO accounts VALUES (${branch}, 0, '')`));
@@ -117,7 +117,7 @@ export function branchCases(here: DatabasesHere): void {
       expect((await rowsOf('accounts')).map(([id]) => id)).toEqual([1, 2, 4, 5]);
     });
 
-    it('undoes what upserts changed', async () => {
+    it('undoes upserts', async () => {
       const before = await rowsOf('accounts');
       const upsert = here.dialect === 'mysql' ? 'ON DUPLICATE KEY UPDATE' : 'ON CONFLICT (id) DO UPDATE SET';
       const replace = here.dialect === 'postgres' ? 'SELECT 1' : "REPLACE INTO accounts VALUES (2, 6, 'Eve')";
@@ -125,7 +125,7 @@ export function branchCases(here: DatabasesHere): void {
       expect(await rowsOf('accounts')).toEqual(before);
     });
 
-    it('does no work after it was cancelled, and nothing more when it is confirmed after that', async () => {
+    it('rejects `run` after cancel, and ignores `confirm` after cancel', async () => {
       const [early, late] = [await start(), await start()];
       await credit.cancel(early);
       await expect(credit.run(early)).rejects.toMatchObject({ code: 'branch-ended' });
@@ -151,9 +151,9 @@ export function branchCases(here: DatabasesHere): void {
     it.each([
       ['undoes', 110, 100],
       ['refuses to touch', 55, 55],
-      ['leaves as it is', 100, 100],
+      ['leaves unchanged', 100, 100],
     ])(
-      "Seata's dataValidationUpdate: %s a row that was 100, that it made 110, and that is %i now",
+      '%s a row that the branch changed from 100 to 110 and is now %i (Seata: dataValidationUpdate)',
       async (_, now, then) => {
         const context = await start();
         await credit.run(context);
@@ -165,7 +165,7 @@ export function branchCases(here: DatabasesHere): void {
       },
     );
 
-    it('changes nothing, and keeps its locks, when others changed a row in spite of the triggers', async () => {
+    it('cancel changes nothing and keeps its locks if another writer bypassed the triggers', async () => {
       const context = await start();
       await credit.run(context);
       await changeAside('UPDATE accounts SET balance = 55 WHERE id = 1');
@@ -175,16 +175,16 @@ export function branchCases(here: DatabasesHere): void {
       });
       expect((await rowsOf('accounts'))[0]).toEqual([1, 55, 'Ann']);
       await expect(run('DELETE FROM accounts WHERE id = 1')).rejects.toThrow(/has not ended/);
-      await run('DELETE FROM quorate_undo_accounts'); // as the error says
+      await run('DELETE FROM quorate_undo_accounts'); // as the error message advises
       await credit.cancel(context);
       expect((await rowsOf('accounts'))[0]).toEqual([1, 55, 'Ann']);
       await run('DELETE FROM accounts WHERE id = 1');
     });
 
-    it('other writers, and readers that ask for the lock, wait until it has ended', async () => {
+    it('other writers and locking readers wait until the branch has ended', async () => {
       const context = await start();
       await credit.run(context);
-      expect((await rowsOf('accounts'))[0]).toEqual([1, 110, 'Ann']); // ordinary readers do not
+      expect((await rowsOf('accounts'))[0]).toEqual([1, 110, 'Ann']); // plain readers do not wait
       const others = here.open();
       const writing = others.transaction(add);
       const reading = others.transaction(async (query) => {
@@ -197,7 +197,7 @@ export function branchCases(here: DatabasesHere): void {
       expect((await rowsOf('accounts'))[0]).toEqual([1, 110, 'Ann']);
     });
 
-    it('two transactions that want the same rows in opposite order both end', async () => {
+    it('two transactions that update the same rows in opposite order both finish', async () => {
       const change = (id: number) =>
         hasty().branch((query) => query(`UPDATE accounts SET balance = balance + 1 WHERE id = ${id}`));
       const [one, two] = [change(1), change(2)];
@@ -206,7 +206,7 @@ export function branchCases(here: DatabasesHere): void {
       expect((await rowsOf('accounts')).map(([, balance]) => balance)).toEqual([100 + committed, 100 + committed]);
     });
 
-    it("Seata's deadlockTest: two transactions that have what the other one waits for both end", async () => {
+    it("two transactions that wait for each other's rows both finish (Seata: deadlockTest)", async () => {
       const change = (id: number) =>
         hasty().branch((query) => query(`UPDATE accounts SET balance = balance + 1 WHERE id = ${id}`));
       const both = new Moment();
@@ -231,7 +231,7 @@ export function branchCases(here: DatabasesHere): void {
 
     // SQLite has no deadlocks.
     if (here.dialect !== 'sqlite') {
-      it('does not record what others write on its connection after it lost a deadlock', async () => {
+      it('does not record later writes on a connection whose branch lost a deadlock', async () => {
         const database = here.open();
         const taken = [new Moment(), new Moment()];
         const contexts = [await start(), await start()];
@@ -252,7 +252,7 @@ export function branchCases(here: DatabasesHere): void {
       });
     }
 
-    it('is over when its work fails, and the same connection records nothing more', async () => {
+    it('rolls back when the work throws, and stops recording on that connection', async () => {
       const context = await start();
       const failure = new Error('no such account');
       const failing = at.branch(async (query) => {
@@ -264,7 +264,7 @@ export function branchCases(here: DatabasesHere): void {
       expect([await rowsOf('quorate_undo'), (await rowsOf('accounts'))[0]]).toEqual([[], [1, 110, 'Ann']]);
     });
 
-    it('keeps the triggers while a branch is open', async () => {
+    it('refuses to uninstall the triggers while a branch is open', async () => {
       const context = await start();
       await credit.run(context);
       await expect(at.uninstall('accounts')).rejects.toMatchObject({ code: 'table-in-use' });
@@ -274,7 +274,7 @@ export function branchCases(here: DatabasesHere): void {
     });
   });
 
-  it('undoes several changes of a row though the database sets a column at each', async () => {
+  it('undoes several updates of a row that has an auto-updated column', async () => {
     const onUpdate = here.dialect === 'mysql' ? ' DEFAULT 0 ON UPDATE CURRENT_TIMESTAMP(6)' : '';
     const type = here.dialect === 'mysql' ? 'timestamp(6) NULL' : 'varchar(40)';
     await run(
@@ -292,7 +292,7 @@ export function branchCases(here: DatabasesHere): void {
     expect(await run('SELECT note FROM notes')).toEqual([{ note: 'a' }]);
   });
 
-  it('restores values exactly that JavaScript or text would change, by a binary key', async () => {
+  it('restores big integers, microsecond times and strings exactly, using a binary key', async () => {
     const [binary, time, double] = {
       postgres: ['bytea', 'timestamptz', 'float8'],
       mysql: ['varbinary(4)', 'datetime(6)', 'double'],
@@ -306,13 +306,13 @@ export function branchCases(here: DatabasesHere): void {
     await undone("UPDATE things SET big = 1, at = '2001-01-01', ratio = 0.3, name = 'AB'", 'DELETE FROM things');
     expect((await exactly()).map(({ rest }) => Number(rest))).toEqual([1]);
     const context = await start();
-    const rename = at.branch((query) => query("UPDATE things SET name = 'ab'")); // equal to MySQL
+    const rename = at.branch((query) => query("UPDATE things SET name = 'ab'")); // MySQL compares this as equal to the old name
     await rename.run(context);
     await rename.cancel(context);
     expect(await run('SELECT name FROM things')).toEqual([{ name: 'Ab ' }]);
   });
 
-  it('undoes a cascade, or refuses a table with one', async () => {
+  it('undoes a cascading delete, or on MySQL rejects the table at install', async () => {
     await create('parents', 'id int PRIMARY KEY');
     await run(
       'CREATE TABLE children (id int PRIMARY KEY, parent int, FOREIGN KEY (parent) REFERENCES parents (id) ON DELETE CASCADE)',
@@ -323,7 +323,7 @@ export function branchCases(here: DatabasesHere): void {
       await expect(at.install('parents')).rejects.toThrow(/ON DELETE RESTRICT/);
       return;
     }
-    await at.install('parents'); // and so its children
+    await at.install('parents'); // also installs on the child table
     await run('INSERT INTO parents VALUES (1)');
     await run('INSERT INTO children VALUES (7, 1), (8, 1)');
     if (here.dialect === 'sqlite') await run('PRAGMA foreign_keys = ON');
@@ -337,7 +337,7 @@ export function branchCases(here: DatabasesHere): void {
     ]);
   });
 
-  it('leaves generated columns to the database, and counts on keys that it gives', async () => {
+  it('restores rows that have generated columns and auto-generated keys', async () => {
     const counted = { postgres: 'int GENERATED ALWAYS AS IDENTITY', mysql: 'int AUTO_INCREMENT', sqlite: 'integer' };
     await create(
       'goods',
@@ -355,7 +355,7 @@ export function branchCases(here: DatabasesHere): void {
     ]);
   });
 
-  it('refuses a table without a primary key, and one that is not there', async () => {
+  it('install rejects a table that has no primary key or does not exist', async () => {
     await run('CREATE TABLE heap (note varchar(9))');
     await expect(at.install('heap')).rejects.toThrow(/primary key.*ALTER TABLE/);
     await run('DROP TABLE heap');
@@ -363,7 +363,7 @@ export function branchCases(here: DatabasesHere): void {
     await expect(at.install('a; b')).rejects.toMatchObject({ code: 'invalid-option' });
   });
 
-  it('leaves rows alone that share a part of their key with one that it restores', async () => {
+  it('does not touch rows that share part of a composite key with a restored row', async () => {
     await create('seats', 'line int, seat int, price int, PRIMARY KEY (line, seat)');
     await run('INSERT INTO seats VALUES (1, 1, 5)');
     await undone('INSERT INTO seats VALUES (1, 2, 6)');

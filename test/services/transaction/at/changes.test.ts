@@ -24,7 +24,7 @@ it.each([
   ['-a', null, false, []],
   ['-a', null, true, ['0']],
 ])(
-  'a row that went through %s and is %s (may be hidden: %s) has the conflicts %j',
+  'a row with history %s and current value %s (may be hidden: %s) has the conflicts %j',
   (history, now, mayBeHidden, seqs) => {
     expect(changedByOthers(changesOf(history, now), mayBeHidden)).toEqual(seqs);
   },
@@ -37,7 +37,7 @@ it.each([
   ['ab-', null, ['insert old 0']],
   ['-ab', 'b', ['delete new 1']],
   ['-a', null, []],
-])('a row that went through %s and is %s needs the repairs %j', (history, now, repairs) => {
+])('a row with history %s and current value %s needs the repairs %j', (history, now, repairs) => {
   expect(repairsOf(table, changesOf(history, now)).map(({ kind, at, seqs }) => `${kind} ${at} ${seqs.join()}`)).toEqual(
     repairs,
   );

@@ -52,7 +52,7 @@ describe('AT in PostgreSQL', () => {
       '0',
       'DELETE FROM ONLY x AS t WHERE EXISTS (SELECT 1 FROM quorate_undo_x u WHERE u.seq IN (7, 5) AND t.a = u.new_a AND t.b = u.new_b)',
     ],
-  ] as const)('restores several rows by one %s', (kind, undoing, text) => {
+  ] as const)('restores several rows with a single %s', (kind, undoing, text) => {
     expect(postgres.restore({ table, kind, at: 'new', seqs: ['7', '5'] })).toEqual([
       `SET LOCAL quorate.undoing = '${undoing}'`,
       text,
@@ -63,19 +63,25 @@ describe('AT in PostgreSQL', () => {
     ['run after each kind of write', /AFTER INSERT OR UPDATE OR DELETE ON "x" FOR EACH ROW/],
     ['lock the old key', /<> ''INSERT'' THEN IF is_recorded THEN INSERT INTO locks [^;]*\(OLD.a, OLD.b, tx/],
     ['lock the new key', /<> ''DELETE'' THEN .*\(NEW.a, NEW.b, tx/],
-    ['refuse a row of another transaction', /NEW.a = new_a AND NEW.b = new_b; IF holder <> tx THEN RAISE/],
-    ['refuse TRUNCATE in a branch or under one', /is_recorded OR EXISTS \(SELECT FROM locks\) THEN RAISE/],
+    [
+      'reject a write to a row locked by another transaction',
+      /NEW.a = new_a AND NEW.b = new_b; IF holder <> tx THEN RAISE/,
+    ],
+    [
+      'reject TRUNCATE inside a branch or while a branch holds locks',
+      /is_recorded OR EXISTS \(SELECT FROM locks\) THEN RAISE/,
+    ],
     [
       'record both images of a changed row',
       /:= NOT record_image_eq.*\(number, old.a, old.b, old.c, new.a, new.b, new.c, 1\)/,
     ],
     ['restore an added column only if the image has it', /had_c IS NOT NULL THEN NEW.c := image.old_c/],
-    ['lend their rights to the owner alone', /search_path = pg_catalog, public, pg_temp.*FROM PUBLIC,GRANT .* TO ann/],
+    ['can be executed only by their owner', /search_path = pg_catalog, public, pg_temp.*FROM PUBLIC,GRANT .* TO ann/],
   ])('has triggers that %s', async (_, pattern) => {
     expect((await triggersOf(postgres)).join()).toMatch(pattern);
   });
 
-  it('marks a branch or an undo for one transaction only', () => {
+  it('sets the branch and undo markers for the current transaction only', () => {
     expect([...postgres.branch.begin, ...postgres.undo.begin].join().match(/\w+(?=\))/g)).toEqual([
       'true',
       'true',
@@ -94,7 +100,7 @@ describe('AT in PostgreSQL', () => {
     ['a.log', 'own'],
     ['b.log', 'other'],
     ['c.log', 'unknown'],
-  ])('takes the log %s of a trigger as %s', async (log, whose) => {
+  ])('classifies a trigger that writes to the log %s as %s', async (log, whose) => {
     const query = on({
       is_own: [
         { name: 'a.log', is_own: true },
@@ -113,7 +119,7 @@ describe('AT in PostgreSQL', () => {
     expect(await postgres.isUnrecorded!(on({}), table)).toBe(true);
   });
 
-  it('doubts writes that ran no triggers', async () => {
+  it('flags writes that bypassed the triggers', async () => {
     const { query, values } = script('postgres', {
       SELECT: [{ table_name: 'x', version: '7' }, { is_off: true }, { is_truncated: true }],
     });
@@ -126,7 +132,7 @@ describe('AT in PostgreSQL', () => {
     ]);
   });
 
-  it('migrates in turn, with writers locked out', async () => {
+  it('serializes migrations, and locks out writers', async () => {
     const { database, sent } = script('postgres', { is_there: [{ is_there: true }] });
     await postgres.migrate(database, table, (_, lock) => lock());
     expect(sent.join()).toMatch(
@@ -138,7 +144,7 @@ describe('AT in PostgreSQL', () => {
     ['character(3)', 'text'],
     ['bit(3)[]', 'varbit[]'],
     ['bigint', 'bigint'],
-  ])('converts images to %s without cutting them', (type, cast) => {
+  ])('converts row images to %s without truncating them', (type, cast) => {
     expect(postgres.retype('x', 'c', type, false)[0]).toContain(`TYPE ${type} USING c::${cast};`);
   });
 
@@ -148,7 +154,7 @@ describe('AT in PostgreSQL', () => {
     );
   });
 
-  it('enables a trigger again that it has suspended', () => {
+  it('re-enables a trigger after suspending it', () => {
     const { begin, end } = postgres.suspend(table, { name: 'g', text: '', isBefore: true, isEnabled: true })!;
     expect([begin.at(-1), ...end]).toEqual(['DISABLE', 'ENABLE'].map((how) => `ALTER TABLE "x" ${how} TRIGGER "g"`));
   });
@@ -166,16 +172,16 @@ describe('AT in PostgreSQL', () => {
     expect((await postgres.dependents(query, table)).map(({ sql }) => sql)).toEqual(['"y"', '"far"."Z"']);
   });
 
-  it.each([true, false])('knows whether row security is active: %s', async (hides) => {
+  it.each([true, false])('detects whether row security is active: %s', async (hides) => {
     expect(await postgres.hidesRows(on({ row_security_active: [{ hides }] }), table)).toBe(hides);
   });
 
-  it('can delete new and upgraded locks in a published database', () => {
+  it('sets REPLICA IDENTITY FULL on lock tables, so deletes work under logical replication', () => {
     for (const texts of [postgres.createLock(table), postgres.upgradeLock(table, [])])
       expect(texts).toContain('ALTER TABLE quorate_lock_x REPLICA IDENTITY FULL');
   });
 
-  it('sends no UPDATE for a table of only an identity', () => {
+  it('sends no UPDATE for a table whose only column is an identity column', () => {
     const bare = { ...table, columns: key.slice(0, 1) };
     expect(postgres.restore({ table: bare, kind: 'update', at: 'new', seqs: ['7'] }).join()).not.toContain('UPDATE');
   });
@@ -194,7 +200,7 @@ describe('AT in MySQL', () => {
       'UPDATE `x` SET a = @0, b = @1, c = @2 WHERE a = @3 AND b = @4',
     ],
     ['delete', 'new', 'new_a, new_b', 'DELETE FROM `x` WHERE a = @0 AND b = @1'],
-  ] as const)('restores a row by %s at its %s key', (kind, at, images, text) => {
+  ] as const)('restores a row with %s, using its %s key', (kind, at, images, text) => {
     const [read, write] = mysql.restore({ table, kind, at, seqs: ['7'] });
     expect(read).toMatch(new RegExp(`\\d, ${images}\\s+INTO .*seq = 7$`, 's'));
     expect(write).toBe(text.replaceAll('@', '@quorate_'));
@@ -204,7 +210,7 @@ describe('AT in MySQL', () => {
     ['lock both keys of an update', 1, /\(old.a, old.b, IF.*IF NOT \(.*\(new.a, new.b, IF/],
     ['record an update of any column', 1, /is_recorded = NOT \([^;]*OLD.a[^;]*<=>[^;]*NEW.c/],
     [
-      'refuse a row of another transaction',
+      'reject a write to a row locked by another transaction',
       2,
       /LOCK IN SHARE MODE\); IF holder = '' THEN DELETE [^;]*; ELSEIF holder <> tx THEN SIGNAL/,
     ],
@@ -218,14 +224,14 @@ describe('AT in MySQL', () => {
     expect((await triggersOf(mysql))[at]).toMatch(pattern);
   });
 
-  it('leaves no mark of a branch or an undo on the connection', () => {
+  it("resets the connection's session variables after a branch or an undo", () => {
     expect(mysql.branch.end.join()).toContain('@quorate_transaction = NULL');
     expect(mysql.undo.end.join()).toMatch(
       /undoing = NULL.*restoring = NULL.*sql_mode = @quorate_mode.*time_zone = @quorate_zone/,
     );
   });
 
-  it('has fingerprints with all digits of a float, and a place for NULL', () => {
+  it('fingerprints include all digits of a float, and a placeholder for NULL', () => {
     expect(mysql.fingerprint([column('f', { type: 'float' })], ({ name }) => name)).toContain(
       "COALESCE(SHA2(CAST(f + 0 AS BINARY), 256), '-')",
     );
@@ -239,7 +245,7 @@ describe('AT in MySQL', () => {
     expect((await mysql.guard(on({ [image]: [{}] }), table, ['7'])).begin).toHaveLength(count);
   });
 
-  it('gives back its locks and discards its connection after a failed migration', async () => {
+  it('releases its locks and discards its connection after a failed migration', async () => {
     const { database, sent, discarded } = script('mysql', {
       GET_LOCK: [{ is_taken: 1 }],
       column_name: [{}],
@@ -259,7 +265,7 @@ describe('AT in MySQL', () => {
     await expect(mysql.migrate(script('mysql', answers).database, table, (_, lock) => lock())).rejects.toThrow(reason);
   });
 
-  it('finds each written table, with a version that ignores its counter', async () => {
+  it('finds each written table, with a schema version that ignores AUTO_INCREMENT', async () => {
     const found = await mysql.touchedTables(
       on({
         'AS names': [{ names: ' x %60y%20z%60 ', elsewhere: ' x ' }],
@@ -274,7 +280,7 @@ describe('AT in MySQL', () => {
     ]);
   });
 
-  it('does not hide a deadlock while it reads a table that only the log names', async () => {
+  it('propagates a deadlock while reading a table that appears only in the undo log', async () => {
     await expect(
       mysql.touchedTables(on({ 'AS names': [{ names: ' ' }], DISTINCT: [{ name: 'x' }], SHOW: refusal(1213) }), names),
     ).rejects.toThrow('1213');
@@ -283,7 +289,7 @@ describe('AT in MySQL', () => {
   it.each([
     ['ann@%', ['y']],
     ['bob@%', undefined],
-  ])('finds lost triggers only if the user may see them: %s', async (me, lost) => {
+  ])('detects missing triggers only if the user has permission to see triggers: %s', async (me, lost) => {
     const query = on({
       grantee: [{ grantee: "'ann'@'%'", me }],
       '.tables': ['x', 'y', 'z', 'quorate_lock_x', 'quorate_lock_y'].map((name) => ({ name })),
@@ -297,7 +303,7 @@ describe('AT in MySQL', () => {
     ['far.x', '', 'other'],
     ['far.x', '`shop`.', 'own'],
     ['x', '`far`.', 'other'],
-  ])('takes the log of %s in "%s" as %s', async (name, prefix, whose) => {
+  ])('classifies the undo log of table %s with prefix "%s" as %s', async (name, prefix, whose) => {
     const query = on({ 'SELECT DATABASE()': [{ name: 'shop' }], '.triggers': recordingTo(`${prefix}quorate_undo`) });
     expect(await mysql.logOf(query, parseName('mysql', name))).toBe(whose);
   });
@@ -326,7 +332,7 @@ describe('AT in MySQL', () => {
     ).toContain('make k of y');
   });
 
-  it('widens images, except those of a key', () => {
+  it('widens the types of image columns, except for key columns', () => {
     expect([true, false].map((isKey) => mysql.imageType(column('v', { type: 'varchar(9) COLLATE c', isKey })))).toEqual(
       ['varchar(9) COLLATE c', 'text COLLATE c'],
     );
@@ -344,7 +350,7 @@ describe('AT in MySQL', () => {
     expect((await mysql.guard(on({ '(1000)': [{}] }), table, seqs)).begin).toHaveLength(1);
   });
 
-  it('does not take a table for its own predecessor', async () => {
+  it('does not treat a table as its own predecessor', async () => {
     expect(
       await mysql.predecessors(on({ SELECT: [{ name: 'X' }, { name: 'old' }] }), parseName('mysql', 'far.x')),
     ).toMatchObject([{ text: 'far.old' }]);
@@ -356,7 +362,7 @@ describe('AT in MySQL', () => {
       expect(texts.join()).toContain('PRIMARY KEY (new_a, new_b)');
   });
 
-  it('records a table of another database in the log of this one', async () => {
+  it("records changes to another database's table in this database's undo log", async () => {
     const [insert] = await mysql.createTriggers(
       on({ SELECT: [{ name: 'shop' }] }),
       { ...table, ...parseName('mysql', 'far.x') },
@@ -365,7 +371,7 @@ describe('AT in MySQL', () => {
     expect(insert).toContain('INTO `shop`.quorate_undo (');
   });
 
-  it('doubts a cascade to another database, and an engine without transactions', async () => {
+  it('warns of a cascade to another database, and of a non-transactional storage engine', async () => {
     const query = on({
       'constraint_schema <>': [{ name: 'k', child: 'y' }],
       "transactions <> 'YES'": [{ name: 'MyISAM' }],

@@ -16,7 +16,7 @@ it.each(['quorate_undo', 'quorate_undo_x'])('each of 1003 changes is deleted onc
   ).toEqual(seqs);
 });
 
-it('spellings of a table are joined, and a namesake in another schema is not', async () => {
+it('merges aliases of a table, but not a table of the same name in another schema', async () => {
   const log = ['y', 'x', 'far.x', 'public.x'].map((text, at) => ({
     name: parseName('postgres', text),
     seqs: [String(at)],

@@ -41,7 +41,7 @@ export function logicCases(here: DatabasesHere): void {
           `${dialect === 'mysql' ? 'SET ' : ''}NEW.version = OLD.version + 1`,
         );
   const quote = (name: string): string => (dialect === 'mysql' ? `\`${name}\`` : `"${name}"`);
-  /** Does what an error advises for leaving a row as it is. */
+  /** Follows the error message's advice for leaving a row unchanged. */
   const follow = async (error: unknown): Promise<void> => {
     const [, seqs, table] = /delete rows? ([\d, ]+) of (\S+)/.exec((error as Error).message)!;
     await run(`DELETE FROM ${table!} WHERE seq IN (${seqs!})`);
@@ -52,7 +52,7 @@ export function logicCases(here: DatabasesHere): void {
     if (dialect === 'sqlite') await run('PRAGMA foreign_keys = ON');
   });
 
-  it('restores a dump after random statements', async () => {
+  it('restores the original table contents after random statements', async () => {
     const cascade = dialect === 'mysql' ? '' : 'ON DELETE CASCADE ON UPDATE CASCADE';
     await run(
       'CREATE TABLE purses (id int PRIMARY KEY, money int CHECK (money >= 0), code int UNIQUE, version int DEFAULT 1)',
@@ -133,14 +133,14 @@ export function logicCases(here: DatabasesHere): void {
       const branch = await open([`UPDATE ${how} SET a = 5, b = 6`, `DELETE FROM ${how} WHERE id = 2`]);
       const retype = dialect === 'mysql' ? `MODIFY ${change}` : 'ALTER b TYPE varchar(9)';
       await run(`ALTER TABLE ${how} ${how === 'retyped' ? retype : change}`);
-      await run(`INSERT INTO ${how} (id) VALUES (3)`, `UPDATE ${how} SET a = 1 WHERE id = 3`); // other writers go on
+      await run(`INSERT INTO ${how} (id) VALUES (3)`, `UPDATE ${how} SET a = 1 WHERE id = 3`); // other writers can continue
       await expectUndone([how], [`UPDATE ${how} SET ${Object.keys(row).at(-1)!} = 7 WHERE id = 3`]);
       await branch.cancel();
       expect(await run(`SELECT * FROM ${how} WHERE id < 3 ORDER BY id`)).toEqual([1, 2].map((id) => ({ id, ...row })));
     },
   );
 
-  it.each(['Account', 'order', "it's ? $1", 'long'.repeat(15)])('takes a table called %s', async (name) => {
+  it.each(['Account', 'order', "it's ? $1", 'long'.repeat(15)])('supports a table named %s', async (name) => {
     const [table, column] = [quote(name), quote('over_$100 ?')];
     await run(
       `CREATE TABLE ${table} (id int PRIMARY KEY, ${column} int)`,
@@ -150,15 +150,15 @@ export function logicCases(here: DatabasesHere): void {
     await expectUndone([table], [`UPDATE ${table} SET ${column} = 3`, `DELETE FROM ${table} WHERE id = 2`]);
   });
 
-  // On servers it takes seconds.
-  it.runIf(dialect === 'sqlite' || isThorough)('restores more rows than one statement names', async () => {
+  // Takes several seconds on a database server.
+  it.runIf(dialect === 'sqlite' || isThorough)('restores more rows than fit into one statement', async () => {
     const rows = Array.from({ length: 501 }, (_, id) => `(${id})`);
     await run('CREATE TABLE many (id int PRIMARY KEY)', `INSERT INTO many VALUES ${rows.join(', ')}`);
     await at.install('many');
     await expectUndone(['many', 'quorate_undo_many', 'quorate_lock_many'], ['DELETE FROM many']);
   });
 
-  it('restores odd types and keys', async () => {
+  it('restores unusual column types and keys', async () => {
     const [texts, change] = {
       postgres: [
         [
@@ -190,7 +190,7 @@ export function logicCases(here: DatabasesHere): void {
     await expectUndone(['odd'], ['DELETE FROM odd']);
   });
 
-  it('frees the rows after the advice of undo-refused was followed', async () => {
+  it('unlocks the rows once the advice in the `undo-refused` error is followed', async () => {
     await run('CREATE TABLE users (id int PRIMARY KEY, mail int UNIQUE)', 'INSERT INTO users VALUES (1, 1), (2, 2)');
     await at.install('users');
     const branch = await open(['UPDATE users SET mail = mail + 10', 'UPDATE users SET mail = mail + 10']);
@@ -203,7 +203,7 @@ export function logicCases(here: DatabasesHere): void {
     await run('DELETE FROM users');
   });
 
-  it('undoes an insert though a trigger forbids deletes, or warns of that trigger', async () => {
+  it('undoes an insert even if a trigger forbids deletes, or on MySQL warns of the trigger', async () => {
     await run('CREATE TABLE ledger (id int PRIMARY KEY)');
     const refuse = {
       postgres: "RAISE 'only inserts'",
@@ -221,7 +221,7 @@ export function logicCases(here: DatabasesHere): void {
     await expect(run('INSERT INTO ledger VALUES (1)', 'DELETE FROM ledger')).rejects.toThrow('only inserts');
   });
 
-  it('undoes an insert though a trigger would break a constraint meanwhile, or warns of that trigger', async () => {
+  it('undoes an insert even if a trigger would violate a constraint, or on MySQL warns of it', async () => {
     await run(
       'CREATE TABLE quotas (id int PRIMARY KEY, deletes int CHECK (deletes >= 0))',
       'INSERT INTO quotas VALUES (1, 0)',
@@ -233,7 +233,7 @@ export function logicCases(here: DatabasesHere): void {
     else await expectUndone(['quotas', 'drafts'], ['INSERT INTO drafts VALUES (1)']);
   });
 
-  it('restores a replaced row that others refer to, when a trigger needs its earlier value', async () => {
+  it('restores a replaced row that other rows reference, when a trigger needs its earlier value', async () => {
     await run(
       'CREATE TABLE cards (id int PRIMARY KEY, money int CHECK (money >= 0))',
       'CREATE TABLE loads (id int PRIMARY KEY, card int, amount int, FOREIGN KEY (card) REFERENCES cards (id))',
@@ -242,7 +242,7 @@ export function logicCases(here: DatabasesHere): void {
     await trigger('add_load', 'AFTER INSERT ON loads', 'UPDATE cards SET money = money + NEW.amount');
     await trigger('remove_load', 'AFTER DELETE ON loads', 'UPDATE cards SET money = money - OLD.amount');
     for (const table of ['cards', 'loads']) await at.install(table);
-    // Some servers replace such a row only without the check.
+    // Some servers can replace a referenced row only with foreign key checks off.
     const replace = {
       postgres: ['WITH gone AS (DELETE FROM cards RETURNING id) INSERT INTO cards SELECT id, 7 FROM gone'],
       mysql: ['SET foreign_key_checks = 0', 'REPLACE INTO cards VALUES (1, 7)', 'SET foreign_key_checks = 1'],
@@ -251,7 +251,7 @@ export function logicCases(here: DatabasesHere): void {
     await expectUndone(['cards', 'loads'], ['INSERT INTO loads VALUES (1, 1, 65)', ...replace[dialect]]);
   });
 
-  it('takes a wide table', async () => {
+  it('supports a table with 60 varchar columns', async () => {
     const columns = Array.from({ length: 60 }, (_, place) => `c${place} varchar(255)`);
     await run(
       `CREATE TABLE wide (id int PRIMARY KEY, ${columns.join(', ')})${dialect === 'mysql' ? ' CHARSET utf8mb4' : ''}`,
@@ -312,7 +312,7 @@ export function logicCases(here: DatabasesHere): void {
 
   if (dialect === 'mysql') return;
 
-  it('restores partitions, heirs, rows that refer to each other, and a table of only an identity', async () => {
+  it('restores partitions, inherited tables, circular references and an identity-only table', async () => {
     await run(
       'CREATE TABLE parts (id int PRIMARY KEY) PARTITION BY RANGE (id)',
       'CREATE TABLE low PARTITION OF parts FOR VALUES FROM (0) TO (10)',
@@ -335,7 +335,7 @@ export function logicCases(here: DatabasesHere): void {
     await expectUndone([...tables, 'capitals'], changes);
   });
 
-  it('does not take a row that row security hides for one that is gone', async () => {
+  it('does not mistake a row hidden by row security for a deleted row', async () => {
     await run(
       'CREATE TABLE secrets (id int PRIMARY KEY); ALTER TABLE secrets ENABLE ROW LEVEL SECURITY',
       "CREATE POLICY mine ON secrets USING (current_setting('shop.tenant', true) = 'ann')",

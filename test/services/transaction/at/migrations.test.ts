@@ -55,16 +55,16 @@ it.each([
     ['undo MODIFY old_a bigint NULL', 'undo MODIFY new_a bigint NULL', 'lock MODIFY new_a bigint NOT NULL'],
     [],
   ],
-])('images follow the columns "*a b c" to "%s"', async (after, changes, lost) => {
+])('migrates the row images when the columns change from "*a b c" to "%s"', async (after, changes, lost) => {
   expect(await migrate('*a b c', after)).toEqual({ changes, lost });
 });
 
-it('a last column of another name and type is not a renamed one', async () => {
+it('a last column with a new name and type is not treated as a rename', async () => {
   expect((await migrate('*a b', '*a c:text')).lost).toEqual(['b']);
 });
 
 it.each(['*a b c', '*a b *c', '*a *b *c'])(
-  'the key "*a *b" cannot become that of "%s" under an open branch',
+  'the primary key cannot change from "*a *b" to "%s" while a branch is open',
   async (after) => {
     await expect(migrate('*a *b c', after)).rejects.toMatchObject({ code: 'table-in-use' });
   },
@@ -74,7 +74,7 @@ it.each([
   ['a new column', 'ALTER TABLE x ADD w int DEFAULT 7', [1, 10, 7]],
   ['a renamed column', 'ALTER TABLE x RENAME v TO w', [1, 10]],
   [
-    'a trigger that refuses it',
+    'a trigger that would reject the undo',
     "CREATE TRIGGER g BEFORE UPDATE ON x WHEN NEW.v < OLD.v BEGIN SELECT RAISE(ABORT, 'no'); END",
     [1, 10],
   ],
@@ -95,15 +95,15 @@ it.each([
   expect([read('SELECT * FROM x'), read(triggers)]).toEqual([[row], before]);
 });
 
-it('a column of another name and type before a known one is a renamed one', async () => {
+it('a column with a new name and type is treated as a rename if a known column follows it', async () => {
   expect((await migrate('*a b c', '*a d:text c')).lost).toEqual([]);
 });
 
-it('a column behind a dropped one does not get its images', async () => {
+it('a column that follows a dropped column does not inherit its images', async () => {
   expect((await migrate('*a b', '*a c:int:follows-drop')).lost).toEqual(['b']);
 });
 
-it('the name of a column must leave room for those of its images', async () => {
+it('rejects a column name longer than 59 characters, since image columns add a prefix', async () => {
   await migrate('*a', `*a ${'b'.repeat(59)}`);
   await expect(migrate('*a', `*a ${'b'.repeat(60)}`)).rejects.toThrow('at most 59');
 });

@@ -8,11 +8,11 @@ it.each([
   ['mysql', 'Shop.`a``b``c`', 'Shop.`a``b``c`', '`Shop`.`a``b``c`'],
   ['mysql', 'main.x', 'main.x', '`main`.`x`'],
   ['sqlite', 'main.X', 'X', '"X"'],
-] as const)('%s reads the table name %s', (dialect, given, text, sql) => {
+] as const)('%s parses the table name %s', (dialect, given, text, sql) => {
   expect(parseName(dialect, given)).toMatchObject({ text, sql });
 });
 
-it('tables with similar names have short and distinct tables of images and locks', () => {
+it('tables with similar names get short, distinct names for their undo and lock tables', () => {
   const tables = ['ab', '"aB"', '"a b"', 's.ab', 'x'.repeat(60), 'x'.repeat(61)].map((text) =>
     parseName('postgres', text),
   );

@@ -3,6 +3,6 @@ import { branchCases } from './branch-cases.js';
 import { logicCases } from './logic-cases.js';
 import { operationCases } from './operation-cases.js';
 
-onEachServer('a branch that undoes itself', branchCases);
+onEachServer('an AT branch', branchCases);
 onEachServer('AT under migrations and settings', operationCases);
-onEachServer('an undo of tables with logic', logicCases);
+onEachServer('AT undo on tables with triggers and constraints', logicCases);

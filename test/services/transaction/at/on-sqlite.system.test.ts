@@ -1,4 +1,4 @@
 import { onSqlite } from '../databases.js';
 import { logicCases } from './logic-cases.js';
 
-onSqlite('an undo of tables with logic', logicCases);
+onSqlite('AT undo on tables with triggers and constraints', logicCases);

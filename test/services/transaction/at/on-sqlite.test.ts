@@ -2,5 +2,5 @@ import { onSqlite } from '../databases.js';
 import { branchCases } from './branch-cases.js';
 import { operationCases } from './operation-cases.js';
 
-onSqlite('a branch that undoes itself', branchCases);
+onSqlite('an AT branch', branchCases);
 onSqlite('AT under migrations and settings', operationCases);
