@@ -1,20 +1,23 @@
-/* Who may destroy data? The user, by an order. Each row puts a part where it could do so unasked. */
+/*
+ * Only an explicit user command may destroy data. Each case creates a situation in which a component might do so on its
+ * own.
+ */
 import { describe, expect, it } from 'vitest';
 import { afterMistake, protocols, type Mistake } from '../replication/log/lost-commits.js';
 import { KEY, startSynchronous } from '../services/primary-backup/node-cluster.js';
 
-describe.each(protocols)('committed entries of %s', (_, open) => {
+describe.each(protocols)('data safety of %s', (_, open) => {
   it.each<[string, Mistake]>([
-    ['a leader on an old copy', {}],
-    ['a leader elected with a cut file', { keeps: 0.5, goodIsLeader: true }],
-    ['a snapshot that lacks them', { meanwhile: [9, 'snapshot'] }],
-  ])('outlast %s, which is reported at each start', async (_, mistake) => {
+    ['a leader restored from an old copy', {}],
+    ['a leader elected with a truncated journal', { keeps: 0.5, goodIsLeader: true }],
+    ['a snapshot that omits them', { meanwhile: [9, 'snapshot'] }],
+  ])('keeps committed entries on disk and reports `journal-diverged` after %s', async (_, mistake) => {
     const failures = ['journal-diverged', 'journal-diverged'];
     expect(await afterMistake(open, mistake)).toEqual({ isKept: false, isOnDisk: true, failures });
   });
 });
 
-it('committed entries of a primary outlast a store that goes back', async () => {
+it('a former primary keeps its committed entries when the coordination store is rolled back', async () => {
   const { scene, cluster } = await startSynchronous();
   const old = await scene.store.get(KEY);
   await cluster.stop('b');

@@ -22,7 +22,7 @@ import { drainApp } from '../../src/services/app/drain.js';
 beforeEach(resetWork);
 afterAll(resetWork);
 
-/** Parts that were opened one by one. Each function of `begin` starts a handler. */
+/** Opens each service separately, without an app. Each function in `begin` triggers one kind of handler. */
 function openParts() {
   const clock = new VirtualClock();
   const options = { clock, onError: () => {} };
@@ -59,7 +59,7 @@ function openParts() {
   return { clock, parts, worker, consumer, handle, begin, endsWithin, closeAll, useAll };
 }
 
-describe.each(['job', 'record', 'step', 'slot'] as const)('a running %s can use all parts', (kind) => {
+describe.each(['job', 'record', 'step', 'slot'] as const)('shutdown during a running %s handler', (kind) => {
   async function openBusy() {
     const opened = openParts();
     const used = vi.fn();
@@ -69,14 +69,17 @@ describe.each(['job', 'record', 'step', 'slot'] as const)('a running %s can use 
   }
 
   const closed = ['store', 'jobs', 'streams', 'sagas'] as const;
-  it.each(kind === 'step' ? closed.slice(0, 3) : closed)('when a signal closes %s first', async (name) => {
-    const { parts, endsWithin, used } = await openBusy();
-    setStopping(() => true);
-    expect(await endsWithin(6000, parts[name].close())).toBe(true);
-    expect(used).toHaveBeenCalledOnce();
-  });
+  it.each(kind === 'step' ? closed.slice(0, 3) : closed)(
+    'keeps every service usable by the handler when a stop signal closes %s first',
+    async (name) => {
+      const { parts, endsWithin, used } = await openBusy();
+      setStopping(() => true);
+      expect(await endsWithin(6000, parts[name].close())).toBe(true);
+      expect(used).toHaveBeenCalledOnce();
+    },
+  );
 
-  it('when its app closes, which leaves other apps alone', async () => {
+  it('keeps every service usable by the handler while its app closes, and leaves other apps running', async () => {
     const other = openParts();
     const { parts, endsWithin, closeAll, used } = await openBusy();
     expect(await endsWithin(6000, drainApp(parts).then(closeAll))).toBe(true);
@@ -85,35 +88,38 @@ describe.each(['job', 'record', 'step', 'slot'] as const)('a running %s can use 
   });
 });
 
-it.each(['stop', 'close', 'client'] as const)('a state stays usable for a running job: %s', async (how) => {
-  const { clock, handle, begin, endsWithin } = openParts();
-  const network = new MemoryNetwork({ clock });
-  const state = defineState({ sold: counter() }, { sell: ({ sold }) => sold.add(1) });
-  const opening = openReplica({
-    clock,
-    state,
-    transport: network.transport('a'),
-    journal: new MemoryJournal(),
-    members: { a: null },
-  });
-  await endsWithin(1000, opening);
-  const member = await opening;
-  const client = openClient({ clock, state, transport: network.transport('b'), members: ['a'] });
-  const sold = vi.fn();
-  handle.mockImplementation(() =>
-    pause(clock, 3000)
-      .then(() => client.state.sell())
-      .then(sold),
-  );
-  await endsWithin(1000, begin.job());
-  setStopping(() => true);
-  await endsWithin(4000, how === 'client' ? client.close() : member[how]());
-  expect(sold).toHaveBeenCalledOnce();
-  await endsWithin(1000, Promise.all([client.close(), member.close()]));
-});
+it.each(['stop', 'close', 'client'] as const)(
+  'a replicated state stays usable by a running job during shutdown (%s)',
+  async (how) => {
+    const { clock, handle, begin, endsWithin } = openParts();
+    const network = new MemoryNetwork({ clock });
+    const state = defineState({ sold: counter() }, { sell: ({ sold }) => sold.add(1) });
+    const opening = openReplica({
+      clock,
+      state,
+      transport: network.transport('a'),
+      journal: new MemoryJournal(),
+      members: { a: null },
+    });
+    await endsWithin(1000, opening);
+    const member = await opening;
+    const client = openClient({ clock, state, transport: network.transport('b'), members: ['a'] });
+    const sold = vi.fn();
+    handle.mockImplementation(() =>
+      pause(clock, 3000)
+        .then(() => client.state.sell())
+        .then(sold),
+    );
+    await endsWithin(1000, begin.job());
+    setStopping(() => true);
+    await endsWithin(4000, how === 'client' ? client.close() : member[how]());
+    expect(sold).toHaveBeenCalledOnce();
+    await endsWithin(1000, Promise.all([client.close(), member.close()]));
+  },
+);
 
 it.each([[['step']], [['job', 'record', 'step']]] as const)(
-  'endless work %j is aborted after 8 s in all',
+  'shutdown aborts handlers that never finish after 8 s in total: %j',
   async (kinds) => {
     const { clock, parts, handle, begin, endsWithin } = openParts();
     handle.mockImplementation((signal) => pause(clock, 1e6, signal));
@@ -125,7 +131,7 @@ it.each([[['step']], [['job', 'record', 'step']]] as const)(
   },
 );
 
-it('an app lets its running task finish, and begins no other', async () => {
+it('a closing app lets its running task finish and starts no new task', async () => {
   const { clock, parts, handle, endsWithin, closeAll, useAll } = openParts();
   const tasks = new Tasks(parts.store, 'reports');
   handle.mockImplementation(() =>
@@ -139,7 +145,7 @@ it('an app lets its running task finish, and begins no other', async () => {
   expect(handle.mock.settledResults).toMatchObject([{ type: 'fulfilled' }]);
 });
 
-it('an app lets the work on its shards finish', async () => {
+it('a closing app lets its shard handlers finish', async () => {
   const { clock, parts, handle, endsWithin, closeAll, useAll } = openParts();
   handle.mockImplementation((releasing) =>
     once(releasing, 'abort')
@@ -155,7 +161,7 @@ it('an app lets the work on its shards finish', async () => {
 });
 
 it.each(['job', 'record'] as const)(
-  'a later stop function gets a %s handled, once the engine has closed',
+  '`resumeWork` resumes %s handling, but only after the engine has closed',
   async (kind) => {
     const { clock, parts, worker, consumer, handle, begin, endsWithin } = openParts();
     handle.mockImplementationOnce(() => pause(clock, 5000));
@@ -173,7 +179,7 @@ it.each(['job', 'record'] as const)(
   },
 );
 
-it.each(['before', 'after'])('a worker that is closed %s work resumes takes no job', async (when) => {
+it.each(['before', 'after'])('a worker closed %s `resumeWork` claims no more jobs', async (when) => {
   const { clock, parts, worker, handle, begin, endsWithin } = openParts();
   handle.mockImplementation(() => pause(clock, 500));
   await endsWithin(100, begin.job());
@@ -186,7 +192,7 @@ it.each(['before', 'after'])('a worker that is closed %s work resumes takes no j
   expect(handle).toHaveBeenCalledOnce();
 });
 
-it('an app closes though the store of its sagas does not answer', async () => {
+it('an app finishes draining even if its saga store does not respond', async () => {
   const { clock, parts, endsWithin } = openParts();
   const claim = vi
     .spyOn(MemoryTransactionStore.prototype, 'claim')
@@ -196,7 +202,7 @@ it('an app closes though the store of its sagas does not answer', async () => {
   expect(await endsWithin(1500, drainApp(parts))).toBe(true);
 });
 
-it('a step that ignores its signal delays only the first engine, by 9 s', async () => {
+it('a saga step that ignores its abort signal delays shutdown only once, by 9 s', async () => {
   const { clock, parts, handle, begin, endsWithin } = openParts();
   handle.mockImplementation(() => pause(clock, 15_000));
   await endsWithin(100, begin.step());
@@ -209,7 +215,7 @@ it('a step that ignores its signal delays only the first engine, by 9 s', async 
   ).toBe(true);
 });
 
-it('a signal leaves an idle worker to later stop functions', async () => {
+it('closing the streams on a stop signal leaves an idle job worker running', async () => {
   const { clock, parts, worker, handle, begin, endsWithin } = openParts();
   handle.mockImplementation(() => pause(clock, 3000));
   await endsWithin(2000, begin.record());
@@ -218,7 +224,7 @@ it('a signal leaves an idle worker to later stop functions', async () => {
   expect(worker.status().state).toBe('working');
 });
 
-it('an engine waits for a job that its own last handler has added', async () => {
+it('a closing stream engine waits for a job that its last handler added', async () => {
   const { clock, parts, worker, handle, begin, endsWithin, useAll } = openParts();
   handle.mockImplementationOnce(() =>
     pause(clock, 3000)
@@ -232,7 +238,7 @@ it('an engine waits for a job that its own last handler has added', async () => 
   expect(worker.status().done).toBe(1);
 });
 
-it('a store stays open for a request of a server that was registered before it', async () => {
+it('a store stays open during shutdown until an in-flight HTTP request has finished', async () => {
   const server = createServer().listen(0, '127.0.0.1');
   const web = new GracefulServer(server, { stopOnSignals: true });
   const store = memoryStore();
@@ -265,7 +271,7 @@ it('a store stays open until a busy relay has sent its messages', async () => {
   expect(sent).toHaveBeenCalledTimes(3);
 });
 
-it('requests end before handlers drain, and background work after that', async () => {
+it('shutdown drains requests, then handlers, then background work, then closes the engine', async () => {
   const seen: string[] = [];
   for (const kind of ['background', 'handlers', 'requests'] as const) {
     const drain = async (handlersEnded?: Promise<unknown>): Promise<void> => {
@@ -281,7 +287,7 @@ it('requests end before handlers drain, and background work after that', async (
   expect(seen.join(' ')).toBe('requests ended handlers ended background ended engine');
 });
 
-it('only a closed part in a stopping process spares the last attempt', () => {
+it('a `ClosedError` on the last attempt is retried only while the process is stopping', () => {
   const cause = new ClosedError('Streams');
   const errors = [new Error('no sale', { cause }), new Error('a bug'), new FinalError('no sale', { cause })];
   const judge = () => errors.map((error) => decideRetry(error, 1, { maxAttempts: 1, backoffMs: 1, maxBackoffMs: 1 }));

@@ -5,18 +5,18 @@ import { entries } from '../../scripts/entries.js';
 /** A value that the package exports, and the rules that apply to it by its type. */
 export interface Export {
   readonly name: string;
-  /** The subpaths that have it under this name. */
+  /** The subpaths that export the value under this name. */
   readonly subpaths: string[];
-  /** `make`, `fails`, `protects.OPTION` and `waits.METHOD`, as in a row. */
+  /** The checks that the export's table row must define: `make`, `fails`, `protects.OPTION` and `waits.METHOD`. */
   readonly duties: readonly string[];
 }
 
 const root = fileURLToPath(new URL('../../', import.meta.url));
 const PROTECTING = ['secret', 'tls', 'token', 'keys', 'password', 'encryption'];
 
-/** Asks the compiler for all exports. Takes some seconds. */
+/** Lists all exports with the TypeScript compiler. Takes a few seconds. */
 export function readExports(): Export[] {
-  const subpaths = entries.filter(({ subpath }) => subpath !== '.'); // the root only repeats names of the others
+  const subpaths = entries.filter(({ subpath }) => subpath !== '.'); // the root only re-exports the other subpaths
   const { options } = ts.getParsedCommandLineOfConfigFile(`${root}tsconfig.json`, {}, ts.sys as never)!;
   const program = ts.createProgram(
     subpaths.map(({ source }) => root + source),

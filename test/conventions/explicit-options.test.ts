@@ -8,8 +8,8 @@ import { createRestartBackoff } from '../../src/tools/supervisor/restarts/restar
 import { parseName } from '../../src/traffic/tcp/node/options.js';
 import { ServerPool } from '../../src/traffic/http/server-pool.js';
 
-describe('an explicit option wins over the default of another:', () => {
-  it.each(['Retry', 'retrying'])('backoffMs of %s', async (name) => {
+describe('an explicit option that conflicts with the default of another option', () => {
+  it.each(['Retry', 'retrying'])('%s honours a `backoffMs` above the default maximum', async (name) => {
     const clock = new VirtualClock();
     const options = { idempotent: true, backoffMs: 10_000, random: () => 0.5, clock };
     const task = async () => clock.now() || Promise.reject(new Error('down'));
@@ -18,29 +18,32 @@ describe('an explicit option wins over the default of another:', () => {
     expect(await call).toBe(7500);
   });
 
-  it.each(['attemptTimeoutMs', 'connectTimeoutMs'])('%s of a pool of servers', async (name) => {
-    const parts = { name: 'pool', checks: undefined, stickyKey: undefined, parseName };
-    const pool = new ServerPool({ servers: [], [name]: 90_000 }, parts);
-    expect(pool.timeoutMs).toBe(90_000);
-    await pool.close();
-  });
+  it.each(['attemptTimeoutMs', 'connectTimeoutMs'])(
+    '`ServerPool` raises its default timeout to a larger %s',
+    async (name) => {
+      const parts = { name: 'pool', checks: undefined, stickyKey: undefined, parseName };
+      const pool = new ServerPool({ servers: [], [name]: 90_000 }, parts);
+      expect(pool.timeoutMs).toBe(90_000);
+      await pool.close();
+    },
+  );
 
-  it('maxOpenMs of a breaker', () => {
+  it('`CircuitBreaker` honours a `maxOpenMs` below the default open time', () => {
     const breaker = new CircuitBreaker({ maxOpenMs: 700, minCalls: 1, random: () => 0, clock: new VirtualClock() });
     breaker.leave(breaker.enter(), 'failed');
     expect(breaker.status().retryAfterMs).toBe(700);
   });
 
-  it('maxHintsPerMember', () => {
+  it('`Hints` honours a `maxHintsPerMember` above the default total limit', () => {
     const entries = Array.from({ length: 10_001 }, (_, i) => ['a', i] as const);
     expect(new Hints({ maxHintsPerMember: 20_000, entries }).status().hints).toBe(10_001);
   });
 
-  it('either bound of a concurrency limit', () => {
+  it('`aimd` clamps its initial limit to an explicit `min` or `max`', () => {
     expect([aimd({ min: 300 }).limit, aimd({ max: 5 }).limit]).toEqual([300, 5]);
   });
 
-  it('either bound of the restart delay', () => {
+  it('the restart backoff honours a `firstMs` or `maxMs` outside the default range', () => {
     expect([createRestartBackoff({ firstMs: 90_000 })(2), createRestartBackoff({ maxMs: 70 })(2)]).toEqual([
       90_000, 70,
     ]);

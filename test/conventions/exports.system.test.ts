@@ -23,12 +23,12 @@ function dutiesOf({ make, fails, protects = [], waits = {} }: Row): string[] {
   ];
 }
 
-it('the tables have every export', () => {
+it('every export is listed in a conventions table', () => {
   const missing = exported.filter((one) => rowOf(one) === undefined);
   expect(missing.map(({ name, subpaths }) => `${name} of ${subpaths[0]!}`)).toEqual([]);
 });
 
-it('each export is tried by every rule that applies to its type', () => {
+it('every export is covered by each convention check that applies to its type', () => {
   const untried = exported.flatMap((one) => {
     const row = rowOf(one) ?? {};
     const isExcused = (duty: string): boolean => duty.startsWith('protects.') && typeof row.make === 'string';

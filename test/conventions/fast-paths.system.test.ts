@@ -73,7 +73,7 @@ const jobCalls: Workload = async function* (database, pick, name) {
     };
     // With keys, the general path asks for an extra claim that the fast one does not need.
     if (step < KEYS_FROM) yield claimed!.nextInMs ?? Infinity;
-    // The first request arrives after its repeat.
+    // The original claim arrives after its retry.
     if (claim.isRepeat) yield (await engine.claim(queue, { ...claim, isRepeat: false })).jobs;
   }
 };
@@ -104,7 +104,7 @@ const streamCalls = (versioned: boolean): Workload =>
     for (const partition of [0, 1, 2]) yield await engine.read(stream!, partition, 0);
   };
 
-describe.runIf(isInstalled('postgres'))('the fast path of PostgreSQL answers as the general path does', () => {
+describe.runIf(isInstalled('postgres'))('the PostgreSQL fast path', () => {
   let server: PostgresServer;
   beforeAll(async () => void (server = await startPostgres()));
   afterAll(() => server.stop());
@@ -118,22 +118,25 @@ describe.runIf(isInstalled('postgres'))('the fast path of PostgreSQL answers as 
   }
 
   const workloads = { jobs: jobCalls, streams: streamCalls(false), events: streamCalls(true) };
-  describe.each(Object.entries(workloads))('for %s', (kind, workload) => {
-    it.each(seedsFor(2, 20))('with seed %i', async (seed) => {
-      let turn = 0;
-      // Records must keep their order in time when the server's clock is set back.
-      const setBackMs = () => (kind !== 'jobs' && turn % 5 === 0 ? 50 : 0);
-      const clock = { ...systemClock, wall: () => 1.8e12 + 10 * turn - setBackMs() };
-      const start = (database: Database, random = seededRandom(seed)) =>
-        workload(database, (...values) => values[Math.floor(random() * values.length)]!, `${kind}${seed}`);
-      const fast = start(postgresAt(clock));
-      for await (const expected of start(sqliteAt(clock))) {
-        const found: unknown = (await fast.next()).value;
-        if (typeof expected === 'number') expect(found).toBeLessThanOrEqual(expected);
-        else expect(found).toEqual(expected);
-        turn++;
-      }
-      await fast.next();
-    });
+  describe.each(Object.entries(workloads))('%s', (kind, workload) => {
+    it.each(seedsFor(2, 20))(
+      'returns the same results as the general path for random calls (seed %i)',
+      async (seed) => {
+        let turn = 0;
+        // Records must keep their order in time when the server's clock is set back.
+        const setBackMs = () => (kind !== 'jobs' && turn % 5 === 0 ? 50 : 0);
+        const clock = { ...systemClock, wall: () => 1.8e12 + 10 * turn - setBackMs() };
+        const start = (database: Database, random = seededRandom(seed)) =>
+          workload(database, (...values) => values[Math.floor(random() * values.length)]!, `${kind}${seed}`);
+        const fast = start(postgresAt(clock));
+        for await (const expected of start(sqliteAt(clock))) {
+          const found: unknown = (await fast.next()).value;
+          if (typeof expected === 'number') expect(found).toBeLessThanOrEqual(expected);
+          else expect(found).toEqual(expected);
+          turn++;
+        }
+        await fast.next();
+      },
+    );
   });
 });

@@ -6,7 +6,7 @@ export const RELEASE = 'b0a24604';
 
 /** Tests of the release that fail although no working program breaks. */
 export interface Accepted {
-  /** A corrected wrong result also needs a test of today that fails on the release. */
+  /** A corrected wrong result also needs a current test that fails on the release. */
   readonly reason: 'accepts more' | 'warns less' | 'internal or wording' | 'corrected wrong result';
   readonly change: string;
   /** Set if the tests can still pass by chance, as when a hash places servers with random ports. */

@@ -6,7 +6,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { restoreOldNames, wasEdited } from './checkout.js';
 import { verdictOn } from './verdict.js';
 
-describe('the verdict on the tests of a release', () => {
+describe('verdictOn', () => {
   function verdict(statuses: Record<string, string>, tests: Record<string, string[]>) {
     const assertionResults = Object.entries(statuses).map(([fullName, status]) => ({ fullName, status }));
     const testResults = [{ name: '/test/a.ts', status: 'failed', startTime: 0, endTime: 0, assertionResults }];
@@ -14,7 +14,7 @@ describe('the verdict on the tests of a release', () => {
     return verdictOn(report, '/test', [{ reason: 'warns less', change: '', tests }]);
   }
 
-  it('accepts a failure only by its file and full name', () => {
+  it('accepts a failure only if both its file and its full name are listed', () => {
     const result = verdict({ adds: 'failed', 'adds two': 'failed' }, { 'a.ts': ['adds'], 'b.ts': ['adds two'] });
     expect(result).toEqual({ accepted: 1, broken: [{ test: 'a.ts > adds two' }], stale: [] });
   });
@@ -23,7 +23,7 @@ describe('the verdict on the tests of a release', () => {
     expect(verdict({}, {}).broken).toEqual([{ test: 'a.ts > (the file)' }]);
   });
 
-  it('reports a listed test that passes', () => {
+  it('reports an accepted failure as stale when the test passes', () => {
     expect(verdict({ adds: 'passed' }, { 'a.ts': ['adds'] }).stale).toEqual(['a.ts > adds']);
   });
 });

@@ -1,7 +1,7 @@
 #!/usr/bin/env node
-// Opens the data of the released version with the one that is installed in a folder, and compares with expect.json.
+// Opens a release's data with the version installed in FOLDER, and compares it with expect.json.
 //   node check-early-data.mjs FOLDER DATA
-// The data are copied first and stay as they are. Exit code 0: all is there; 1: something is missing; 2: the call is wrong.
+// Works on a copy of DATA. Exit codes: 0 all data is intact; 1 data is missing; 2 usage error.
 import { cpSync, existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -16,7 +16,7 @@ for (const name of readdirSync(join(RELEASED, 'early-data'))) {
 }
 cpSync(data, join(project, 'data'), { recursive: true });
 
-process.removeAllListeners('warning'); // of what failed checks leave open
+process.removeAllListeners('warning'); // failed checks leave handles open, which causes warnings
 const { checksOf } = await import(pathToFileURL(join(project, 'checks.js')));
 const alive = setInterval(() => {}, 1000);
 process.stdout.write(`quorate ${versionIn(folder)}\n`);

@@ -1,6 +1,6 @@
 #!/usr/bin/env node
-// Checks that a packed version of quorate keeps the promises of the releases. See README.md.
-// Exit code 0: all is well; 1: something broke, or could not run; 2: the call is wrong.
+// Checks that a packed version of quorate is compatible with earlier releases. See README.md. Exit codes: 0 success; 1
+// a check failed or could not run; 2 usage error.
 import { basename, join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { installNext, installRelease } from './lib/install.mjs';

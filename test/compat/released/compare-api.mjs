@@ -1,8 +1,8 @@
 #!/usr/bin/env node
-// Lists what of the interfaces of all releases a newer version lacks or has changed. Additions are fine.
+// Lists the public APIs of each release that a newer version has removed or changed. Additions are fine.
 //   node compare-api.mjs FOLDER [CHECKOUT]
 // FOLDER: where the newer package is installed. CHECKOUT: its sources after "npm ci", for the flags of "npm run demo".
-// Exit code 0: programs go on as they are; 1: they do not; 2: the call is wrong.
+// Exit codes: 0 compatible; 1 breaking changes; 2 usage error.
 import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -26,7 +26,7 @@ function compareNames(released, isStrict) {
   const problems = [];
   const types = [];
   const now = new Map(load.entryPoints(newer).map((entry) => [entry.name, entry]));
-  const entries = load.entryPoints(released).reverse(); // the last one may have all the others as namespaces
+  const entries = load.entryPoints(released).reverse(); // one entry point may re-export all the others as namespaces
   for (const entry of entries.filter((one) => one.name !== 'quorate'))
     comparison.nameTypes(entry.name, load.exportsOf(ts, program, entry));
   for (const entry of entries) {
@@ -56,7 +56,7 @@ function changedDefaults(types) {
   return defaults;
 }
 
-/** What the newer version asks of its surroundings. A peer without a range may have any version. */
+/** Compares the required Node version and peer dependencies. A peer without a range may have any version. */
 function compareNeeds(released) {
   const problems = [];
   const { engines, peerDependencies, peerDependenciesMeta } = manifestOf(newer);
@@ -72,7 +72,7 @@ function compareNeeds(released) {
   return problems;
 }
 
-/** The commands, flags and variables that a help names, however its lines are worded. */
+/** The commands, flags and environment variables in a help text, regardless of its wording. */
 function wordsOf(help) {
   const commands = Array.from(help.matchAll(/^ {2}quorate (\w+)(.*)$/gm), ([, command, rest]) =>
     ['', ...(rest.match(/(?<![\w-])[a-z]+/g) ?? [])].map((word) => `quorate ${command} ${word}`.trim()),
@@ -108,7 +108,7 @@ for (const [release, released] of packages) {
   const added = problems.filter(({ mild }) => mild);
   count += broken.length;
   print(`programs of ${release} break by this`, broken.map(line));
-  if (release !== LATEST) continue; // the rest was known when that one was released
+  if (release !== LATEST) continue; // older differences were already known at the latest release
   print('new values, which programs that handle every case may miss', added.map(line));
   print('defaults that the documentation gives in other words', [...defaults]);
 }

@@ -29,7 +29,7 @@ it.each([
   ['a(): Record<string, X>', 'string', 'T.a()[]'],
   ['a(b: (c: X[]) => void): void', 'string', 'T.a(b)(c)'],
   ['a(b?: X): void', 'string | number', 'T.a(b)'],
-])('reports that X becomes any in %s', (member, type, where) => {
+])('reports a break when type X becomes `any` in %s', (member, type, where) => {
   const withType = (text: string) => `interface T { ${member.replace('X', text)} }`;
   expect(breaksBetween(withType(type), withType('any'))).toEqual([`${where} was ${type}, is any now`]);
   expect(breaksBetween(withType('any'), withType('any'))).toEqual([]);
@@ -39,7 +39,7 @@ it.each([
   ['interface T { a: 1 }', 'interface T { a: 1; b(): void }', 'T.b'],
   ['type T = { a: { b: 1 } }', 'type T = { a: { b: 1; c: 1 } }', 'T.a.c'],
   ['interface T { a: 1 }', 'interface T extends PromiseLike<1> { a: 1 }', 'T.then'],
-])('reports a new required member of %s in %s', (before, now, where) => {
+])('reports a new required member when %s becomes %s', (before, now, where) => {
   expect(breaksBetween(before, now)).toEqual([`${where} is new and required`]);
 });
 

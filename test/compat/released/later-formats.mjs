@@ -1,6 +1,6 @@
 #!/usr/bin/env node
-// Tells what the version that is installed in a folder does with what a later one might write or say: what is safe to extend, what
-// is refused, and, in capitals, what goes wrong without a word.
+// Reports how the version installed in FOLDER handles files and messages from a future version: which extensions are
+// safe, which are rejected, and (in capitals) which fail silently.
 //   node later-formats.mjs FOLDER
 import { cpSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,8 +1,7 @@
 #!/usr/bin/env node
-// Writes the data of the version that is installed in a folder: for a later release, so that its data stay readable, too.
+// Writes fixture data with the version installed in FOLDER, which later releases must be able to read.
 //   node make-early-data.mjs FOLDER TARGET [store]
-// TARGET: a new folder. Pass it to check-early-data.mjs.
-// With `store` only the embedded store is written.
+// TARGET: a new folder. Pass it to check-early-data.mjs. With `store` only the embedded store is written.
 import { cpSync, existsSync, mkdirSync, readdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -18,4 +17,4 @@ for (const name of readdirSync(join(RELEASED, 'early-data'))) {
 mkdirSync(target, { recursive: true });
 const { makeData } = await import(pathToFileURL(join(project, 'make.js')));
 await makeData(resolve(target), versionIn(folder), part === 'store');
-process.exit(); // what was left open would go on
+process.exit(); // open handles would keep the process alive

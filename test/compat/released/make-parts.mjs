@@ -1,7 +1,7 @@
 #!/usr/bin/env node
-// Writes parts with the version that is installed in a folder: for a new release, so that its data stay readable, too.
+// Writes each PART's fixture data with the version installed in FOLDER, which later releases must be able to read.
 //   node make-parts.mjs FOLDER TARGET PART ...
-// A part that TARGET has is never written again. Exit code 0: all are written; 1: one is not; 2: the call is wrong.
+// Skips parts that already exist in TARGET. Exit codes: 0 success; 1 a part failed; 2 usage error.
 import { cpSync, existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { writePart } from './lib/parts.mjs';

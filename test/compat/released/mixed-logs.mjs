@@ -1,5 +1,6 @@
 #!/usr/bin/env node
-// Upgrades three servers with a log of each protocol, while members change. Every server must apply each command once, in one order.
+// Upgrades three servers with a log of each protocol, during membership changes. Every server must apply each command
+// once, in the same order.
 //   node mixed-logs.mjs OLD NEW
 import assert from 'node:assert/strict';
 import { freeAddresses } from './lib/ports.mjs';

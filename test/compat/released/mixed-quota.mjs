@@ -11,7 +11,7 @@ await runUpgrade('quota', async (cluster) => {
   const results = new Map();
   let serial = 0;
 
-  /** Resolves with the number of refusals. */
+  /** Submits `count` sagas and jobs through a leader of `version`, and resolves with the number rejected. */
   async function load(version, count) {
     const leader = await cluster.lead(version);
     if (version === 'new') await leader.ask('poll');

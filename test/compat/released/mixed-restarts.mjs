@@ -22,7 +22,9 @@ async function urlOf(engine) {
   return `quorate://${IDS.map((id) => `${id}=${members[id]}`).join(',')}`;
 }
 
-/** Checks the file in which all processes note what they have handled. A kill may repeat an item, but not reorder it. */
+/**
+ * Checks the file in which all processes record the items they handled. A kill may repeat an item, but not reorder it.
+ */
 async function verifyTrace(trace, added) {
   const valuesOf = (kind) =>
     Array.from(readFileSync(trace, 'utf8').matchAll(new RegExp(`^${kind} (\\d+)$`, 'gm')), ([, value]) =>

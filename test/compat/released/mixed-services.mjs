@@ -1,9 +1,10 @@
 #!/usr/bin/env node
-// Lets two versions work together over loopback sockets, each in both roles: calls, a gossip group, merged values, atomic commitment,
-// a shared cache, causal broadcast, registers, the cookie of a proxy, and an agent that takes over the programs of another.
-// From 0.2.0 on also gRPC and shards, and from 0.4.0 on exact services, stored idempotency keys and the replies of registers.
+// Tests that two versions interoperate over loopback sockets, in both roles: RPC, gossip, CRDTs, atomic commitment, a
+// shared cache, causal broadcast, registers, the cookie of a proxy, and an agent that takes over the programs of
+// another. From 0.2.0 on also gRPC and shards, and from 0.4.0 on exact services, stored idempotency keys and the
+// replies of registers.
 //   node mixed-services.mjs OLD NEW [CHECK ...]
-// OLD and NEW: folders in which the two versions are installed. Exit code 0: all is well; 1: something is wrong; 2: the call is wrong.
+// OLD and NEW: folders in which the two versions are installed. Exit codes: 0 success; 1 a check failed; 2 usage error.
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
@@ -27,12 +28,12 @@ const listen = { host: '127.0.0.1', port: 0 };
 const secret = 'shared by both versions';
 const timeoutMs = 30_000;
 const VALUE = { text: 'größer als 🙂', list: [null, true, -1, 0.5, 2 ** 40], bytes: new Uint8Array([0, 255]) };
-/** What a check has opened, to be closed behind it. */
+/** Resources to close after the current check. */
 const opened = [];
 const own = (thing) => (opened.push(thing), thing);
 const plain = (value) => JSON.stringify(value, (_, part) => (part instanceof Uint8Array ? [...part] : part));
 
-/** The transport `a` of one version and `b` of the other, connected. */
+/** Opens two connected transports: `a` on one version and `b` on the other. */
 async function pair(one, other) {
   const a = own(await one.tcp.openTcpTransport({ id: 'a', cluster: 'mixed', listen, secret }));
   const b = own(
@@ -121,7 +122,7 @@ const CHECKS = {
       caller.abort();
       await hanging;
       await until(`${name}: the server learns that the caller gave up`, () => given === begun);
-      // More than may be in flight, so that both sides have to ask for the rest.
+      // Exceeds the flow-control window, so that both sides must request more.
       const items = Array.from({ length: name === 'tcp' ? 40 : 3 }, (_, at) => `${at}`.padEnd(50_000));
       const doubled = [];
       for await (const item of calls.double((async function* () { yield* items; })(), { timeoutMs })) doubled.push(item); // prettier-ignore
@@ -204,7 +205,7 @@ const CHECKS = {
     assert.equal((await a.rotateKey(`${secret}, anew`, { timeoutMs })).isDone, true, 'the secret is changed');
     await d.stop();
     await until('one has left', () => [a, c].every((member) => member.member('d').state === 'left'));
-    await c.close(); // as a crash; it comes back with the other version
+    await c.close(); // simulates a crash; c restarts on the other version
     const restarted = once(a, 'restarted');
     await open(other, 'c', seeds, `${secret}, anew`);
     await restarted;
@@ -366,7 +367,7 @@ const CHECKS = {
     const second = own(await other.supervisor.openAgent(options));
     await second.ready();
     const [{ pid: adopted }] = second.status().programs;
-    if (adopted !== pid) spawnSync('kill', [`${pid}`]); // no agent would end it
+    if (adopted !== pid) spawnSync('kill', [`${pid}`]); // otherwise the process would be orphaned
     assert.equal(adopted, pid, 'the program runs on');
     second.restart('web');
     await until('it is restarted', () => ![pid, null].includes(second.status().programs[0].pid));

@@ -17,7 +17,7 @@ await runUpgrade('streams', async (cluster) => {
   );
   const handled = new Set(shares.flat()).size;
   for (const version of VERSIONS) {
-    await cluster.lead(version); // so the records come from its files
+    await cluster.lead(version); // so that this version serves the records from its files
     assert.deepEqual(await cluster.askClients('verify', rounds), [handled, handled], 'the group handled each record');
   }
   return `${handled} records`;

@@ -1,6 +1,8 @@
-// Runs the examples of the API reference that a release has in its package, with a newer version. They must print what their comments say.
+// Runs the examples of the API reference that a release has in its package, with a newer version. They must print what
+// their comments say.
 //   node --import tsx test/compat/released/run-examples.ts RELEASE OLD NEW
-// It runs those of the names that the release added, and all in a thorough run. Examples that need a server are left out.
+// Runs only the examples of exports that the release added, or all examples in a thorough run. Examples that need a
+// server are left out.
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,4 @@
-// Writes what an embedded store keeps, and reads it back: rows with their revisions, history, leases, and what the recipes stored.
+// Writes an embedded store's data and reads it back: rows with their revisions, history, leases and recipe state.
 import assert from 'node:assert/strict';
 import { cpSync, rmSync } from 'node:fs';
 import { basename } from 'node:path';
@@ -8,9 +8,9 @@ import { etcdGateway } from 'quorate/coordination/etcd-gateway';
 import { openStore } from 'quorate/coordination/node';
 import { until } from './common.js';
 
-/** Longer than any check: what is held by such a session is there when the data are opened. */
+/** A session TTL longer than any check, so that the session's keys still exist when the data is opened. */
 const DAY_MS = 86_400_000;
-/** Tasks that are over are kept for thirty years. */
+/** Finished tasks are kept for thirty years. */
 const KEEP_MS = 1e12;
 const TASKS = { ttlMs: 1000, keepMs: KEEP_MS, keepFailedMs: KEEP_MS, maxAttempts: 1 };
 
@@ -27,7 +27,7 @@ function open(directory) {
   });
 }
 
-/** Asks as clients of etcd do, who see all that is known of a row. */
+/** Sends a request through the etcd gateway, which exposes all of a row's metadata. */
 async function ask(store, path, body) {
   const response = await etcdGateway(store)(
     new Request(`http://store/v3/${path}`, { method: 'POST', body: JSON.stringify(body) }),
@@ -40,7 +40,7 @@ async function ask(store, path, body) {
 const ALL = { key: 'AA==', range_end: 'AA==' };
 const rowsAt = (store, revision) => ask(store, 'kv/range', { ...ALL, revision });
 
-/** Each change from a revision to another one, as a watch tells it that comes late. */
+/** The events from revision `first` to `last`, as replayed by a watch. */
 async function changesBetween(store, first, last) {
   const body = JSON.stringify({ create_request: { ...ALL, start_revision: first } });
   const { body: stream } = await etcdGateway(store)(new Request('http://store/v3/watch', { method: 'POST', body }));
@@ -57,7 +57,7 @@ async function changesBetween(store, first, last) {
 const leasesOf = async (store, ids) =>
   Promise.all(ids.map(async (id) => (await ask(store, 'lease/timetolive', { ID: id, keys: true })).keys));
 
-/** What the recipes say, without changing anything. */
+/** Reads the state of each recipe without changing it. */
 async function recipesOf(store) {
   const settings = new Settings(store, 'shop', { initial: {} });
   const tasks = new Tasks(store, 'reports', TASKS);
@@ -93,7 +93,7 @@ async function useRecipes(store) {
     if (task.id === 'failed') throw new Error('no paper');
     if (task.id === 'done') return 'printed';
     await task.checkpoint({ page: 2 });
-    await new Promise(() => {}); // its worker is gone when the data are opened
+    await new Promise(() => {}); // never finishes, so the stored task belongs to a dead worker
   };
   void tasks.work(work, { concurrency: 4 });
   await until('the tasks are where they are to be', async () => {
@@ -102,7 +102,7 @@ async function useRecipes(store) {
   });
 }
 
-/** Writes the journal of a store that was killed, and returns what it must hold. */
+/** Writes the journal of a killed store, and returns its expected contents. */
 export async function makeStore(directory) {
   const live = `${directory}-live`;
   const store = await open(live);
@@ -133,7 +133,7 @@ export async function makeStore(directory) {
   return expected;
 }
 
-/** Opens it again: all is there, and all goes on behind it. */
+/** Reopens the store, and checks that the data is intact and that new operations continue from it. */
 export async function checkStore(directory, expected) {
   const { revision, earlier, lease, recipes } = expected;
   const store = await open(directory);

@@ -4,22 +4,22 @@ import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-/** The folder that holds what was released. */
+/** The folder `test/compat/released`. */
 export const RELEASED = fileURLToPath(new URL('..', import.meta.url));
 
 /** The root of the repository. */
 export const CHECKOUT = resolve(RELEASED, '../../..');
 
-/** Whether this is the long run. */
+/** Whether `TEST_BUDGET` selects the thorough run. */
 export const IS_THOROUGH = process.env.TEST_BUDGET === 'thorough';
 
-/** Ends the program with exit code 2: the call or its input is wrong. */
+/** Prints the message and exits with code 2, for invalid arguments or input. */
 export function exitWithUsageError(message) {
   process.stderr.write(`${message}\n`);
   process.exit(2);
 }
 
-/** The package in a folder in which it is installed, or which is the package itself. */
+/** The path of the quorate package. `folder` is either a project that has it installed, or the package itself. */
 export function findPackage(folder) {
   const found = [join(folder, 'node_modules/quorate'), folder].map((path) => resolve(path)).find(isQuorate);
   return found ?? exitWithUsageError(`quorate is not installed in ${folder}: run "npm install PATH-OF-THE-TGZ" there`);
@@ -39,13 +39,13 @@ process.on('exit', () =>
   temporaries.forEach((folder) => rmSync(folder, { recursive: true, force: true, maxRetries: 3 })),
 );
 
-/** A folder that is removed when the process ends. */
+/** Creates a folder that is removed when the process exits. */
 export function temporaryFolder() {
   temporaries.push(mkdtempSync(join(tmpdir(), 'quorate-released-')));
   return temporaries.at(-1);
 }
 
-/** A temporary folder whose programs import the packages that are installed in another one. */
+/** Creates a temporary project that shares the `node_modules` of `folder`. */
 export function importingFrom(folder, inside = temporaryFolder()) {
   const modules = dirname(findPackage(folder));
   if (!modules.endsWith('node_modules')) exitWithUsageError(`${folder} must be a folder in which quorate is installed`);

@@ -1,11 +1,11 @@
-// Installs packages from their tarballs, as users do. What a folder has already stays as it is.
+// Installs packages from their tarballs, as users do. Skips folders in which quorate is already installed.
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { unpackReleased } from './load.mjs';
 import { CHECKOUT, manifestOf, temporaryFolder } from './environment.mjs';
 
-/** What the programs use beside quorate. They get the versions that the checkout pins. */
+/** The programs' other dependencies, installed at the versions that the checkout pins. */
 const EXTRA_PACKAGES = [
   '@nats-io/jetstream',
   '@nats-io/transport-node',
@@ -48,7 +48,7 @@ export function installNext(folder, tarball) {
 export function installRelease(folder, release, next) {
   if (isInstalled(folder)) return;
   mkdirSync(folder, { recursive: true });
-  const unpacked = unpackReleased(release, folder); // npm takes seconds for that
+  const unpacked = unpackReleased(release, folder); // faster than npm, which takes seconds
   install(folder, ...Object.entries(manifestOf(unpacked).dependencies).map((pair) => pair.join('@')));
   renameSync(unpacked, join(folder, 'node_modules/quorate'));
   for (const name of new Set(EXTRA_PACKAGES.map((one) => one.split('/')[0])))

@@ -1,4 +1,4 @@
-// Loads the declarations of one or more versions into one program of the TypeScript compiler, and reads command lines.
+// Loads the declarations of one or more versions into a single TypeScript program, and parses `--help` output.
 import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
@@ -12,14 +12,14 @@ export function unpackReleased(release, folder = temporaryFolder()) {
   return join(folder, 'package');
 }
 
-/** The compiler, from the first of these folders that has one with an interface for programs, as TypeScript 5 and 6 have it. */
+/** Loads TypeScript from the first folder whose version has the compiler API, as versions 5 and 6 do. */
 export function loadTypeScript(folders) {
   for (const folder of folders) {
     try {
       const ts = createRequire(join(resolve(folder), 'x.js'))('typescript');
       if (ts.createProgram !== undefined) return ts;
     } catch {
-      // The next one may have it.
+      // Try the next folder.
     }
   }
   return exitWithUsageError(
@@ -27,7 +27,7 @@ export function loadTypeScript(folders) {
   );
 }
 
-/** The entry points of a package that have types: their import by name, and the file of declarations. */
+/** The import name and declaration file of each typed entry point of a package. */
 export function entryPoints(folder) {
   const { exports } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'));
   return Object.entries(exports)
@@ -36,12 +36,12 @@ export function entryPoints(folder) {
     .sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
-/** Files that several programs have are parsed once. */
+/** Caches parsed source files across TypeScript programs. */
 const parsed = new Map();
 
 /**
- * A program of the declarations of several packages. What these import and do not bring (types of Node, of dependencies) is
- * taken from the first of the folders that has it; what is nowhere is named in `missing`, and counts as `any`.
+ * Creates a TypeScript program from the declarations of several packages. External types (Node, dependencies) come from
+ * the first of `folders` that has them. Unresolved imports are listed in `missing` and become `any`.
  */
 export function loadProgram(ts, packages, folders) {
   const options = {
@@ -63,19 +63,19 @@ export function loadProgram(ts, packages, folders) {
   const cache = ts.createModuleResolutionCache(process.cwd(), (name) => name, options);
   host.resolveModuleNameLiterals = (literals, from, reference, settings, file) =>
     literals.map(({ text }) => {
-      const beside = join(dirname(from), text.replace(/\.js$/, '.d.ts')); // nearly all, and much faster to find
+      const beside = join(dirname(from), text.replace(/\.js$/, '.d.ts')); // fast path for most imports
       if (/^\..*\.js$/.test(text) && existsSync(beside))
         return { resolvedModule: { resolvedFileName: beside, extension: '.d.ts' } };
       const mode = ts.ModuleKind.ESNext;
       for (const importer of text.startsWith('.') ? [from] : [from, ...importers]) {
         const found = ts.resolveModuleName(text, importer, settings, host, cache, reference, mode).resolvedModule;
         if (found === undefined || !/\.d\.[mc]?ts$/.test(found.resolvedFileName)) continue;
-        return { resolvedModule: { ...found, packageId: undefined } }; // or two copies of one version would count as one
+        return { resolvedModule: { ...found, packageId: undefined } }; // keeps two copies of one version distinct
       }
       if (!text.startsWith('node:') && packages.some((folder) => file.fileName.startsWith(folder))) missing.add(text);
       return { resolvedModule: undefined };
     });
-  // Programs of the first package import no newer entry point, so they do not see what one adds to older types.
+  // Users of the first package import no newer entry point, so they never see its augmentations of older types.
   const known = entryPoints(packages[0]).map(({ name }) => name);
   const roots = packages
     .flatMap(entryPoints)
@@ -92,7 +92,7 @@ function resolveType(ts, name, importer, options) {
   return up === dirname(importer) ? undefined : resolveType(ts, name, join(up, 'x.d.ts'), options);
 }
 
-/** The exported symbols of an entry point by name, each as what it stands for. */
+/** The exported symbols of an entry point by name, with aliases resolved. */
 export function exportsOf(ts, program, { file }) {
   const checker = program.getTypeChecker();
   const module = checker.getSymbolAtLocation(program.getSourceFile(file));
@@ -104,10 +104,10 @@ export function exportsOf(ts, program, { file }) {
 }
 
 /**
- * What can be said on a command line, as `COMMAND: FLAG OR CALL`, from the text of `--help`.
+ * Lists the flags and subcommands in the output of `--help`, as `COMMAND: FLAG OR CALL`.
  *
- * @param command - how people call it
- * @param args - how it is run here
+ * @param command - the command as users type it
+ * @param args - the executable and arguments that are actually run
  */
 export function commandLine(command, [file, ...args], cwd) {
   const { stdout, stderr, status } = spawnSync(file, [...args, '--help'], {

@@ -2,7 +2,7 @@
 import { randomInt } from 'node:crypto';
 import { createServer } from 'node:net';
 
-/** Below the ports of test/e2e/process/free-ports.ts, and below those that the system hands out. */
+/** Below the ports of test/e2e/process/free-ports.ts, and below the ephemeral range. */
 const FIRST = 10_100;
 const COUNT = 450;
 
@@ -13,7 +13,7 @@ export async function freeAddresses(...ids) {
   return addresses;
 }
 
-/** A process reserves a port by listening, until it ends, on the port that is `COUNT` higher. */
+/** Reserves a port by listening on `port + COUNT` until the process exits. */
 async function reservePort() {
   const start = randomInt(COUNT);
   for (let step = 0; step < COUNT; step++) {

@@ -1,17 +1,17 @@
-// Processes of one version or another, which are gone when this one ends.
+// Child processes that run either version, and are killed when this process exits.
 import { fork } from 'node:child_process';
 
-/** Only a failure takes this long, also on a busy machine. */
+/** A timeout that only a failure reaches, even on a busy machine. */
 const PATIENCE_MS = 120_000;
 
 const children = new Set();
-// Before their folders are removed.
+// Prepended, so that the children are killed before their folders are removed.
 process.prependListener('exit', () => children.forEach((child) => child.kill('SIGKILL')));
 for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(1));
 
 export const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 
-/** Waits until something holds, and resolves with it. */
+/** Polls `holds` until it returns a truthy value, and resolves with that value. */
 export async function until(what, holds, ms = PATIENCE_MS) {
   for (const end = Date.now() + ms; ; await sleep(100)) {
     const found = await holds();
@@ -20,9 +20,9 @@ export async function until(what, holds, ms = PATIENCE_MS) {
   }
 }
 
-/** A program that answers questions, by `answer` of `mixed/ipc.js`. */
+/** A child process that serves IPC requests with `answer` from `mixed/ipc.js`. */
 export class Program {
-  /** What it wrote to its standard error. */
+  /** The child's stderr output. */
   said = '';
   #child;
   #ended;
@@ -40,7 +40,7 @@ export class Program {
     this.ready = this.#answer(0);
   }
 
-  /** Calls one of its functions, and resolves with the result. */
+  /** Calls a function in the child, and resolves with the result. */
   ask(question, ...args) {
     const number = ++this.#asked;
     this.#child.send({ number, question, args }, () => {});
@@ -51,7 +51,7 @@ export class Program {
     this.#child.kill(signal);
   }
 
-  /** Sends it a signal, and resolves with its exit code. */
+  /** Sends the child a signal, and resolves with its exit code. */
   stop(signal = 'SIGTERM') {
     this.kill(signal);
     return Promise.race([this.#ended, sleep(PATIENCE_MS).then(() => 'it does not end')]);

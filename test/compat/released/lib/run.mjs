@@ -1,10 +1,10 @@
-// Runs checks side by side, each in processes of its own, and prints how they went.
+// Runs checks concurrently in child processes, and prints their results.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { availableParallelism } from 'node:os';
 import { CHECKOUT } from './environment.mjs';
 
-/** Most checks wait for more time than they compute. test/e2e/process/free-ports.ts has ports for eight. */
+/** Two checks per core, since they mostly wait. test/e2e/process/free-ports.ts has port ranges for eight. */
 const LANES = Math.min(8, 2 * availableParallelism());
 const LONGEST_MS = 900_000;
 
@@ -12,7 +12,7 @@ const running = new Set();
 process.on('exit', () => running.forEach((child) => child.kill()));
 for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(1));
 
-/** Runs Node.js, and resolves with all that it said. Rejects with that unless it ends with 0. */
+/** Runs Node.js and resolves with its output. Rejects with the output if the exit code is not 0. */
 async function runNode(lane, args) {
   // Node.js reads extra certificates at each start, and no check needs them.
   const env = { ...process.env, NODE_EXTRA_CA_CERTS: undefined, VITEST_POOL_ID: `${lane}` };
@@ -43,7 +43,7 @@ async function runCheck(lane, { name, run }) {
 }
 
 /**
- * Begins the checks in their order, prints the count, and sets the exit code.
+ * Starts the checks in order, prints the totals, and sets the exit code.
  *
  * @param checks - each with `name` and `run(node)`, which rejects on a failure. The last line of its result is printed.
  */

@@ -1,8 +1,8 @@
-// Runs one server for servers.mjs, and removes it when the parent process has ended, in whatever way.
+// Runs one server for servers.mjs, and removes it when the parent process exits or is killed.
 import { once } from 'node:events';
 import { isInstalled } from '../../../support/servers/installed.js';
 
-// Each loads a driver, so only the one that is needed is imported.
+// Imported lazily, because each server module loads a driver.
 const KINDS = {
   postgres: {
     start: async () => await (await import('../../../support/servers/postgres.js')).startPostgres(),

@@ -1,4 +1,4 @@
-// Private servers for parts and programs. They are those of test/support/servers, started by a process that removes them when this one is gone.
+// Starts throwaway servers from test/support/servers. A helper process removes each server when this process exits.
 import { fork } from 'node:child_process';
 import { join } from 'node:path';
 import { CHECKOUT, RELEASED } from './environment.mjs';
@@ -7,8 +7,8 @@ import { CHECKOUT, RELEASED } from './environment.mjs';
  * Starts an empty server on a loopback port. It keeps no process alive. Rejects if the server is not installed.
  *
  * @param {'postgres' | 'redis' | 'nats' | 'mariadb'} kind
- * @returns its `url` and `port`, the `folder` of its files, and the path of its `program`. `restart()` kills it, and starts it again
- *   with those files. `halt()` lets it write them and end.
+ * @returns its `url` and `port`, the `folder` of its files, and the path of its `program`. `restart()` kills it, and
+ *   starts it again with those files. `halt()` shuts it down cleanly.
  */
 export async function startServer(kind) {
   const keeper = fork(join(RELEASED, 'lib/server-keeper.ts'), [kind], {

@@ -1,4 +1,4 @@
-// Three servers that are upgraded one at a time, while a client of each version works. The programs of both are in `mixed/`.
+// A rolling upgrade of three servers, under load from a client of each version. Their programs are in `mixed/`.
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { copyFor, IS_THOROUGH, temporaryFolder, versionIn, exitWithUsageError } from './environment.mjs';
@@ -8,15 +8,18 @@ import { Program, sleep, until } from './processes.mjs';
 export const IDS = ['a', 'b', 'c'];
 export const VERSIONS = ['old', 'new'];
 
-/** How long all run the new version before one goes back. A state of 8ede0d96 changes its format within five seconds. */
+/**
+ * How long all servers run the new version before one is rolled back. A replicated state written by 8ede0d96 changes
+ * its format within five seconds.
+ */
 const WAIT_MS = IS_THOROUGH ? 35_000 : 7000;
 
-/** The clients write a snapshot's worth of entries in so many rounds: see `SHORT_LOG` in `mixed/member.js`. */
+/** The clients write a snapshot's worth of entries in this many rounds: see `SHORT_LOG` in `mixed/member.js`. */
 const ROUNDS_PER_SNAPSHOT = 8;
 
 /**
- * The whole of a program `mixed-KIND.mjs OLD NEW`, where OLD and NEW are folders in which the two versions are installed.
- * Exit code 0: the scenario resolved, with a summary; 1: it threw; 2: the call is wrong.
+ * The main function of `mixed-KIND.mjs OLD NEW`, where OLD and NEW are the install folders of the two versions. Exit
+ * codes: 0 the scenario resolved with a summary; 1 it threw; 2 usage error.
  */
 export async function runUpgrade(kind, scenario) {
   const [old, next] = process.argv.slice(2);
@@ -36,12 +39,12 @@ export async function runUpgrade(kind, scenario) {
 }
 
 class Cluster {
-  /** The servers that run, by id. */
+  /** The running servers, by id. */
   servers = new Map();
   clients = [];
-  /** How many snapshots went from one server to another. */
+  /** The number of snapshots transferred between servers. */
   installed = 0;
-  /** What a scenario does while a server leads a log, and before a server stops. */
+  /** Scenario hooks, called while a server leads a log and before a server stops. */
   whileLeading = async (_server, _log) => {};
   beforeStop = async (_id) => {};
   #kind;
@@ -55,14 +58,17 @@ class Cluster {
     this.oldVersion = versionIn(old);
   }
 
-  /** Starts old servers. @param settings - for all their programs; `logs` names the logs of a server */
+  /**
+   * Starts the servers on the old version.
+   * @param settings - passed to every program; `logs` names each server's logs
+   */
   async startServers(settings) {
     const members = settings?.members ?? (await freeAddresses(...IDS));
     this.#settings = { members, secret: 'shared by both versions', logs: [this.#kind], ...settings };
     await Promise.all(IDS.map((id) => this.#open(id, 'old')));
   }
 
-  /** Starts old servers, and both clients. */
+  /** Starts the servers on the old version, and a client of each version. */
   async start(settings) {
     await this.startServers(settings);
     this.clients = await Promise.all(
@@ -71,7 +77,7 @@ class Cluster {
     await this.work(2);
   }
 
-  /** Starts a program of `mixed/`, and resolves once it answers. */
+  /** Starts a program from `mixed/`, and resolves once it is ready. */
   async run(name, id, version, options) {
     const settings = { ...this.#settings, ...options, id, directory: join(this.#directory, id) };
     const program = new Program(version, join(this.#programFolders[version], `${name}.js`), settings);
@@ -81,7 +87,7 @@ class Cluster {
     return program;
   }
 
-  /** Upgrades all servers. In a thorough run, one also goes back half way. */
+  /** Upgrades all servers. A thorough run also rolls one back halfway through. */
   async upgradeAll() {
     await this.step('a', 'new');
     await this.step('b', 'new');
@@ -96,7 +102,7 @@ class Cluster {
     await this.step('a', 'old');
   }
 
-  /** Replaces a server. Then each version leads each log, and the clients work meanwhile. */
+  /** Replaces a server, then makes each version lead each log while the clients keep working. */
   async step(id, version) {
     await this.replace(id, version);
     const present = new Set(Array.from(this.servers.values(), (server) => server.version));
@@ -106,7 +112,7 @@ class Cluster {
     }
   }
 
-  /** Stops a server, and opens its files with a version when the others have gone on beyond what they keep for it. */
+  /** Stops a server, waits until it needs a snapshot to catch up, and restarts it on `version`. */
   async replace(id, version, options) {
     process.stdout.write(`${id} gets the ${version} version\n`);
     await this.beforeStop(id);
@@ -122,14 +128,14 @@ class Cluster {
     }
   }
 
-  /** Waits until each client has finished so many more rounds. */
+  /** Waits until each client has finished `rounds` more rounds. */
   async work(rounds) {
     const goals = await this.askClients('hurry', rounds);
     const isDone = (count, at) => count >= goals[at];
     await until('both clients get answers', async () => (await this.askClients('rounds')).every(isDone));
   }
 
-  /** Lets the clients finish their rounds, and resolves with how many each has made. */
+  /** Stops the clients after their current round, and resolves with each client's round count. */
   async stopClients() {
     const rounds = await this.askClients('stop');
     return Object.fromEntries(this.clients.map(({ version }, at) => [version, rounds[at]]));
@@ -151,14 +157,17 @@ class Cluster {
     return Promise.all(Array.from(this.servers.values(), (server) => server.ask(...question)));
   }
 
-  /** The id of the leader. @param among - the servers that are asked */
+  /**
+   * The id of the leader.
+   * @param among - the servers to query
+   */
   leader(log = this.#kind, among = [...this.servers.keys()]) {
     return until(`a leader of ${log}`, async () => {
       for (const id of among) if ((await this.#status(id, log)).role === 'leader') return id;
     });
   }
 
-  /** Has a server of a version lead, and resolves with it. */
+  /** Moves leadership to a server that runs `version`, and resolves with that server. */
   lead(version, log = this.#kind) {
     const wanted = IDS.find((id) => this.servers.get(id).version === version);
     return until(`the ${version} version leads ${log}`, async () => {
@@ -166,14 +175,14 @@ class Cluster {
       const leader = this.servers.get(id);
       if (leader.version === version) return leader;
       if (log !== 'multi-paxos') return void (await leader.ask('handOver', log, wanted));
-      // Multi-Paxos has no handover, so its leader stands still until another one is elected.
+      // Multi-Paxos has no leadership transfer, so suspend the leader until another is elected.
       const others = IDS.filter((other) => other !== id);
       leader.kill('SIGSTOP');
       await this.leader(log, others).finally(() => leader.kill('SIGCONT'));
     });
   }
 
-  /** A server must not have refused what the others said to it. */
+  /** Asserts that a server has rejected no message or connection from its peers. */
   async requireUnderstood(id) {
     for (const log of this.#settings.logs) {
       const { malformed, installed } = await this.#status(id, log);

@@ -10,7 +10,7 @@ import * as streams from './streams-client.js';
 
 const { id } = settings;
 const other = id === 'old' ? 'new' : 'old';
-/** Each key gets one call in thirty years. */
+/** Allows one call per key in thirty years. */
 const RULE = { limit: 1, windowMs: 1e12, whenAway: 'refuse', timeoutMs };
 const limiter = app.rateLimiter('once', RULE);
 

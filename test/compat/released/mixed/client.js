@@ -1,5 +1,6 @@
-// Runs the workload of `KIND-client.js`, which exports `round` and `questions`: one round after another, until the check says `stop`.
-// The answer to that is the number of rounds. To save CPU time, it is fast only in the rounds that the check waits for.
+// Runs the workload of `KIND-client.js`, which exports `round` and `questions`: one round after another, until the
+// check calls `stop`, which returns the round count. To save CPU time, it is fast only in the rounds that the check
+// waits for.
 import { setTimeout as pause } from 'node:timers/promises';
 import { answer, settings } from './ipc.js';
 

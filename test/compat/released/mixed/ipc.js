@@ -1,7 +1,8 @@
-// How a program of this folder talks with the check that started it. An error that nothing catches ends it, and fails the check.
+// IPC between a program in this folder and the check that started it. An uncaught error exits the program and fails the
+// check.
 
 export const settings = JSON.parse(process.argv[2]);
-/** For each call of a client: only a failure takes this long. */
+/** The timeout of each client call, which only a failure reaches. */
 export const timeoutMs = 120_000;
 
 process.on('disconnect', () => process.exit(1));

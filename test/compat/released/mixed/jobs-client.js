@@ -37,7 +37,10 @@ export async function round(number) {
   assert.equal(result, kind === 'dead' ? 'job-failed' : number ** 2);
 }
 
-/** Works off the backlog of the other client. @param rounds - of each client, by its id */
+/**
+ * Drains and verifies the other client's backlog.
+ * @param rounds - the round count of each client, by id
+ */
 async function verify(rounds) {
   const backlog = jobs.queue(`backlog-${other}`);
   const numbers = Array.from({ length: rounds[other] }, (_, number) => number);

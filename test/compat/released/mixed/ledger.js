@@ -1,4 +1,5 @@
-// The state of mixed-state.mjs. Each call leaves a trace in each collection, and some draw from the context.
+// The replicated state of mixed-state.mjs. `note` writes to every collection, and stores the context's time, id and
+// random number.
 import * as state from 'quorate/state';
 import { settings } from './ipc.js';
 

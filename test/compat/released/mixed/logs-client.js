@@ -12,7 +12,7 @@ const requests = openRequests(transport.channel('clients'), { clock, timeoutMs: 
 const ids = Object.keys(members);
 const written = Object.fromEntries(logs.map((log) => [log, []]));
 
-/** Takes commands to the server that leads. */
+/** Returns a proposer that routes commands to the current leader. */
 function toLeader(log) {
   let asked = 0;
   return {
@@ -29,7 +29,7 @@ function toLeader(log) {
   };
 }
 
-/** What a server shows has all that was acknowledged before it was asked. It may be away. */
+/** Asserts that a read includes every command acknowledged before it. Tolerates an unavailable server. */
 async function read(log, member) {
   const before = written[log].length;
   try {

@@ -29,7 +29,7 @@ class Applied {
 }
 
 const LIKE_RAFT = { forwardProposals: true, snapshotChunkBytes: 4096 };
-// Older releases lack the last two, so these are imported when they are needed.
+// Older releases lack Zab and primary-backup, so those are imported lazily.
 const OPEN = {
   'multi-paxos': (options) => MultiPaxosNode.open(options),
   raft: (options) => RaftNode.open({ ...options, ...LIKE_RAFT }),
@@ -38,7 +38,7 @@ const OPEN = {
     const { PrimaryBackupNode } = await import('quorate/primary-backup');
     const { connectStore } = await import('quorate/coordination/node');
     const store = await connectStore({ members: storeMembers });
-    // With minInSync there is always a successor, also when a busy machine makes the backups lag.
+    // With minInSync there is always a successor, even when a busy machine makes the backups lag.
     return PrimaryBackupNode.open({ ...options, ...LIKE_RAFT, store, key: 'primary', minInSync: 2 });
   },
 };

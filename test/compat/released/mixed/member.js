@@ -1,15 +1,18 @@
-// What the servers of all mixed clusters have in common.
+// Options and helpers shared by the servers of all mixed-version clusters.
 import { answer, settings } from './ipc.js';
 
 const { id, members, directory, secret } = settings;
 
-/** So few entries stay that a server which was away needs the snapshot of another one. */
+/** Retains so few entries that a restarted server needs a snapshot to catch up. */
 export const SHORT_LOG = { snapshotEveryEntries: 15, trailingEntries: 2, maxTrailingEntries: 5000 };
 
-/** Options of a member of a state, or of an embedded engine. Its snapshots travel in several pieces. */
+/** Options for a member of a replicated state or embedded engine. Snapshots are sent in several chunks. */
 export const MEMBER = { id, members, directory, secret, ...SHORT_LOG, snapshotChunkBytes: 4096 };
 
-/** Answers the questions of `lib/upgrade.mjs`, and those given. @param nodes - by the names of their logs */
+/**
+ * Serves the IPC requests of `lib/upgrade.mjs`, plus the handlers in `questions`.
+ * @param nodes - the nodes, by log name
+ */
 export function serve({ nodes, transport, stop, questions }) {
   const installed = {};
   for (const [log, node] of Object.entries(nodes)) {
@@ -27,9 +30,9 @@ export function serve({ nodes, transport, stop, questions }) {
       const { role, leader, appliedIndex, commitIndex, malformed } = nodes[log].status();
       return { role, leader, appliedIndex, commitIndex, malformed, installed: installed[log] };
     },
-    // The store of e01c831 does not show its transport.
+    // The store of e01c831 does not expose its transport.
     refused: () =>
       Object.keys(transport?.status().refused ?? {}).filter((reason) => /malformed|version|bad/.test(reason)),
-    handOver: (log, to) => nodes[log].transferLeadership(to).catch(() => {}), // the check asks again
+    handOver: (log, to) => nodes[log].transferLeadership(to).catch(() => {}), // the check retries
   });
 }

@@ -55,7 +55,7 @@ const debounce = (kind, round, delayMs) =>
   tasks.add({ kind, round }, { key: `${round}`, delayMs, ifWaiting: 'replace' });
 
 answer({
-  /** Returns the numbers that it added as jobs and as records. */
+  /** Starts a round's work, and returns the numbers added as jobs and as records. */
   async begin(round) {
     for (const one of sagas) await app.sagas.start(one, `${one.name}-${round}`, round);
     const options = { cancelled: { delayMs: HOUR_MS }, parent: { children: [tasks.child({ kind: 'child', round })] } };

@@ -1,4 +1,4 @@
-// A client of mixed-state.mjs: makes calls, alone and several at once, and watches a query.
+// A client of mixed-state.mjs: makes single and concurrent calls, and watches a query.
 import assert from 'node:assert/strict';
 import { connect } from 'quorate/state/node';
 import { ledger } from './ledger.js';

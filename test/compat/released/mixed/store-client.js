@@ -16,7 +16,7 @@ const shared = new Settings(store, 'shared', { initial: {} });
 const TASK_EVERY = 3;
 let seen = 0;
 
-/** Adds one to a number under a lock, with its token: none is lost, and no owner comes before a former one. */
+/** Increments a counter under a lock, and asserts that fencing tokens keep increasing. */
 export async function round(number) {
   await mutex.run(async (guard) => {
     const [last = 0, token = 0] = JSON.parse((await store.get('count'))?.text ?? '[]');
@@ -28,7 +28,7 @@ export async function round(number) {
   await shared.set({ by: id }, { note: id });
 }
 
-/** Sees each change of all clients once, in order. A store that polls may merge changes. */
+/** Asserts that a watch delivers every change once, in order. A polling store may coalesce changes. */
 async function watch() {
   let last = 0n;
   for await (const event of store.watch('count')) {
@@ -44,7 +44,7 @@ async function watch() {
   }
 }
 
-/** @param rounds - of each client, by its id */
+/** @param rounds - the round count of each client, by id */
 async function verify(rounds) {
   for (const [client, count] of Object.entries(rounds)) {
     for (let number = 0; number < count; number += TASK_EVERY) {

@@ -8,7 +8,7 @@ import { settings, timeoutMs } from './ipc.js';
 const { id, members, secret } = settings;
 const streams = app?.streams ?? (await connectStreams({ members, secret, timeoutMs }));
 const feed = streams.stream('feed', { partitions: 3 });
-/** Each partition gets at least one. */
+/** Each partition gets at least one of these keys. */
 const KEYS = ['k0', 'k1', 'k2', 'k3', 'k4', 'k5', 'Kovač 😀'];
 const counter = () =>
   new Aggregate(streams.stream('events', { versioned: true }), {
@@ -26,7 +26,10 @@ export async function round(number) {
   await shared.execute('count', null, { id: `${id}-${number}` });
 }
 
-/** Reads all from the start, and returns the number of records. @param rounds - of each client, by its id */
+/**
+ * Verifies the stream from the start, and returns the number of records.
+ * @param rounds - the round count of each client, by id
+ */
 async function verify(rounds) {
   const records = [];
   for await (const record of feed.read()) records.push(record);

@@ -1,4 +1,4 @@
-// The directory of an app whose process was killed: all parts in one snapshot, and entries of each behind it.
+// The directory of a killed app: one snapshot of all services, followed by log entries for each.
 import { join } from 'node:path';
 import { openApp } from 'quorate/app';
 import { defineState } from 'quorate/state';

@@ -17,7 +17,10 @@ import { keep, never, pause, same, temporary, until } from './support/tools.js';
 
 const PARTICIPANTS = ['bank', 'stock'];
 
-/** Opens the coordinator `shop` and both participants. @param overrides - methods of the participants, by id */
+/**
+ * Opens the coordinator `shop` and both participants.
+ * @param overrides - methods of the participants, by id
+ */
 function openAll(folder, protocolOf, overrides = {}) {
   mkdirSync(folder, { recursive: true });
   const network = new MemoryNetwork();

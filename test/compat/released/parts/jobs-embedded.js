@@ -1,4 +1,4 @@
-// The journal of an embedded engine of jobs whose process was killed: a snapshot, and entries behind it.
+// The journal of a killed embedded job engine: a snapshot followed by log entries.
 import { join } from 'node:path';
 import { openJobs } from 'quorate/jobs/node';
 import { checkJobs, makeJobs } from './support/jobs.js';

@@ -1,4 +1,5 @@
-// The journal of a CRDT replica that was restarted before it ever met its peer, and a session token that covers its runs.
+// The journal of a CRDT replica that was restarted before it ever met its peer, and a session token that covers its
+// incarnations.
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { counter } from 'quorate/merge';

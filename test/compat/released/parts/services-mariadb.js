@@ -1,4 +1,4 @@
-// A dump of MariaDB with jobs, streams, aggregates, projections, shared limits and the recipes of `sqlStore`.
+// A MariaDB dump with jobs, streams, aggregates, projections, shared limits and the recipes of `sqlStore`.
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import mysql from 'mysql2/promise';
@@ -7,7 +7,7 @@ import { startServer } from '../lib/servers.mjs';
 import { storedIn } from './support/engine.js';
 import { SQL_SUBJECTS } from './support/sql.js';
 
-/** The statements that make all tables again. The small packages of MariaDB have no program for that. */
+/** Dumps all tables as SQL statements, because the minimal MariaDB packages include no dump tool. */
 async function statementsOf(connection) {
   const rowsOf = async (sql, ...values) => (await connection.query({ sql, values, rowsAsArray: true }))[0];
   await connection.query('START TRANSACTION WITH CONSISTENT SNAPSHOT');

@@ -1,4 +1,4 @@
-// A dump of PostgreSQL with jobs, streams, aggregates, projections and shared limits. The part `postgres` has its store.
+// A PostgreSQL dump with jobs, streams, aggregates, projections and shared limits. `postgres.js` covers the store.
 import pg from 'pg';
 import { postgresDatabase } from 'quorate/sql';
 import { storedIn } from './support/engine.js';

@@ -1,4 +1,4 @@
-// A snapshot of Redis with jobs, streams and shared limits.
+// A Redis snapshot with jobs, streams and shared limits.
 import { copyFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Redis } from 'ioredis';

@@ -1,4 +1,4 @@
-// A file of SQLite with jobs, streams, aggregates, projections, shared limits and the recipes of `sqlStore`.
+// A SQLite file with jobs, streams, aggregates, projections, shared limits and the recipes of `sqlStore`.
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gunzipSync, gzipSync } from 'node:zlib';

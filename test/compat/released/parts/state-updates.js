@@ -1,4 +1,5 @@
-// Logs of updates on three protocols: a migration, tuples as keys, expiries and scheduled calls, in snapshots of format 3 and in entries.
+// Update-replicating logs on three protocols, with a migration, tuple keys, expiries and scheduled calls, both in
+// format 3 snapshots and in entries.
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { MultiPaxosNode } from 'quorate/paxos';
@@ -18,7 +19,7 @@ const count = ({ calls }, name) => void calls.set(name, (calls.get(name) ?? 0) +
 const commands = {
   ...SHOP.commands,
   count,
-  // What is due in a day has to happen when the data are opened, and the rest has to wait.
+  // Adds expiries and timers: `soon` must fire when the data is reopened, and `late` must not.
   hold({ seats, timers }, round) {
     for (const [name, ms] of Object.entries({ soon: DAY_MS, late: KEEP_MS })) {
       seats.set([name, round], crypto.randomUUID(), { ttlMs: ms });
@@ -65,7 +66,7 @@ const contentsOf = ({ local }) => plain({ all: local.all(), late: local.held('la
 const work = (replica, round) =>
   replica.applied(() => fill(replica.state, round).then(() => replica.state.hold(round)));
 
-/** `a` has a snapshot and entries behind it, `b` has the migration in its entries, and `c` has missed the end. */
+/** `a` has a snapshot followed by entries, `b` has the migration in its log, and `c` lacks the last entries. */
 async function makeCluster(protocol, folder) {
   const live = temporary();
   const before = await openAll(protocol, live, { state: first });

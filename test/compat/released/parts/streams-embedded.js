@@ -1,4 +1,4 @@
-// The journal and the segment files of an embedded engine of streams whose process was killed: a snapshot, and entries behind it.
+// The journal and segment files of a killed embedded stream engine: a snapshot followed by log entries.
 import { join } from 'node:path';
 import { openStreams } from 'quorate/stream/node';
 import { checkStreams, makeStreams } from './support/streams.js';

@@ -7,7 +7,7 @@ import { keep, same, temporary } from './support/tools.js';
 export async function make(folder) {
   const live = temporary();
   const streams = await open(live);
-  const first = await makeStreams(streams); // two streams, and one of dead letters
+  const first = await makeStreams(streams); // two streams and a dead-letter stream
   await Promise.all(Array.from({ length: 997 }, (_, n) => streams.stream(`s${n}`, { partitions: 1 }).status()));
   await streams.member.node.snapshot();
   const last = await makeBytes(streams);

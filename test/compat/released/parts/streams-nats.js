@@ -1,4 +1,4 @@
-// The files of JetStream with streams and their groups.
+// JetStream data files with streams and their consumer groups.
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { connectNatsStreams } from 'quorate/stream/nats';

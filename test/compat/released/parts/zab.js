@@ -1,4 +1,4 @@
-// The journal of a member of Zab.
+// The journal of a Zab member.
 import { ZabNode } from 'quorate/zab';
 import { checkLog, makeLog } from './support/leader-logs.js';
 

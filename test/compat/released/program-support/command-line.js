@@ -1,11 +1,11 @@
-// Runs the command `quorate` of the installed package.
+// Runs the installed package's `quorate` CLI.
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 
 export const main = fileURLToPath(new URL('dist/cli/main.js', import.meta.resolve('quorate/package.json')));
 
-/** `quorate` resolves with exit code and outputs. `output` and `json` need the exit code 0. */
+/** Returns CLI runners. `quorate` resolves with the exit code and output; `output` and `json` assert exit code 0. */
 export function commandLine(env) {
   const quorate = (...args) =>
     new Promise((resolve) =>

@@ -1,4 +1,4 @@
-// Compares what the entry points export at run time with a list. Each of its lines has an import path, and then names.
+// Checks the runtime exports of the entry points against a list. Each line has an import path followed by export names.
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 

@@ -1,4 +1,4 @@
-// Loopback ports for the programs; none of it is of quorate.
+// Loopback ports for the programs. Does not use quorate.
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 
@@ -6,7 +6,7 @@ export { freeAddresses } from '../lib/ports.mjs';
 
 export const LOOPBACK = { host: '127.0.0.1', port: 0 };
 
-/** An HTTP server, with its `url` and a `stop` that also ends its connections. */
+/** Starts an HTTP server. Returns its `url`, and a `stop` that also closes open connections. */
 export async function serve(listener) {
   const server = createServer(listener).listen(0, '127.0.0.1');
   await once(server, 'listening');

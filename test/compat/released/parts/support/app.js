@@ -1,4 +1,5 @@
-// What an app stores on any engine: a key, a lock's token, rate limits, binary records, waiting sagas, and the job features of 0.3.0.
+// The data that an app stores on any engine: a key, a lock's token, rate limits, binary records, waiting sagas, and the
+// job features of 0.3.0.
 import assert from 'node:assert/strict';
 import { openApp } from 'quorate/app';
 import { Mutex } from 'quorate/coordination';
@@ -73,7 +74,10 @@ export async function checkApp(app, { name, token, limits, bytes, waits, jobs })
   await checkJobControls(app.jobs, jobs);
 }
 
-/** The part of an app on a server. @param start - as for `storedIn`; the engine also has a `url` */
+/**
+ * Defines `make` and `check` for an app on a database server.
+ * @param start - as for `storedIn`; the engine also has a `url`
+ */
 export function appIn(start, { hasSagas = true } = {}) {
   const open = ({ url }) => openApp(url, hasSagas ? SAGA_OPTIONS : {});
   return storedIn(start, { app: [open, (app) => makeApp(app, 'shop', hasSagas), checkApp] });

@@ -1,4 +1,4 @@
-// A part that keeps several subjects in one engine, so that its server starts once.
+// Combines the fixtures of several services in one engine, so that its server starts only once.
 
 /**
  * @param start - starts an empty engine, which has `dump(folder)` and `load(folder)`

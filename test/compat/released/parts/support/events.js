@@ -1,4 +1,4 @@
-// Aggregates with snapshots and events behind them, and a projection with a dropped version and one that lags, in an SQL database.
+// SQL fixtures: aggregates with snapshots and later events, and a projection with one dropped and one lagging version.
 import assert from 'node:assert/strict';
 import { sqlStore } from 'quorate/coordination/sql';
 import { Aggregate, Projection, storeSnapshots } from 'quorate/stream';

@@ -7,7 +7,7 @@ const IDS = ['done', 'dead', 'running', 'second', 'third', 'later', 'parent'];
 const NIGHTLY = { cron: '0 3 * * *', zone: 'Europe/Berlin' };
 const DEBOUNCED = { key: 'bob', delayMs: KEEP_MS, ifWaiting: 'replace' };
 
-/** Leaves a handler running, as a process that is killed does. */
+/** Leaves a handler running, to simulate a killed process. */
 export async function makeJobs(jobs, halfWay = () => {}) {
   const mails = jobs.queue('mails', { keep });
   const parts = jobs.queue('parts', { keep });

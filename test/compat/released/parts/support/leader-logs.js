@@ -1,4 +1,4 @@
-// A lone member of Zab or of primary-backup whose process was killed: a snapshot, and entries behind it.
+// A killed single-member Zab or primary-backup log: a snapshot followed by entries.
 import { join } from 'node:path';
 import { openFileJournal } from 'quorate/storage/file';
 import { MemoryNetwork } from 'quorate/transport/memory';

@@ -1,11 +1,11 @@
 // The counts of shared rate limits, with and without a name, on any engine.
 import { KEEP_MS, same } from './tools.js';
 
-/** A call comes back after thirty years. */
+/** Refills one call every thirty years. */
 const RULE = { limit: 3, windowMs: 3 * KEEP_MS, whenAway: 'refuse', timeoutMs: 60_000 };
 const KEYS = ['ann', 'Kovač 😀 {a:b}%', 'long'.repeat(300)];
 
-/** Each limit has used another share of each key, so two that are mixed up give other counts. */
+/** Each limiter consumes a different amount per key, so that mixing up two limiters changes the counts. */
 const limitsOf = (create) => [create(RULE), create({ ...RULE, name: 'logins' }), create({ ...RULE, name: 'mails' })];
 
 export async function makeLimits(create) {

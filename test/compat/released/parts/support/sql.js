@@ -1,4 +1,4 @@
-// The subjects that any SQL database can keep, for `storedIn`.
+// The `storedIn` fixtures that every SQL database supports.
 import { sqlStore } from 'quorate/coordination/sql';
 import { sqlJobs } from 'quorate/jobs/sql';
 import { SqlRateLimiter } from 'quorate/resilience';
@@ -17,7 +17,7 @@ async function makeStore(database) {
 }
 
 async function checkStore(database, { wallMs, recipes }) {
-  // As if no time had passed since the dump: the sessions would be over by now, and their keys gone.
+  // Extends the sessions by the age of the dump. Otherwise they would have expired, along with their keys.
   await database.connection((query) =>
     query(`UPDATE ${prefix}_sessions SET ends_at = ends_at + ${Date.now() - wallMs}`),
   );
