@@ -3,11 +3,14 @@ import { checkUrl } from '../../../src/io/client/url.js';
 import { checkName, checkUser } from '../../../src/services/coordination/checks.js';
 import { checkHttpOptions } from '../../../src/services/coordination/requests/settings.js';
 
-describe('the url of an engine', () => {
-  it.each(['sec/ret', 'sec?ret', 'se:c/ret'])('is refused when the password %s would be read as a host', (password) => {
-    const check = (): string => checkUrl(`postgres://me:${password}@host/db`, ['postgres']);
-    expect(check).toThrow(/"\.\.\.@host\/db".*encodeURIComponent/);
-  });
+describe('an engine URL', () => {
+  it.each(['sec/ret', 'sec?ret', 'se:c/ret'])(
+    'is rejected if the unescaped password %s would be parsed as a host',
+    (password) => {
+      const check = (): string => checkUrl(`postgres://me:${password}@host/db`, ['postgres']);
+      expect(check).toThrow(/"\.\.\.@host\/db".*encodeURIComponent/);
+    },
+  );
 
   it.each([
     'postgres://me:sec%2Fret@host/db',
@@ -15,17 +18,17 @@ describe('the url of an engine', () => {
     'postgres://host:1/db?user=a@b',
     'postgres://one:1,two:2/db?user=a@b',
     'postgres://[::1]:1/db?user=a@b',
-  ])('may be %s', (url) => {
+  ])('passes validation: %s', (url) => {
     expect(checkUrl(url, ['postgres'])).toBe(url);
   });
 
-  it('is refused as an endpoint without showing its password', () => {
+  it('is rejected as an HTTP endpoint if it has a password, which the error hides', () => {
     expect(() => checkHttpOptions({ endpoints: 'http://me:secret@host' }, '')).toThrow('"...@host"');
   });
 });
 
 it.each<[string, () => unknown]>([
-  ['a url of another scheme', () => checkUrl('http://host', ['redis'])],
+  ['a URL with the wrong scheme', () => checkUrl('http://host', ['redis'])],
   ['a url without a scheme', () => checkUrl('host:1', ['redis'])],
   ['a missing name', () => checkName(undefined as never)],
   ['a name with a lone surrogate', () => checkName('\ud800')],

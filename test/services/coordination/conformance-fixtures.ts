@@ -3,7 +3,7 @@ import { type StorePlace } from '../../../src/entries/testing.js';
 import { runCases } from '../../tools/testing/conformance/run-cases.js';
 import { allStoreCases } from './store-cases.js';
 
-/** These wait in real time, or make many requests. The system tests have all cases. */
+/** Matches cases that wait in real time or make many requests. Only the system tests run them. */
 const SLOW = /an owner that|the engine has ended|no increment|seen everywhere/;
 
 export function runQuickCases(place: () => StorePlace | Promise<StorePlace>): void {

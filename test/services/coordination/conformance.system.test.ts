@@ -3,7 +3,7 @@ import { connectConsul } from '../../../src/entries/coordination/consul.js';
 import { FakeConsul } from '../../support/servers/fake-consul.js';
 import { runQuickCases } from './conformance-fixtures.js';
 
-describe('the client of Consul, on a server that is played', () => {
+describe('the Consul store, on a fake server', () => {
   const consul = new FakeConsul();
   let [endpoints, places] = ['', 0];
   beforeAll(async () => void (endpoints = await consul.start()));

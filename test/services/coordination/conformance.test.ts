@@ -21,21 +21,21 @@ describe('the memory store', () => {
 
 describe('the embedded store', () => runQuickCases(() => embeddedPlace(['a'])));
 
-describe('the engine for ZooKeeper, on a mock', () => {
+describe('the ZooKeeper engine, on a mock', () => {
   runQuickCases(() => {
     const server = new FakeZooKeeper(systemClock);
     return { open: () => onFakeZooKeeper(server) };
   });
 });
 
-describe('the engine for NATS, on a mock', () => {
+describe('the NATS engine, on a mock', () => {
   runQuickCases(() => {
     const server = new FakeNatsBuckets(systemClock);
     return { open: () => onFakeNats(server) };
   });
 });
 
-describe('a store in tables of SQLite', () => {
+describe('the SQL store, on SQLite', () => {
   runQuickCases(() => {
     const handle = new Sqlite(':memory:');
     const database = sqliteDatabase(handle);

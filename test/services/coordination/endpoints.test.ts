@@ -6,7 +6,7 @@ import { Endpoints } from '../../../src/services/coordination/requests/endpoints
 const { signal } = new AbortController();
 const away = new QuorateError('unavailable', 'no route', { outcome: 'unknown' });
 
-it('a late failure does not lead away from the server that answers', async () => {
+it('a late failure of an old endpoint does not switch away from the working endpoint', async () => {
   const endpoints = new Endpoints(['a', 'b', 'c']);
   const late = deferred();
   const asking = endpoints.ask(false, signal, () => late.promise);
@@ -20,7 +20,7 @@ it.each([
   ['timeout', ['a', 'b', 'c'], [true, false, false]],
   ['closed', ['a', 'b', 'c'], [false, false, false]],
   ['timeout', ['a'], [false]],
-])('a request that is given up with %s is not repeated, and ends the watches at %j: %j', async (code, urls, ended) => {
+])('a request aborted with %s is not retried (endpoints %j, watches aborted: %j)', async (code, urls, ended) => {
   const endpoints = new Endpoints(urls);
   const watches = urls.map((url) => endpoints.unresponsiveSignal(url));
   const attempt = vi.fn(() => Promise.reject(away));

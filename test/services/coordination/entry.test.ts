@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { memoryStore } from '../../../src/entries/coordination.js';
 
-it('an entry keeps its bytes when those of the writer or a reader change, also in a Buffer of Node.js', async () => {
+it("an entry's bytes are unaffected when the writer or a reader mutates its buffer", async () => {
   const store = memoryStore();
   const written = Buffer.from([1]);
   await store.put('a', written);
@@ -12,7 +12,7 @@ it('an entry keeps its bytes when those of the writer or a reader change, also i
   await store.close();
 });
 
-it('an entry can be written as JSON', async () => {
+it('an entry can be serialized with `JSON.stringify`', async () => {
   const store = memoryStore();
   const revision = await store.put('a', 'x');
   expect(JSON.parse(JSON.stringify(await store.get('a')))).toEqual({ key: 'a', text: 'x', revision: `${revision}` });

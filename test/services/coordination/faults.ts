@@ -11,15 +11,15 @@ import { until } from '../../support/until.js';
 export interface FaultSetup {
   /** The port of the server. */
   port(): number;
-  /** Connects by a port of this machine, each time to the same data. */
+  /** Connects through a local port. All connections share the same data. */
   open(port: number, options?: { readonly callTimeoutMs?: number; readonly clock?: Clock }): Promise<CoordinationStore>;
-  /** The same as a program, which may import `./src/...`: it ends with an open `store`. */
+  /** Returns source code that connects and defines an open `store`. It may import from `./src/...`. */
   program(port: number): string;
 }
 
-/** Tests what all stores on a server do when it is not there, or when what is there is something else. */
+/** Defines the fault tests shared by all server-backed stores: timeouts, dropped connections and wrong servers. */
 export function testFaults({ port, open, program }: FaultSetup): void {
-  it.concurrent('does not know whether a write happened that had no answer, and connects anew', async () => {
+  it.concurrent('reports an unknown outcome for a write that times out, and reconnects', async () => {
     await using relay = await Relay.open(port());
     await using store = await open(relay.port, { callTimeoutMs: 1000 });
     await store.put('silence', '1');
@@ -38,23 +38,23 @@ export function testFaults({ port, open, program }: FaultSetup): void {
     await events.next();
     relay.cut();
     await other.put('cut/other', '');
-    const event = ((await events.next()) as IteratorYieldResult<WatchEvent>).value; // a change, or all that is there
+    const event = ((await events.next()) as IteratorYieldResult<WatchEvent>).value; // either a change or a full resync
     expect(JSON.stringify(event, ['entries', 'entry', 'key'])).toContain('cut/other');
     session.requireValid();
     expect(await other.get('cut/mine')).not.toBeNull();
   });
 
-  it.concurrent('gives a lock to the next when its owner is dead', async () => {
+  it.concurrent('grants a lock to the next waiter when its owner dies', async () => {
     await using store = await open(port());
     const dead = await open(port(), { clock: { now: () => 0, wall: () => 0, after: () => () => {} } });
     const first = await new Mutex(dead, 'faults', { ttlMs: 1000, unsafe: true }).lock();
-    const next = await new Mutex(store, 'faults', { ttlMs: 60_000, unsafe: true }).lock(); // outlives a busy machine
+    const next = await new Mutex(store, 'faults', { ttlMs: 60_000, unsafe: true }).lock(); // a long TTL, in case the machine is busy
     expect(next.token).toBeGreaterThan(first.token);
     await next.release();
     await dead.close();
   });
 
-  it.concurrent('says when nothing is there, or something else', async () => {
+  it.concurrent('fails with `wrong-server` for another protocol, and `unavailable` for a closed port', async () => {
     const server = createServer((socket) => socket.on('data', () => socket.end()).write('SSH-2.0-other\r\n'));
     await once(server.listen(0, '127.0.0.1'), 'listening');
     const { port: other } = server.address() as AddressInfo;
@@ -63,7 +63,7 @@ export function testFaults({ port, open, program }: FaultSetup): void {
     await expect(open(other)).rejects.toMatchObject({ code: 'unavailable', outcome: 'failed' });
   });
 
-  // Alone: this process stands still meanwhile.
+  // Not concurrent, because this test blocks the test process.
   it('does not keep a process alive once it is closed', async () => {
     await endsByItself(`
       ${program(port())}

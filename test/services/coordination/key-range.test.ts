@@ -7,6 +7,6 @@ it.each([
   ['a\uffff', 'a\u{10000}'],
   ['a\u{1f3ff}', 'a\u{1f400}'],
   ['a\u{10ffff}\u{10ffff}', 'b'],
-])('the keys that begin with %j end before %j', (prefix, end) => {
+])('`rangeOf` gives the prefix %j the exclusive upper bound %j', (prefix, end) => {
   expect(rangeOf(prefix)).toEqual([prefix, end]);
 });

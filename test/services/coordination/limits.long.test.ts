@@ -5,7 +5,7 @@ import { PositionAllocator } from '../../../src/services/coordination/recipes/ta
 import { StateLog } from '../../replication/state/state-log.js';
 import { Owners } from './owners.js';
 
-it('the waiters of one process are refused beyond their limit', async () => {
+it('`LocalLockQueue` rejects waiters beyond `MAX_WAITERS`', async () => {
   const line = LocalLockQueue.of(new Owners().open(), 'job');
   const { signal } = new AbortController();
   const enter = () => line.enter(false, signal, () => new Promise(() => {}));
@@ -13,13 +13,13 @@ it('the waiters of one process are refused beyond their limit', async () => {
   await expect(enter()).rejects.toMatchObject({ code: 'overloaded' });
 });
 
-it('the order of tasks delays a task by ten seconds at most', () => {
+it('`PositionAllocator` delays a task by at most ten seconds to preserve order', () => {
   const turns = new PositionAllocator();
   for (let n = 0; n < 161_000; n++) turns.take(5);
   expect(turns.take(5).due).toBe(10_005);
 });
 
-it('an embedded store forgets the oldest changes beyond its limit, and says so', () => {
+it('an embedded store keeps 10,000 revisions of history, and rejects reads of older ones', () => {
   const log = new StateLog(storeState);
   for (let round = 0; round < 11; round++) {
     log.apply(Array.from({ length: 1000 }, (_, at) => log.callOf('put', 'a', `${round} ${at}`)));

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { RevisionPoller } from '../../../src/services/coordination/revision-poller.js';
 
-describe('a lookout', () => {
+describe('RevisionPoller', () => {
   const start = (look: () => Promise<bigint>) => {
     const clock = new VirtualClock();
     const lookout = new RevisionPoller({ clock, pollMs: 100, readRevision: look });
@@ -14,7 +14,7 @@ describe('a lookout', () => {
     return { clock, lookout, told, wait };
   };
 
-  it('asks once for all who wait, and not while none waits', async () => {
+  it('shares one poll among all waiters, and stops polling when there are none', async () => {
     let looks = 0;
     const { clock, told, wait } = start(async () => BigInt(++looks));
     wait('a');
@@ -27,7 +27,7 @@ describe('a lookout', () => {
     expect(looks).toBe(2);
   });
 
-  it('tells of a hint at once those whom it concerns', async () => {
+  it('immediately wakes only the waiters that a hint affects', async () => {
     const { clock, lookout, told, wait } = start(async () => 1n);
     wait('a');
     wait('b');
@@ -37,7 +37,7 @@ describe('a lookout', () => {
     expect(told).toEqual(['a changed']);
   });
 
-  it('remembers hints for those who begin to wait after them', async () => {
+  it('remembers a hint for waiters that arrive later', async () => {
     const { clock, lookout, told, wait } = start(async () => 2n);
     lookout.hint('2 a/1');
     wait('a');
@@ -45,7 +45,7 @@ describe('a lookout', () => {
     expect(told).toEqual(['a changed']);
   });
 
-  it('forgets hints of revisions that the engine does not have, as from another database of the server', async () => {
+  it('discards hints for revisions that the engine has not reached, e.g. from another database', async () => {
     const { clock, lookout, told, wait } = start(async () => 1n);
     lookout.hint('7 a/1');
     wait('a');
@@ -53,7 +53,7 @@ describe('a lookout', () => {
     expect(told).toEqual([]);
   });
 
-  it('does not tell those who wait for one key of longer keys', async () => {
+  it('does not wake an exact-key waiter for a longer key', async () => {
     const { clock, lookout } = start(async () => 2n);
     let isTold = false;
     lookout.hint('2 ab');
@@ -62,7 +62,7 @@ describe('a lookout', () => {
     expect(isTold).toBe(false);
   });
 
-  it('says when a look fails, and goes on', async () => {
+  it('rejects the waiter when a poll fails, and recovers on the next poll', async () => {
     let looks = 0;
     const { clock, told, wait } = start(async () => {
       if (looks++ === 0) throw new Error('no answer');
@@ -92,14 +92,14 @@ describe('a lookout', () => {
     expect(told).toEqual(['a changed']);
   });
 
-  it('reports a failed look to all who wait', async () => {
+  it('rejects all waiters when a poll fails', async () => {
     const { clock, told, wait } = start(() => Promise.reject(new Error('no answer')));
     for (const prefix of 'abc') wait(prefix);
     await clock.run(100);
     expect(told).toEqual(['a failed', 'b failed', 'c failed']);
   });
 
-  it('lets go of those whose signal aborts', async () => {
+  it('resolves a waiter when its signal aborts', async () => {
     const { clock, told, wait } = start(async () => 1n);
     const controller = new AbortController();
     wait('a', 1n, controller.signal);

@@ -1,16 +1,16 @@
 import { describe, expect, it } from 'vitest';
 import { connectConsul, type ConsulOptions } from '../../../../src/entries/coordination/consul.js';
 
-/** What a program gets when the server answers so. */
+/** Returns the error from `connectConsul` when the server responds with `status` and `body`. */
 async function errorOf(status: number, body: string, options: ConsulOptions = {}): Promise<unknown> {
   const fetch = async (): Promise<Response> => new Response(body, { status });
   return connectConsul({ fetch, ...options }).catch((error: unknown) => error);
 }
 
-describe('an error of Consul', () => {
+describe('a Consul error response', () => {
   it.each([
     ['no token', 403, 'Permission denied', 'unauthorized', 'failed'],
-    ['a proxy that wants a login', 401, 'Unauthorized', 'unauthorized', 'failed'],
+    ['a proxy that requires a login', 401, 'Unauthorized', 'unauthorized', 'failed'],
     ['a redirect', 302, 'Found', 'wrong-server', 'failed'],
     ['a refused method', 405, 'Not Allowed', 'wrong-server', 'failed'],
     ['no leader', 500, 'No cluster leader', 'unavailable', 'unknown'],
@@ -18,14 +18,14 @@ describe('an error of Consul', () => {
     ['a rate limit', 429, 'RPC rate limit exceeded', 'unavailable', 'failed'],
     ['too many connections', 429, 'Your IP is issuing too many concurrent connections', 'unavailable', 'failed'],
     ['an agent without servers', 500, 'No known Consul servers', 'unavailable', 'failed'],
-    ['a refusal that a server passes on', 500, 'rpc error making call: Permission denied', 'unauthorized', 'failed'],
-    ['a status that nobody has sorted', 408, 'Request Timeout', 'unavailable', 'unknown'],
-    ['a port for TLS', 400, 'Client sent an HTTP request to an HTTPS server.', 'wrong-server', 'failed'],
+    ['a forwarded permission error', 500, 'rpc error making call: Permission denied', 'unauthorized', 'failed'],
+    ['an unrecognized status', 408, 'Request Timeout', 'unavailable', 'unknown'],
+    ['plain HTTP on a TLS port', 400, 'Client sent an HTTP request to an HTTPS server.', 'wrong-server', 'failed'],
     ['a refused key', 400, 'invalid key name', 'not-supported', 'failed'],
-    ['a page of another server', 200, '<html></html>', 'wrong-server', 'failed'],
-    ['an answer without an index', 200, '[]', 'wrong-server', 'failed'],
-    ['another missing page', 404, 'not found', 'wrong-server', 'failed'],
-  ])('has a code, an outcome and the words of the server: %s', async (_, status, body, code, outcome) => {
+    ['an HTML page from a non-Consul server', 200, '<html></html>', 'wrong-server', 'failed'],
+    ['a response without an index header', 200, '[]', 'wrong-server', 'failed'],
+    ['a 404 from a non-Consul server', 404, 'not found', 'wrong-server', 'failed'],
+  ])("maps to a code and an outcome, and keeps the server's message: %s", async (_, status, body, code, outcome) => {
     expect(await errorOf(status, body)).toMatchObject({
       code,
       outcome,
@@ -44,13 +44,13 @@ it.each([
   ['callTimeoutMs', { callTimeoutMs: 0 }],
   ['minTtlMs', { minTtlMs: 0 }],
   ['fetch', { fetch: 'fetch' }],
-])('the option %s of connectConsul is checked', async (option, options) => {
+])('`connectConsul` rejects an invalid %s option', async (option, options) => {
   expect(await errorOf(200, '', options as ConsulOptions)).toMatchObject({ code: 'invalid-option', option });
 });
 
-it('does not take the keys for deleted when the token loses its right to read them', async () => {
+it('`list` fails instead of returning no keys when the token loses read permission', async () => {
   let mayRead = true;
-  // Consul refuses to read a single key, and filters listings without a word.
+  // Consul rejects single-key reads, but filters listings silently.
   const fetch = async (url: string): Promise<Response> =>
     mayRead || /&(recurse|keys)/.test(url)
       ? new Response('', { status: 404, headers: { 'x-consul-index': '1' } })
@@ -62,7 +62,7 @@ it('does not take the keys for deleted when the token loses its right to read th
   await expect(store.list('a/', { limit: 1 })).rejects.toMatchObject({ code: 'unauthorized' });
 });
 
-it('reports once that a policy hides keys, if Consul says so', async () => {
+it('reports one error when Consul marks listings as filtered by ACLs', async () => {
   const headers = new Headers({ 'x-consul-index': '1' });
   const errors: unknown[] = [];
   const fetch = async (): Promise<Response> => new Response('', { status: 404, headers });
@@ -74,7 +74,7 @@ it('reports once that a policy hides keys, if Consul says so', async () => {
   expect(errors).toMatchObject([{ code: 'unauthorized' }]);
 });
 
-it('reports each restore that sets revisions back once', async () => {
+it('reports one error for each restore that rolls revisions back', async () => {
   const revisions = [7, 9, 4, 5, 6, 2];
   const errors: string[] = [];
   const fetch = async (url: string): Promise<Response> =>

@@ -8,20 +8,20 @@ import { VirtualTime } from '../../../support/virtual-time.js';
 
 const never = (): Promise<never> => new Promise(() => {});
 
-describe('a lane', () => {
+describe('RequestLimiter', () => {
   it('refuses a request when its queue is full', async () => {
     const lane = new RequestLimiter(1);
     for (let count = 0; count <= MAX_QUEUED; count++) void lane.run(undefined, never);
     await expect(lane.run(undefined, never)).rejects.toMatchObject({ code: 'overloaded' });
   });
 
-  it('fails the requests that wait when one before them has no answer', async () => {
+  it('fails queued requests when an earlier request times out', async () => {
     const lane = new RequestLimiter(1);
     lane.run(undefined, () => Promise.reject(new TimeoutError('Consul', 1))).catch(() => {});
     await expect(lane.run(undefined, never)).rejects.toMatchObject({ code: 'unavailable', outcome: 'failed' });
   });
 
-  it('passes over a request that was given up', async () => {
+  it('skips a queued request that was aborted', async () => {
     const [lane, first, stop] = [new RequestLimiter(1), deferred(), new AbortController()];
     void lane.run(undefined, () => first.promise);
     lane.run(stop.signal, never).catch(() => {});
@@ -33,7 +33,9 @@ describe('a lane', () => {
 });
 
 describe('a store on Consul', () => {
-  /** Each key is there, and no transaction finds one. Blocking queries and writes get no answer. */
+  /**
+   * Opens a store on a mock where KV reads find every key and transactions find none. Blocking queries and writes hang.
+   */
   async function open() {
     const seen = { blocking: 0, polls: 0 };
     const fetch: Fetch = async (url, { body, signal }) => {
@@ -48,7 +50,7 @@ describe('a store on Consul', () => {
     return { seen, time, store: await connectConsul({ fetch, clock: time.clock }) };
   }
 
-  it('polls for the waits beyond its blocking queries', async () => {
+  it('falls back to polling when `MAX_BLOCKING` blocking queries are in flight', async () => {
     const { seen, time, store } = await open();
     for (let count = 0; count < MAX_BLOCKING; count++) store.untilGone(`${count}`).catch(() => {});
     await expect.poll(() => seen.blocking).toBe(MAX_BLOCKING);
@@ -57,7 +59,7 @@ describe('a store on Consul', () => {
     await store.close();
   });
 
-  it('counts a blocking query that was given up, since the agent holds its connection', async () => {
+  it('counts aborted blocking queries toward the limit, since the agent keeps their connections', async () => {
     const { seen, time, store } = await open();
     const stop = new AbortController();
     const waits = Array.from({ length: MAX_BLOCKING }, () => store.untilGone('a', { signal: stop.signal }));
@@ -69,7 +71,7 @@ describe('a store on Consul', () => {
     await store.close();
   });
 
-  it('tells a new value with the old revision, as servers give it that have lost their data', async () => {
+  it('emits a watch event when a value changes but its revision does not, as after data loss', async () => {
     let listings = 0;
     const fetch: Fetch = async (url) => {
       if (url.endsWith('&recurse')) listings++;
@@ -83,7 +85,7 @@ describe('a store on Consul', () => {
     expect((await events.next()).value).toMatchObject({ type: 'put', entry: { text: 'new' } });
   });
 
-  it('deletes while its writes wait in line', async () => {
+  it('completes a delete while puts are queued', async () => {
     const { store } = await open();
     for (let count = 0; count < 40; count++) store.put('a', '').catch(() => {});
     expect(await store.delete('a')).toBe(true);
@@ -91,7 +93,7 @@ describe('a store on Consul', () => {
   });
 });
 
-it('a request that leaves the queue of a lane frees no place', async () => {
+it('aborting a queued request does not free a `RequestLimiter` slot', async () => {
   const lane = new RequestLimiter(1);
   const stop = new AbortController();
   const request = vi.fn(never);

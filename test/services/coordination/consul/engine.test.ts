@@ -4,7 +4,7 @@ import { VirtualClock } from '../../../../src/entries/testing.js';
 import { Keys } from '../../../../src/services/coordination/consul/keys.js';
 import { countKeys } from '../../../../src/services/coordination/create-store.js';
 
-/** A store on a mock, which gives all transactions the same answer. */
+/** Opens a store on a mock that responds to every transaction with `answer`. */
 async function open(answer: object, options: ConsulOptions = {}) {
   const operations: unknown[] = [];
   const fetch = vi.fn<Fetch>(async (url, { body }) => {
@@ -55,7 +55,7 @@ it.each([
   await expect(store.put('a', '', conditions)).rejects.toMatchObject({ code, outcome: 'failed' });
 });
 
-it('a closed session is destroyed, with the ACL token', async () => {
+it('closing a session sends a destroy request with the ACL token', async () => {
   const { store, fetch } = await open({}, { token: 'secret' });
   await (await store.openSession()).close();
   expect(fetch.mock.lastCall).toMatchObject([
@@ -68,17 +68,17 @@ it.each([
   [{}, 'a.2eb/c.2ed'],
   [{ encodePrefix: true }, 'a.2eb/c.2ed'],
   [{ encodePrefix: false }, 'a.b/c.2ed'],
-])('with all rights and %j, a key is stored as %s', async (options, Key) => {
+])('with full permissions and options %j, a key is stored as %s', async (options, Key) => {
   const { store, operations } = await open({}, { prefix: 'a.b/', ...options });
   await store.put('c.d', '');
   expect(operations.at(-1)).toMatchObject({ Key });
 });
 
-it('keys are counted by their names', async () => {
+it('`countKeys` counts keys from a names-only listing', async () => {
   expect(await countKeys((await open({})).store, '')).toBe(3);
 });
 
-it('a listing never has the index 0, at which a blocking query would not wait', async () => {
+it('`list` reports index 0 as revision 1, since a query at index 0 would not block', async () => {
   const { store } = await open({});
   expect((await store.list('')).revision).toBe(1n);
 });

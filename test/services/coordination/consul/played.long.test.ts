@@ -3,7 +3,7 @@ import { connectConsul } from '../../../../src/entries/coordination/consul.js';
 import { FakeConsul } from '../../../support/servers/fake-consul.js';
 import { allStoreCases } from '../store-cases.js';
 
-describe('a store on Consul, which is played', () => {
+describe('the Consul store, on a fake server', () => {
   const consul = new FakeConsul();
   let endpoints = '';
   beforeAll(async () => void (endpoints = await consul.start()));

@@ -3,13 +3,13 @@ import { connectConsul, type Fetch } from '../../../../src/entries/coordination/
 import { WatchRecorder } from '../../../../src/tools/testing/conformance/store-fixture.js';
 import { FakeConsul } from '../../../support/servers/fake-consul.js';
 
-describe('Consul, which is played,', () => {
+describe('the Consul store, on a fake server', () => {
   const consul = new FakeConsul();
   let endpoints = '';
   beforeAll(async () => void (endpoints = await consul.start()));
   afterAll(() => consul.stop());
 
-  it('tells an owner at the next renewal that its session was destroyed', async () => {
+  it("aborts a session's signal at the next renewal after the session is destroyed", async () => {
     const store = await connectConsul({ endpoints, minTtlMs: 100 });
     const session = await store.openSession({ ttlMs: 500 });
     await fetch(`${endpoints}/v1/session/destroy/${session.id}`, { method: 'PUT', body: '{}' });
@@ -18,7 +18,7 @@ describe('Consul, which is played,', () => {
     await store.close();
   });
 
-  it('holds back a key after its session was lost, and the store says that nothing was written', async () => {
+  it('rejects a put with outcome `failed` while the key is under a lock delay', async () => {
     const store = await connectConsul({ endpoints, minTtlMs: 100 });
     const session = await store.openSession({ ttlMs: 5000 });
     const What = 'failed to lock key "a", lock-delay applies';
@@ -29,7 +29,7 @@ describe('Consul, which is played,', () => {
     await store.close();
   });
 
-  it('may freeze, and watches go along to the next agent when a call has had no answer', async () => {
+  it('moves watches to the next agent after a call to a frozen agent times out', async () => {
     let isFrozen = false;
     let waits = 0;
     const fetch: Fetch = (to, init) => {
@@ -48,7 +48,7 @@ describe('Consul, which is played,', () => {
     await store.close();
   });
 
-  it('may lose all data, and watches tell it though the index begins again', async () => {
+  it('reports total data loss to watches even though the index restarts', async () => {
     const store = await connectConsul({ endpoints });
     for (let count = 0; count < 5; count++) await store.put('a', `${count}`);
     const follower = new WatchRecorder(store.watch(''));

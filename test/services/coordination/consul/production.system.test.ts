@@ -19,7 +19,7 @@ import { freePorts } from '../../../e2e/process/free-ports.js';
 import { runCases } from '../../../tools/testing/conformance/run-cases.js';
 import { hasClusters, productionCasesOfRun } from '../production.js';
 
-/** The policy that the guide lists. */
+/** The least-privilege ACL policy from the guide. */
 const leastRules = (prefix: string): string => `
   key_prefix "${prefix}" { policy = "write" }
   node "quorate-sessions" { policy = "write" }
@@ -27,7 +27,7 @@ const leastRules = (prefix: string): string => `
 
 let places = 0;
 
-/** Connects clients to the same new keys. */
+/** Returns a function that connects clients under one shared prefix, which is new by default. */
 function opener(options: ConsulOptions, prefix = `place-${++places}/`) {
   const common = { prefix, minTtlMs: MIN_TTL_MS, onError: () => {}, ...options };
   return (clock?: Clock, more?: ConsulOptions) => connectConsul({ ...common, ...(clock && { clock }), ...more });
@@ -35,7 +35,7 @@ function opener(options: ConsulOptions, prefix = `place-${++places}/`) {
 
 describe.runIf(isInstalled('consul'))('Consul', { timeout: hasClusters ? 1_800_000 : 120_000 }, () => {
   let cluster: ConsulCluster;
-  /** Has ACLs and TLS, and grants no TTL below 2.5 s. */
+  /** A server with ACLs, TLS and a minimum session TTL of 2.5 s. */
   let strict: Consul;
   let securePort: number;
   let tls: { readonly ca: string; readonly cert: string; readonly key: string; readonly servername: string };
@@ -117,13 +117,13 @@ describe.runIf(isInstalled('consul'))('Consul', { timeout: hasClusters ? 1_800_0
   const withRules = async (rules: string, options?: ConsulOptions) =>
     connectConsul({ endpoints: strict.url, token: await createToken(strict, rules), ...options });
 
-  it('keeps its TTL with the least rights', async () => {
+  it('reports `keepsTtl: true` with a least-privilege token', async () => {
     await using store = await withRules(leastRules(''));
     await store.openSession();
     expect(store.caps.keepsTtl).toBe(true);
   });
 
-  it('says that it does not keep its TTL when sessions may belong only to the agent', async () => {
+  it("reports `keepsTtl: false` when the token allows sessions only on the agent's node", async () => {
     const onError = vi.fn();
     await using store = await withRules('key_prefix "" { policy = "write" } session "test" { policy = "write" }', {
       onError,
@@ -133,7 +133,7 @@ describe.runIf(isInstalled('consul'))('Consul', { timeout: hasClusters ? 1_800_0
     expect(String(onError.mock.calls)).toContain('node:write');
   });
 
-  it('calls a write without the right unauthorized, whatever its conditions are', async () => {
+  it('rejects conditional and plain writes as `unauthorized` with a read-only token', async () => {
     await using store = await withRules('key_prefix "" { policy = "read" }');
     for (const write of [store.put('a', '', { ifRevision: 0n }), store.put('a', ''), store.delete('a')].map((each) =>
       each.catch((error: unknown) => error),
@@ -143,9 +143,15 @@ describe.runIf(isInstalled('consul'))('Consul', { timeout: hasClusters ? 1_800_0
 
   it.each([
     ['all keys', leastRules(''), 'a.example/', 'a.2eexample/x.2ey', 0],
-    ['the prefix as it reads', leastRules('b.example/'), 'b.example/', 'b.example/x.2ey', 1],
-    ['the prefix, and to read all', `${leastRules('c d/')} key_prefix "" { policy = "read" }`, 'c d/', 'c d/x.2ey', 1],
-  ])('stores a prefix where a token for %s may write', async (_, rules, prefix, stored, warnings) => {
+    ['the unencoded prefix', leastRules('b.example/'), 'b.example/', 'b.example/x.2ey', 1],
+    [
+      'the prefix (and reading all keys)',
+      `${leastRules('c d/')} key_prefix "" { policy = "read" }`,
+      'c d/',
+      'c d/x.2ey',
+      1,
+    ],
+  ])('chooses a writable prefix encoding with a token for %s', async (_, rules, prefix, stored, warnings) => {
     const onError = vi.fn();
     await using store = await withRules(rules, { prefix, onError });
     await store.put('x.y', '');

@@ -9,7 +9,7 @@ import { MAX_BLOCKING, Waits } from '../../../../src/services/coordination/consu
 
 const { signal } = new AbortController();
 
-it('a limited listing makes up for keys that have just gone, and has each key once', async () => {
+it('a limited listing fills its limit without duplicates when keys were just deleted', async () => {
   const pairs = ['b', 'bb', 'c', 'd'].map((Key) => ({ Key, Value: null, ModifyIndex: Key === 'bb' ? 9 : 2 }));
   const client = {
     ask: async () => ({ names: ['d', 'c', 'bb', 'b', 'a'], revision: 5n }),
@@ -23,7 +23,7 @@ it('a limited listing makes up for keys that have just gone, and has each key on
     expect(await reader.first('', limit)).toMatchObject({ entries: first.slice(0, limit), revision: 9n });
 });
 
-it('a failed read is not an empty one', async () => {
+it('a failed read rejects instead of returning an empty result', async () => {
   const client = { transact: async () => ({ pairs: [], failure: { What: 'no leader' } }) };
   await expect(new Reader(client as never, new Keys('', true)).trees(['a'])).rejects.toMatchObject({
     code: 'unavailable',
@@ -42,7 +42,7 @@ it.each([
   expect(await chooseKeys({ transact: refuse, ask } as never, 'a.b/', () => {})).toMatchObject({ stored });
 });
 
-it('waits that poll end each by its own keys, and get the error of a read', async () => {
+it('a polling wait resolves only when its own keys change, and rejects if a read fails', async () => {
   const clock = new VirtualClock();
   const trees = vi.fn(async () => ['ab', 'b', 'c', 'd'].map((key) => ({ key, revision: 2n })));
   const waits = new Waits(
@@ -76,7 +76,7 @@ it('a long listing is read in transactions of 64 operations, and sorted', async 
   expect(transact.mock.calls.map(([operations]) => operations.length)).toEqual([64, 64, 2]);
 });
 
-it('a wait for a deletion goes on from each new index until the key is gone', async () => {
+it('`untilGone` repeats its query from the latest index until the key is deleted', async () => {
   const key = vi.fn(async (_key: string, _signal: AbortSignal, after: bigint = 0n) => ({
     entries: after < 2n ? [{}] : [],
     revision: after + 1n,
@@ -89,16 +89,19 @@ it.each([
   ['a', 63_999, 0],
   ['a', 64_000, 1],
   ['', 0, 1],
-])('a wait for %j, %i ms after all blocking queries were given up, sends %i', async (prefix, ms, queries) => {
-  const clock = new VirtualClock();
-  const tree = vi.fn(async () => {});
-  const waits = new Waits({ tree } as never, clock);
-  const known = { entries: [], revision: 1n };
-  const stop = new AbortController();
-  const abandoned = Array.from({ length: MAX_BLOCKING }, () => waits.changed('b', known, stop.signal));
-  stop.abort();
-  await Promise.all(abandoned);
-  clock.advance(ms);
-  void waits.changed(prefix, known, signal);
-  expect(tree).toHaveBeenCalledTimes(MAX_BLOCKING + queries);
-});
+])(
+  'a wait for prefix %j, %i ms after all blocking queries were aborted, sends %i queries',
+  async (prefix, ms, queries) => {
+    const clock = new VirtualClock();
+    const tree = vi.fn(async () => {});
+    const waits = new Waits({ tree } as never, clock);
+    const known = { entries: [], revision: 1n };
+    const stop = new AbortController();
+    const abandoned = Array.from({ length: MAX_BLOCKING }, () => waits.changed('b', known, stop.signal));
+    stop.abort();
+    await Promise.all(abandoned);
+    clock.advance(ms);
+    void waits.changed(prefix, known, signal);
+    expect(tree).toHaveBeenCalledTimes(MAX_BLOCKING + queries);
+  },
+);

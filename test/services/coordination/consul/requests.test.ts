@@ -2,7 +2,7 @@ import { expect, it, vi } from 'vitest';
 import { connectConsul, type Fetch } from '../../../../src/entries/coordination/consul.js';
 import { VirtualTime } from '../../../support/virtual-time.js';
 
-/** A store on a mock without keys. The next requests about sessions get `refusals`. */
+/** Opens a store on an empty mock. The next session requests fail with `refusals`, in order. */
 async function open(...refusals: (readonly [status: number, text: string])[]) {
   const time = new VirtualTime();
   const requests: { readonly url: URL; readonly body: unknown }[] = [];
@@ -20,13 +20,13 @@ async function open(...refusals: (readonly [status: number, text: string])[]) {
   return { time, store, sentTo, refusals, onError };
 }
 
-it('each read asks for a consistent answer', async () => {
+it('every read requests consistent mode', async () => {
   const { store, sentTo } = await open();
   await Promise.all([store.get('a'), store.list('a'), store.list('a', { limit: 1 })]);
   expect(sentTo('kv/a').map(({ url }) => url.searchParams.has('consistent'))).toEqual([true, true, true]);
 });
 
-it('a session deletes its keys, and depends on its TTL alone', async () => {
+it('a session is created with `delete` behavior, a TTL and no health checks', async () => {
   const { store, sentTo } = await open();
   await store.openSession({ ttlMs: 12_345.2 });
   const body = { Node: 'quorate-sessions', TTL: '12346ms', LockDelay: '0s', Behavior: 'delete', Checks: [] };
@@ -34,27 +34,27 @@ it('a session deletes its keys, and depends on its TTL alone', async () => {
   expect([store.cluster, store.caps.keepsTtl]).toEqual(['c1', true]);
 });
 
-it('the node of the sessions is created if it is missing, and never replaced', async () => {
+it('the `quorate-sessions` node is registered if missing, and never overwritten', async () => {
   const { store, sentTo } = await open([500, 'Missing node registration']);
   await store.openSession();
   expect(sentTo('txn')).toMatchObject([{ body: [{ Node: { Verb: 'cas', Node: { ModifyIndex: 0 } } }] }]);
   expect(sentTo('session/create')).toMatchObject(Array(2).fill({ body: { Node: 'quorate-sessions' } }));
 });
 
-it('a session takes the shortest TTL that the server allows', async () => {
+it("a session's TTL is raised to the server's minimum", async () => {
   const { store, sentTo } = await open([500, "Invalid Session TTL '15000000000', must be between [1m2.5s=24h0m0s]"]);
   await store.openSession();
   expect(sentTo('session/create').at(-1)).toMatchObject({ body: { TTL: '62500ms' } });
 });
 
-it('a store whose sessions must belong to the agent says that it does not keep its TTL', async () => {
+it("`keepsTtl` is false when permissions force sessions onto the agent's node", async () => {
   const { store, onError } = await open([403, 'Permission denied']);
   await store.openSession();
   expect(store.caps.keepsTtl).toBe(false);
   expect(onError.mock.calls).toMatchObject([[{ code: 'unauthorized' }]]);
 });
 
-it('a session is lost at the first renewal that does not find it', async () => {
+it('a session is lost at the first renewal that returns 404', async () => {
   const { time, store, sentTo, refusals } = await open();
   const { signal } = await store.openSession({ ttlMs: 10_000 });
   await time.until(() => sentTo('session/renew/s').length === 2);

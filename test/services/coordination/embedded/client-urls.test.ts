@@ -7,12 +7,12 @@ const OLDER = new QuorateError('malformed', '');
 
 it.each([
   ['has moved', [['one'], ['two']], ['two']],
-  ['is away', [['one'], AWAY, AWAY], ['one']],
+  ['is unreachable', [['one'], AWAY, AWAY], ['one']],
   ['has stopped serving', [['one'], []], ['one']],
   ['runs an older release', [OLDER], []],
-  ['ran an older release and is away', [OLDER, AWAY], undefined],
-  ['sends too much', [[7, ...Array<string>(17).fill('one')]], Array<string>(16).fill('one')],
-])('the client URLs of a member that %s', async (_, answers, expected) => {
+  ['ran an older release and is now unreachable', [OLDER, AWAY], undefined],
+  ['sends invalid and too many URLs', [[7, ...Array<string>(17).fill('one')]], Array<string>(16).fill('one')],
+])('`fetchPeerUrls` handles a member that %s', async (_, answers, expected) => {
   const ask = vi.fn();
   const urls = new ClientUrls({ others: ['b'], ask });
   let known;
@@ -23,7 +23,7 @@ it.each([
   expect(known!.get('b')).toEqual(expected);
 });
 
-it('concurrent callers share one question to each member', async () => {
+it('concurrent callers share one request per member', async () => {
   const ask = vi.fn(async () => []);
   const urls = new ClientUrls({ others: ['b', 'c'], ask });
   await Promise.all([urls.fetchPeerUrls(), urls.fetchPeerUrls(), urls.fetchPeerUrls()]);

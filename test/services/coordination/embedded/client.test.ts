@@ -7,7 +7,7 @@ import { VirtualTime } from '../../../support/virtual-time.js';
 
 const { signal } = new AbortController();
 
-/** A store on a mock of the client of its cluster, whose commands and queries all time out. */
+/** Opens a store on a mock cluster client whose commands and queries all time out. */
 function open() {
   const time = new VirtualTime();
   const signals: unknown[] = [];
@@ -35,7 +35,7 @@ it.each<[string, (engine: EmbeddedEngine, given: AbortSignal) => Promise<unknown
   ['list', (engine, given) => engine.list('a', given)],
   ['count', (engine, given) => engine.count('a', given)],
   ['previous', (engine, given) => engine.previous('a', 1n, given)],
-])('%s passes on the signal of each call, and the outcome of a timeout', async (_, call) => {
+])("%s forwards each call's signal, and reports a timeout with outcome `unknown`", async (_, call) => {
   const { engine, signals } = open();
   for (const given of [signal, new AbortController().signal, signal]) {
     await expect(call(engine, given)).rejects.toMatchObject({ code: 'timeout', outcome: 'unknown' });
@@ -43,7 +43,7 @@ it.each<[string, (engine: EmbeddedEngine, given: AbortSignal) => Promise<unknown
   }
 });
 
-it('renewals and watches may be repeated, and a watch outlasts the wait of the member', async () => {
+it('renewals and watches are sent as idempotent, and the watch timeout exceeds the long poll', async () => {
   const { store, engine, ask } = open();
   await accessOf(store).renew(['7'], signal);
   ask.mockResolvedValue({ changes: null, revision: 9 });
@@ -54,7 +54,7 @@ it('renewals and watches may be repeated, and a watch outlasts the wait of the m
   ]);
 });
 
-it('the status is asked for again during an outage, but not for ever', async () => {
+it('`storeStatus` retries during an outage, but eventually gives up', async () => {
   const { time, store, ask } = open();
   ask.mockImplementation(async () => {
     time.clock.advance(4000);

@@ -3,7 +3,7 @@ import { Mutex } from '../../../../src/entries/coordination.js';
 import { accessOf } from '../../../../src/services/coordination/embedded/access.js';
 import { ids, StoreCluster } from './store-cluster.js';
 
-/** How much virtual time clients get after an election: a tenth of its timeout. */
+/** Virtual time allowed for clients to recover after an election: a tenth of the election timeout. */
 const SOON_MS = 100;
 
 const faults: Record<string, (cluster: StoreCluster, leader: string) => unknown> = {
@@ -23,7 +23,7 @@ async function failJournal(cluster: StoreCluster, id: string): Promise<void> {
 }
 
 describe('clients of a store', () => {
-  it.each(Object.keys(faults))('go on soon after the election when the leader %s', async (fault) => {
+  it.each(Object.keys(faults))('resume soon after the election when the leader %s', async (fault) => {
     const cluster = await StoreCluster.start();
     const old = cluster.leader!;
     const [watcher, holder, waiter, owner] = Array.from({ length: 4 }, () => cluster.client().store);
@@ -48,7 +48,7 @@ describe('clients of a store', () => {
 });
 
 describe('a member whose journal fails', () => {
-  it('lets go of the watches of clients, and ends its own with the reason', async () => {
+  it("releases its clients' watches, and fails its local watches with the cause", async () => {
     const cluster = await StoreCluster.start();
     const member = cluster.members.get(cluster.leader!)!;
     const watches = [member, cluster.client().store].map((store) => store.watch('mode')[Symbol.asyncIterator]());

@@ -8,7 +8,7 @@ import { storeState } from '../../../../src/services/coordination/embedded/state
 import { seedsFor } from '../../../support/budget.js';
 import { StateLog } from '../../../replication/state/state-log.js';
 
-/** All rows after each revision, and the changes of each. */
+/** A reference model that keeps a full copy of the rows at every revision, and a list of all changes. */
 class NaiveStore {
   readonly revisions = new Map<number, ReadonlyMap<string, Row>>([[1, new Map()]]);
   readonly changes: Change[] = [];
@@ -40,7 +40,7 @@ const keys = ['a', 'b', 'c', 'd'];
 const sorted = (rows: ReadonlyMap<string, Row>): unknown[] => [...rows].sort(([a], [b]) => (a < b ? -1 : 1));
 
 describe('the history of an embedded store', () => {
-  it.each(seedsFor(5, 50))('shows each revision as it was, and the changes between any two (seed %i)', async (seed) => {
+  it.each(seedsFor(5, 50))('matches a reference model for past reads and `changesAfter` (seed %i)', async (seed) => {
     const random = seededRandom(seed);
     const pick = (from: number, to: number): number => from + Math.floor(random() * (to - from + 1));
     let log = new StateLog(storeState);
@@ -64,7 +64,7 @@ describe('the history of an embedded store', () => {
     );
   });
 
-  it('tells an empty value from a missing key after a restore', async () => {
+  it('distinguishes an empty value from a missing key after a restore', async () => {
     const log = new StateLog(storeState);
     const revision = log.call('put', 'a', '');
     log.call('put', 'a', 'x');
@@ -72,7 +72,7 @@ describe('the history of an embedded store', () => {
     expect(restored.query('range', { from: '', revision })).toMatchObject({ rows: [['a', ['', 2, 2, 1, '']]] });
   });
 
-  it('has its revisions back when the command fails that changed them', () => {
+  it('is rolled back when the command that modified it throws', () => {
     const state = defineState(
       { history: history() },
       {
@@ -90,7 +90,7 @@ describe('the history of an embedded store', () => {
     expect(log.query('has')).toEqual([1, 2]);
   });
 
-  it('stands in snapshots as it did at first, so that members of all versions read them', async () => {
+  it('keeps its original snapshot format, so that members of all versions can read it', async () => {
     const flat = defineState(
       { ...collections, history: orderedMap<number, unknown>() },
       {},

@@ -4,7 +4,7 @@ import { deferred } from '../../../../src/base/waiting/index.js';
 import { VirtualClock } from '../../../../src/entries/testing.js';
 import { LeaseKeeper } from '../../../../src/services/coordination/embedded/lease-keeper.js';
 
-/** The keeper of a leader, on a mock of a store with one lease of a second. */
+/** Creates the leader's `LeaseKeeper` on a mock store that has a single one-second lease. */
 async function open() {
   const clock = new VirtualClock();
   const head = { keeper: 0, lastLease: 1 };
@@ -29,7 +29,7 @@ async function open() {
   return { clock, head, node, expire, keeper, depose };
 }
 
-it('takes over again after a late takeover by a former leader', async () => {
+it("the lease keeper takes over again after a former leader's delayed takeover", async () => {
   const { clock, head, expire, keeper } = await open();
   head.keeper = 7;
   keeper.onApplied();
@@ -37,20 +37,20 @@ it('takes over again after a late takeover by a former leader', async () => {
   expect(expire.mock.calls).toEqual([[8, ['x']]]);
 });
 
-it('refuses a renewal when the state names another keeper', async () => {
+it('rejects a renewal when the replicated state names a different lease keeper', async () => {
   const { head, keeper } = await open();
   head.keeper = 7;
   await expect(keeper.renew(['x'])).rejects.toMatchObject({ code: 'not-leader', leader: null });
 });
 
-it('refuses a renewal during which the leader changes', async () => {
+it('rejects a renewal if the leader changes while it is in flight', async () => {
   const { keeper, depose } = await open();
   const renewal = keeper.renew(['x']);
   depose();
   await expect(renewal).rejects.toMatchObject({ code: 'not-leader', leader: 'b' });
 });
 
-it('does not shorten a lease by a renewal that a later one has overtaken', async () => {
+it('does not shorten a lease when renewals complete out of order', async () => {
   const { clock, node, keeper } = await open();
   const read = deferred();
   node.read.mockReturnValueOnce(read.promise);
@@ -62,7 +62,7 @@ it('does not shorten a lease by a renewal that a later one has overtaken', async
   expect(await keeper.remainingMs(['x'])).toEqual([1000]);
 });
 
-it('stops retrying an expiry when another member leads', async () => {
+it('stops retrying a lease expiry after losing leadership', async () => {
   const { clock, expire, depose } = await open();
   expire.mockRejectedValue(new Error('away'));
   await clock.run(1010);

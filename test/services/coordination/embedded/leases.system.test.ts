@@ -16,7 +16,7 @@ interface Owner {
   readonly session: Session;
 }
 
-/** Opens a session in a process of its own, and puts a key with it. */
+/** Opens a session on a new client, and writes a key bound to that session. */
 async function openOwner(cluster: StoreCluster, ttlMs: number): Promise<Owner> {
   const { id, store } = cluster.client();
   const session = await cluster.settled(store.openSession({ ttlMs }));
@@ -24,12 +24,12 @@ async function openOwner(cluster: StoreCluster, ttlMs: number): Promise<Owner> {
   return { id, store, session };
 }
 
-/** Whether a member has the key of an owner by now. */
+/** Whether `member` currently stores the owner's key. */
 async function hasKey(cluster: StoreCluster, member: NodeId, { id }: Owner): Promise<boolean> {
   return (await cluster.keysOf(member)).includes(`owners/${id}`);
 }
 
-/** The keeper of a member that leads, with leases of a second. */
+/** Creates the leader's `LeaseKeeper` with `others + 1` one-second leases. */
 async function openKeeper(others = 0) {
   const [time, log, report] = [new VirtualTime(), new StateLog(storeState), vi.fn()];
   const id = log.call('grant', 1000) as string;
@@ -51,8 +51,8 @@ async function openKeeper(others = 0) {
   return { time, log, keeper, expire, report, id, leadAgain: on.mock.calls[0]![1] };
 }
 
-describe('the leases of an embedded store', () => {
-  it('live as long as their owners renew them, whoever leads', async () => {
+describe('embedded store leases', () => {
+  it('survive leader changes as long as their owners renew them', async () => {
     const cluster = await StoreCluster.start();
     const owner = await openOwner(cluster, 5000);
     for (let round = 0; round < 4; round++) {
@@ -67,7 +67,7 @@ describe('the leases of an embedded store', () => {
     expect(await cluster.settled(owner.store.get(`owners/${owner.id}`))).not.toBeNull();
   });
 
-  it('are lost with the data of their cluster, whatever leases a new cluster grants', async () => {
+  it('are lost when the cluster loses its data, even if the new cluster grants other leases', async () => {
     const cluster = await StoreCluster.start();
     const owner = await openOwner(cluster, 60_000);
     cluster.cut(owner.id);
@@ -78,7 +78,7 @@ describe('the leases of an embedded store', () => {
     expect(owner.session.signal.reason).toMatchObject({ code: 'session-lost' });
   });
 
-  it('get an id that is free, though the one that a client would choose is taken', async () => {
+  it('get an unused id when a client has already claimed the next id', async () => {
     const cluster = await StoreCluster.start();
     const { store, session } = await openOwner(cluster, 5000);
     const taken = await cluster.settled(
@@ -90,7 +90,7 @@ describe('the leases of an embedded store', () => {
     expect([session.id, taken]).not.toContain(next.id);
   });
 
-  it('end when their owner is silent, after a change of the leader with their whole time again', async () => {
+  it('expire a full TTL after a leader change if the owner stops renewing', async () => {
     const cluster = await StoreCluster.start();
     const owner = await openOwner(cluster, 5000);
     cluster.cut(owner.id);
@@ -108,7 +108,7 @@ describe('the leases of an embedded store', () => {
   });
 
   it.each(seedsFor(1, 30))(
-    'never end while their owner may count on them, whatever is cut off (seed %i)',
+    "never expire before the owner's `validUntil`, under random partitions (seed %i)",
     async (seed) => {
       const cluster = await StoreCluster.start(seed);
       const owners: Owner[] = [];
@@ -129,7 +129,7 @@ describe('the leases of an embedded store', () => {
     },
   );
 
-  it('keep none of their keys when they end', async () => {
+  it('delete all their keys when the session closes', async () => {
     const cluster = await StoreCluster.start();
     const { store, session } = await openOwner(cluster, 5000);
     await cluster.settled(store.put('owners/2', '', { session }));
@@ -138,12 +138,12 @@ describe('the leases of an embedded store', () => {
     expect(await cluster.settled(accessOf(store).with({}).size())).toMatchObject({ keys: 0, leases: 0 });
   });
 
-  it('are not renewed by a leader that has lost its majority, and may lead no longer', async () => {
+  it('are not renewed by a leader that is cut off from the majority', async () => {
     const cluster = await StoreCluster.start();
     const owner = await openOwner(cluster, 5000);
     const renewed: unknown[] = [];
     const renewal = accessOf(owner.store).renew([owner.session.id], new AbortController().signal);
-    await cluster.settled(renewal); // the client knows who leads
+    await cluster.settled(renewal); // the client now knows the leader
     cluster.cut(cluster.leader!);
     void accessOf(owner.store)
       .renew([owner.session.id], new AbortController().signal)
@@ -155,7 +155,7 @@ describe('the leases of an embedded store', () => {
     expect(renewed).toEqual([]);
   });
 
-  it('are known to a leader from the first question on', async () => {
+  it('can be queried and renewed as soon as a new leader is elected', async () => {
     const cluster = await StoreCluster.start();
     const { session } = await openOwner(cluster, 60_000);
     const signal = new AbortController().signal;
@@ -176,7 +176,7 @@ describe('the leases of an embedded store', () => {
     expect(ttlMs).toBe(60_000);
   });
 
-  it('are not renewed once their end is proposed', async () => {
+  it('cannot be renewed once their expiry is proposed', async () => {
     const { time, keeper, expire, id } = await openKeeper();
     const held = deferred<number>();
     expire.mockReturnValueOnce(held.promise);
@@ -188,7 +188,7 @@ describe('the leases of an embedded store', () => {
     expect(await keeper.remainingMs([id])).toEqual([-1]);
   });
 
-  it('are ended though the first commands fail, and a failure that lasts is reported', async () => {
+  it('expire despite failed `expire` commands, and a persistent failure is reported', async () => {
     const { time, keeper, expire, report, log, id } = await openKeeper();
     const error = new QuorateError('timeout', 'no majority');
     for (let times = 0; times < 12; times++) expire.mockRejectedValueOnce(error);
@@ -200,7 +200,7 @@ describe('the leases of an embedded store', () => {
     expect(log.query('ttls', [id])).toEqual([0]);
   });
 
-  it('end in a second reign, while a command of the first still waits', async () => {
+  it('expire in a new term while an `expire` command from the previous term is pending', async () => {
     const { time, log, expire, id, leadAgain } = await openKeeper();
     expire.mockReturnValueOnce(deferred<number>().promise);
     await time.clock.run(1100);
@@ -209,7 +209,7 @@ describe('the leases of an embedded store', () => {
     expect(log.query('ttls', [id])).toEqual([0]);
   });
 
-  it('stay due when a command of a former reign returns', async () => {
+  it('still expire when an `expire` command from a previous term completes late', async () => {
     const { time, log, expire, id, leadAgain } = await openKeeper();
     const former = deferred<number>();
     expire.mockReturnValueOnce(former.promise).mockRejectedValueOnce(new QuorateError('timeout', 'no majority'));
@@ -221,13 +221,13 @@ describe('the leases of an embedded store', () => {
     expect(log.query('ttls', [id])).toEqual([0]);
   });
 
-  it('are all known to a new leader, also more than it reads at a time', async () => {
+  it('are all loaded by a new leader, even if they span several read batches', async () => {
     const { time, log } = await openKeeper(1001);
     await time.clock.run(1100);
     expect(log.query('size')).toMatchObject({ leases: 0 });
   });
 
-  it('are ended by the member that leads now, and by no former one', () => {
+  it('can be expired by the current leader, but not by a former leader', () => {
     const log = new StateLog(storeState);
     const id = log.call('grant', 5000);
     const [former, present] = [log.call('keep'), log.call('keep')];

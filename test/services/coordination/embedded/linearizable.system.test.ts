@@ -15,7 +15,7 @@ const keys = ['a', 'b', 'c'];
 
 type Recorder = HistoryRecorder<KeyValueInput, KeyValueOutput>;
 
-/** Reads and writes until it is told to stop. */
+/** Performs random reads and writes until `isOver` returns true. */
 async function work(
   cluster: StoreCluster,
   store: CoordinationStore,
@@ -27,7 +27,7 @@ async function work(
     const key = keys[Math.floor(cluster.random() * keys.length)]!;
     const chance = cluster.random();
     const call = async (input: KeyValueInput, act: () => Promise<KeyValueOutput>): Promise<void> => {
-      await recorder.record(name, input, act).catch(() => {}); // what came of it is in the history
+      await recorder.record(name, input, act).catch(() => {}); // the history records the outcome
     };
     if (chance < 0.5) {
       await call({ op: 'get', key }, async () => {
@@ -43,7 +43,7 @@ async function work(
   }
 }
 
-/** Takes in what a watch tells: the state that it describes. */
+/** Applies watch events to `state`, and records out-of-order revisions in `violations`. */
 async function follow(store: CoordinationStore, state: Map<string, string>, mistakes: string[], signal: AbortSignal) {
   let last = 0n;
   const take = (event: WatchEvent): void => {
@@ -64,39 +64,42 @@ async function follow(store: CoordinationStore, state: Map<string, string>, mist
   }
 }
 
-describe('the embedded store, with members and clients that are cut off and crash', () => {
-  it.each(seedsFor(1, 60))('is linearizable, and watches tell the same in order (seed %i)', async (seed) => {
-    const cluster = await StoreCluster.start(seed);
-    const recorder: Recorder = new HistoryRecorder({ clock: cluster.clock });
-    const clients = Array.from({ length: 4 }, () => cluster.client());
-    let isOver = false;
-    const workers = clients.map(({ id, store }) => work(cluster, store, id, recorder, () => isOver));
-    const told = new Map<string, string>();
-    const mistakes: string[] = [];
-    const end = new AbortController();
-    const watching = follow(cluster.client().store, told, mistakes, end.signal);
+describe('the embedded store, under partitions and crashes', () => {
+  it.each(seedsFor(1, 60))(
+    'is linearizable, and a watch reaches the same state in revision order (seed %i)',
+    async (seed) => {
+      const cluster = await StoreCluster.start(seed);
+      const recorder: Recorder = new HistoryRecorder({ clock: cluster.clock });
+      const clients = Array.from({ length: 4 }, () => cluster.client());
+      let isOver = false;
+      const workers = clients.map(({ id, store }) => work(cluster, store, id, recorder, () => isOver));
+      const told = new Map<string, string>();
+      const mistakes: string[] = [];
+      const end = new AbortController();
+      const watching = follow(cluster.client().store, told, mistakes, end.signal);
 
-    const processes = [...ids, ...clients.map(({ id }) => id)];
-    for (let step = 0; step < 40; step++) {
-      const id = processes[Math.floor(cluster.random() * processes.length)]!;
-      if (cluster.random() < 0.15 && ids.includes(id)) await cluster.restart(id);
-      else if (cluster.random() < 0.4) cluster.cut(id, cluster.random() < 0.5);
-      await cluster.clock.run(cluster.random() * 500);
-    }
-    for (const id of processes) cluster.cut(id, false);
-    await cluster.clock.run(5000); // with some seeds, a majority was cut off almost all the time
-    isOver = true;
-    await cluster.settled(Promise.all(workers));
+      const processes = [...ids, ...clients.map(({ id }) => id)];
+      for (let step = 0; step < 40; step++) {
+        const id = processes[Math.floor(cluster.random() * processes.length)]!;
+        if (cluster.random() < 0.15 && ids.includes(id)) await cluster.restart(id);
+        else if (cluster.random() < 0.4) cluster.cut(id, cluster.random() < 0.5);
+        await cluster.clock.run(cluster.random() * 500);
+      }
+      for (const id of processes) cluster.cut(id, false);
+      await cluster.clock.run(5000); // with some seeds, a majority was cut off almost all the time
+      isOver = true;
+      await cluster.settled(Promise.all(workers));
 
-    const { entries } = await cluster.settled(clients[0]!.store.list(''));
-    const expected = entries.map(({ key, text }) => [key, text]);
-    const sorted = (): unknown => [...told].sort(([a], [b]) => (a < b ? -1 : 1));
-    await cluster.until(() => JSON.stringify(sorted()) === JSON.stringify(expected));
-    end.abort();
-    await cluster.settled(watching);
-    expect(mistakes).toEqual([]);
-    const history = recorder.history();
-    expect(history.filter(({ outcome }) => outcome === 'ok').length).toBeGreaterThan(50);
-    expect(checkLinearizability(history, keyValueModel()).verdict).toBe('ok');
-  });
+      const { entries } = await cluster.settled(clients[0]!.store.list(''));
+      const expected = entries.map(({ key, text }) => [key, text]);
+      const sorted = (): unknown => [...told].sort(([a], [b]) => (a < b ? -1 : 1));
+      await cluster.until(() => JSON.stringify(sorted()) === JSON.stringify(expected));
+      end.abort();
+      await cluster.settled(watching);
+      expect(mistakes).toEqual([]);
+      const history = recorder.history();
+      expect(history.filter(({ outcome }) => outcome === 'ok').length).toBeGreaterThan(50);
+      expect(checkLinearizability(history, keyValueModel()).verdict).toBe('ok');
+    },
+  );
 });

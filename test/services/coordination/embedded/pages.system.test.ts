@@ -4,7 +4,7 @@ import { accessOf } from '../../../../src/services/coordination/embedded/access.
 import { StoreCluster } from './store-cluster.js';
 import { HALF } from './pages-fixtures.js';
 
-test('a client lists and watches more than a page', async () => {
+test('a client can list and watch more data than fits in one page', async () => {
   const cluster = await StoreCluster.start();
   const { store } = cluster.client();
   for (const key of 'abc') await cluster.settled(store.put(key, HALF));

@@ -26,7 +26,7 @@ function storeWith(keys: string) {
 
 const keysOf = ({ rows }: Pick<Page, 'rows'>): string => rows.map(([key]) => key).join('');
 
-test('a page has rows up to its bytes, and one at least', () => {
+test('a page holds rows up to its byte limit, but always at least one row', () => {
   const { log, read } = storeWith('abc');
   expect(keysOf(read({ from: '', paged: true }))).toBe('ab');
   log.call('put', 'b', `${HALF}x`);
@@ -35,7 +35,7 @@ test('a page has rows up to its bytes, and one at least', () => {
   expect(read({ from: 'c', paged: true })).toMatchObject({ rows: { length: 1 }, more: false });
 });
 
-test('all pages show the revision of the first, whatever is written between them', async () => {
+test("all pages are read at the first page's revision, despite concurrent writes", async () => {
   const { log, read } = storeWith('abcdeg');
   const writes = [
     ['remove', 'c'],
@@ -52,14 +52,17 @@ test('all pages show the revision of the first, whatever is written between them
   expect(listing).toEqual({ rows: before.rows, revision: before.revision });
 });
 
-test.each([0, 1, 2, 3, 5, 6])('a limit of %d holds across pages, and with former members', async (limit) => {
-  const { read } = storeWith('abcde');
-  const former = async ({ paged: _, ...request }: PageRequest): Promise<Page> => read(request as PageRequest);
-  for (const ask of [async (request: PageRequest) => read(request), former])
-    expect(keysOf(await readRowsPaged({ from: '', limit }, ask))).toBe('abcde'.slice(0, limit));
-});
+test.each([0, 1, 2, 3, 5, 6])(
+  'a limit of %d is respected across pages, and by older members that do not paginate',
+  async (limit) => {
+    const { read } = storeWith('abcde');
+    const former = async ({ paged: _, ...request }: PageRequest): Promise<Page> => read(request as PageRequest);
+    for (const ask of [async (request: PageRequest) => read(request), former])
+      expect(keysOf(await readRowsPaged({ from: '', limit }, ask))).toBe('abcde'.slice(0, limit));
+  },
+);
 
-test('a listing begins again when its revision is forgotten, five times at most', async () => {
+test('a listing restarts when its revision is compacted, for at most five attempts', async () => {
   const { read } = storeWith('abc');
   const failing = (times: number) => async (request: PageRequest) => {
     if (request.revision !== undefined && times-- > 0) throw new QuorateError('compacted', 'it is forgotten');
@@ -73,20 +76,20 @@ test('a listing begins again when its revision is forgotten, five times at most'
 const change = (key: string, revision: number): Change => [key, revision, [HALF, revision, revision, 1, '']];
 const backlog = { changes: [change('a', 2), change('b', 3), change('c', 3), change('d', 3)], revision: 9 };
 
-test('a client of a former version gets whole revisions', () => {
+test('a revision is never split across pages for an older client', () => {
   expect(pageOfChanges(backlog, undefined)).toEqual({ changes: backlog.changes.slice(0, 1), revision: 2 });
   const rest = { changes: backlog.changes.slice(1), revision: 9 };
   expect(pageOfChanges(rest, undefined)).toEqual(rest);
 });
 
-test('a revision that is larger than a page comes in parts, or whole from a former member', async () => {
+test('a revision larger than a page is read in parts, or whole from an older member', async () => {
   const whole: WatchAnswer = { changes: backlog.changes.slice(1), revision: 9 };
   expect(pageOfChanges(whole, 0).changes).toHaveLength(2);
   expect(await readChangesPaged(async (skip) => pageOfChanges(whole, skip))).toEqual(whole);
   expect(await readChangesPaged(async (skip) => (skip === 0 ? pageOfChanges(whole, skip) : whole))).toEqual(whole);
 });
 
-test('a client gets a revision whole that is larger than a page', async () => {
+test('a client receives all changes of a revision that is larger than a page', async () => {
   const cluster = await StoreCluster.start();
   const { store } = cluster.client();
   await cluster.settled(transact(store, { then: [...'abc'].map((put) => ({ put, value: HALF })) }));
@@ -94,7 +97,7 @@ test('a client gets a revision whole that is larger than a page', async () => {
   expect([changes!.map(([key]) => key), revision]).toEqual([['a', 'b', 'c'], 2]);
 });
 
-test('a change that is larger than a page comes alone', () => {
+test('a change larger than a page gets its own page', () => {
   const row = ['x'.repeat(PAGE_BYTES), 2, 2, 1, ''] as const;
   const changes = [...'abc'].map((key) => [key, 2, row] as const);
   const pages = [0, 1, 2].map((skip) => pageOfChanges({ changes, revision: 2 }, skip));
@@ -106,7 +109,7 @@ test.each([
   [2 * PAGE_BYTES - 1, 1],
   [2 * PAGE_BYTES, 2],
   [9 * PAGE_BYTES, 2],
-])('a page for a message of %d bytes has %d rows or changes', (roomBytes, count) => {
+])('with a message budget of %d bytes, a page holds %d rows or changes', (roomBytes, count) => {
   expect(storeWith('abc').read({ from: '', paged: true, roomBytes }).rows).toHaveLength(count);
   expect(pageOfChanges(backlog, 1, roomBytes).changes).toHaveLength(count);
 });

@@ -13,7 +13,7 @@ import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
 import { ZabNode } from '../../../../src/entries/zab.js';
 import { accessOf, createEmbeddedStore } from '../../../../src/services/coordination/embedded/access.js';
 
-/** Opens a member on the transport and the journal that it gets. */
+/** Opens a member on the given transport and journal. */
 type OpenMember = (
   transport: Transport,
   journal: Journal,
@@ -31,7 +31,7 @@ export const onMultiPaxos: OpenMember = (transport, journal, members) =>
 export const onZab: OpenMember = (transport, journal, members) =>
   openStoreReplicaOn({ transport, journal }, (parts) => ZabNode.open({ ...parts, members, ...timing }));
 
-/** Members in this process that keep a store, and its clients. The first client is the first member. */
+/** Starts an in-process cluster. The first `open` returns the first member; later calls create clients. */
 export async function embeddedPlace(ids: readonly string[], openMember = onRaft): Promise<StorePlace> {
   const network = new MemoryNetwork({ clock: systemClock });
   const members = Object.fromEntries(ids.map((id) => [id, null]));
@@ -42,7 +42,7 @@ export async function embeddedPlace(ids: readonly string[], openMember = onRaft)
     open(clock = systemClock) {
       if (clients++ === 0) return opened[0]!;
       const client = openStoreClient({ transport: network.transport(`client-${clients}`), members: ids });
-      return createEmbeddedStore({ ...accessOf(client), clock }); // its calls are repeated though the clock stands still
+      return createEmbeddedStore({ ...accessOf(client), clock }); // calls are still retried while `clock` is paused
     },
     async remove() {
       await Promise.all(opened.map((member) => member.close()));

@@ -46,7 +46,7 @@ async function killedLeader() {
   return { ...cluster, disrupt: () => cluster.opened[cluster.leader()]!.close() };
 }
 
-/** Each call of the engine is one request. */
+/** Counts each engine call as one request. */
 async function load(): Promise<CountedPlace> {
   const cluster = await startCluster();
   let requests = 0;

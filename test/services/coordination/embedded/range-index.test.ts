@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { RangeIndex } from '../../../../src/services/coordination/embedded/range-index.js';
 import type { KeyRange } from '../../../../src/services/coordination/embedded/read.js';
 
-describe('the changes that an index of ranges shares out', () => {
+describe('RangeIndex.matchChanges', () => {
   function share(ranges: readonly KeyRange[]) {
     const index = new RangeIndex<KeyRange>();
     for (const range of ranges) index.add(range);
@@ -10,7 +10,7 @@ describe('the changes that an index of ranges shares out', () => {
     return ranges.map((range) => shares.get(range));
   }
 
-  it('are those of each range, in their order', () => {
+  it('returns the changes within each range, in their original order', () => {
     const bounds = ['a b', 'a a\0', 'a d', 'b d', 'b', 'a', 'd e', 'ab ab\0', 'd'].map((text) => text.split(' '));
     const lists = share(bounds.map(([from, to]) => ({ from: from!, ...(to !== undefined && { to }) })));
     const all = 'ab,c,a,b';
@@ -27,7 +27,7 @@ describe('the changes that an index of ranges shares out', () => {
     ]);
   });
 
-  it('are one list for equal ranges, so that many watches of a prefix do not multiply a large revision', () => {
+  it('shares one list between equal ranges, so a large revision is not copied for each watch', () => {
     const [first, , last] = share(['b', 'a\0', 'b'].map((to) => ({ from: 'a', to })));
     expect([first?.join(), last === first]).toEqual(['ab,a', true]);
   });

@@ -4,7 +4,7 @@ import { Mutex, type CoordinationStore } from '../../../../src/entries/coordinat
 import { budget } from '../../../support/budget.js';
 import { StoreCluster } from './store-cluster.js';
 
-/** The longest pause between two writes, in milliseconds. */
+/** Tracks the longest gap between two writes, in milliseconds. */
 class Pauses {
   longestMs = 0;
   #lastAt: number;
@@ -25,7 +25,7 @@ class Pauses {
   }
 }
 
-/** Writes under a lock all the time. */
+/** Writes under a lock in an endless loop. */
 async function write(cluster: StoreCluster, store: CoordinationStore, pauses: Pauses): Promise<never> {
   const mutex = new Mutex(store, 'count');
   for (;;) {
@@ -37,8 +37,8 @@ async function write(cluster: StoreCluster, store: CoordinationStore, pauses: Pa
   }
 }
 
-// An election takes 1 to 2 s here, a client asks again after a second at the latest, and one more goes by at a member that does not answer.
-// The seeds are fixed: with others, split votes may take longer.
+// The 4 s limit allows 1 to 2 s for an election, up to 1 s before a client retries, and 1 s lost on an unresponsive
+// member. The seeds are fixed because split votes can take longer with other seeds.
 it.each(Array.from({ length: budget(1, 40) }, (_, seed) => seed))(
   'clients write again soon after each restart of the leader (seed %i)',
   async (seed) => {

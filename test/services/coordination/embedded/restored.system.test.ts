@@ -2,7 +2,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { Fence, IdBlocks, Mutex, type CoordinationStore } from '../../../../src/entries/coordination.js';
 import { ids, StoreCluster } from './store-cluster.js';
 
-/** One of each kind of number that must grow. */
+/** Takes a fencing token, a revision and ids: the numbers that must always increase. */
 async function numbersOf(store: CoordinationStore, fence: Fence): Promise<readonly number[]> {
   const token = await new Mutex(store, 'report').run((grant) => (fence.check(grant), grant.token));
   const blocks = [new IdBlocks(store, 'early'), new IdBlocks(store, 'late'), new IdBlocks(store, 'small', { size: 3 })];
@@ -20,7 +20,7 @@ async function backedUp(hasSnapshot = false) {
 }
 
 function restoreCases(hasSnapshot: boolean): void {
-  it('gives higher tokens, revisions and ids than any cluster before it', async () => {
+  it('issues higher tokens, revisions and ids than any earlier cluster', async () => {
     const { cluster, store, backup } = await backedUp(hasSnapshot);
     const fence = new Fence();
     let last: readonly number[] = [];
@@ -33,14 +33,14 @@ function restoreCases(hasSnapshot: boolean): void {
       await cluster.settled(client.close());
     };
     await expectGrowth(store);
-    // The same backup twice, one of the restored cluster, and the first one again.
+    // Restore the same backup twice, then a backup of the restored cluster, then the first backup again.
     for (const isFirst of [true, true, false, true]) {
       await cluster.restore(isFirst ? backup : await cluster.backUp(cluster.leader!));
       await expectGrowth(cluster.client().store);
     }
   });
 
-  it('has the keys with their revisions on all members, also after restarts', async () => {
+  it('keeps keys and their revisions on all members, even after restarts', async () => {
     const { cluster, revision, backup } = await backedUp(hasSnapshot);
     await cluster.restore(backup);
     const { store } = cluster.client();
@@ -54,7 +54,7 @@ function restoreCases(hasSnapshot: boolean): void {
 
 describe('a store that is restored from a backup with a snapshot', () => restoreCases(true));
 
-it('a watch that has seen lost changes lists again, however much the new cluster has written', async () => {
+it('a watch that saw changes lost in a restore resyncs, even after new writes', async () => {
   const { cluster, store, backup } = await backedUp();
   const events = store.watch('w/')[Symbol.asyncIterator]();
   await cluster.settled(events.next());
@@ -67,7 +67,7 @@ it('a watch that has seen lost changes lists again, however much the new cluster
   expect(value).toMatchObject({ type: 'resync', entries: [{ key: 'w/1' }, { key: 'w/2' }] });
 });
 
-it('ids of a store that was never restored count from the first, without gaps', async () => {
+it('ids start at 1 and have no gaps if the store was never restored', async () => {
   const { cluster, store } = await backedUp();
   await cluster.settled(store.put('ids/earlybird', '7'));
   expect(await cluster.settled(new IdBlocks(store, 'early').take())).toEqual({ first: 1001, last: 2000 });
@@ -81,7 +81,7 @@ it.each([
   ['early', 7, 1001],
   ['new', 300, 300],
   ['new', 1e15, 1e15],
-])('after a restore, the series %s with first: %d goes on at %d, and warns once', async (name, first, expected) => {
+])('after a restore, id series %s with `first: %d` resumes at %d and warns once', async (name, first, expected) => {
   const { cluster, backup } = await backedUp();
   await cluster.restore(backup);
   const { store } = cluster.client();
@@ -93,7 +93,7 @@ it.each([
   expect(log).toHaveBeenCalledExactlyOnceWith('warn', expect.stringContaining('restored'), { code: 'went-back' });
 });
 
-it('a series that has jumped far beyond its first jumps again at the next restore', async () => {
+it('an id series that has jumped far past `first` jumps again after the next restore', async () => {
   const { cluster, backup } = await backedUp();
   const take = (options = {}) => cluster.settled(new IdBlocks(cluster.client().store, 'early', options).take());
   await cluster.restore(backup);
@@ -104,13 +104,13 @@ it('a series that has jumped far beyond its first jumps again at the next restor
   expect((await take({ first: 1000 })).first).toBeGreaterThan(lost.last);
 });
 
-it('a cluster stores each write that it confirms, though a client has outlived the data of its cluster', async () => {
+it('no acknowledged write is lost when a client survives from before a total data loss', async () => {
   const cluster = await StoreCluster.start();
   const confirmed: string[] = [];
   const put = (store: CoordinationStore, key: string): Promise<unknown> =>
     cluster.settled(store.put(key, '').then(() => confirmed.push(key), String));
   const old = cluster.client().store;
-  await cluster.clock.run(5000); // its session gets a number that members do not take for themselves
+  await cluster.clock.run(5000); // so that the client's session number differs from the members' session numbers
   await cluster.settled(old.put('lost', ''));
   await cluster.replace();
   await cluster.clock.run(5000);

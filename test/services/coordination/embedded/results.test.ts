@@ -3,13 +3,13 @@ import { expect, test } from 'vitest';
 import { messagePackCodec } from '../../../../src/base/codec/messagepack.js';
 import { minBytesOf } from '../../../../src/services/coordination/embedded/result-size.js';
 
-test('the least size of a result is never above its encoded size, so all releases keep the same results', () => {
+test('`minBytesOf` never exceeds the encoded size, so all releases retain the same results', () => {
   const codec = messagePackCodec();
   const rows = fc.array(fc.tuple(fc.string(), fc.nat(), fc.constantFrom(null, true)));
   const results = fc.record({ rows, absent: fc.constant(undefined) });
   fc.assert(fc.property(results, (result) => minBytesOf(result, Infinity) <= codec.encode(result).length));
 });
 
-test('counting stops above the limit', () => {
+test('`minBytesOf` stops counting once it exceeds the limit', () => {
   expect(minBytesOf({ rows: ['abc', 'def', 'ghi'] }, 3)).toBe(6);
 });

@@ -3,7 +3,7 @@ import { accessOf } from '../../../../src/services/coordination/embedded/access.
 import { StoreCluster } from './store-cluster.js';
 import { FULL } from './room-fixtures.js';
 
-test('leases have a share of their own', async () => {
+test('leases have a separate quota, and revoking a lease frees capacity', async () => {
   const cluster = await StoreCluster.start(1, () => ({ maxBytes: 1000 }));
   const access = accessOf(cluster.members.get(cluster.leader!)!);
   const granted = await cluster.settled(Promise.all(Array.from({ length: 1000 }, () => access.grant(600_000))));

@@ -12,10 +12,10 @@ import { SizeLimit } from '../../../../src/services/coordination/embedded/size-l
 
 const MIB = 1024 ** 2;
 
-/** A value with which a key of one letter takes so many bytes. */
+/** Returns a value that, with a one-letter key, counts as `bytes` toward the quota. */
 const taking = (bytes: number): string => 'x'.repeat(bytes - 101);
 
-test('a store takes bytes up to its limit, and not one more', async () => {
+test('a store accepts exactly `maxBytes` of data, and rejects writes beyond that', async () => {
   const cluster = await StoreCluster.start(1, () => ({ maxBytes: 1000 }));
   const { store } = cluster.client();
   await cluster.settled(store.put('a', taking(600)));
@@ -30,7 +30,7 @@ test('a store takes bytes up to its limit, and not one more', async () => {
   }
 });
 
-test('writes that come together do not pass the limit together', async () => {
+test('concurrent writes cannot jointly exceed `maxBytes`', async () => {
   const cluster = await StoreCluster.start(1, () => ({ maxBytes: 1000 }));
   const writes = [...'abcdefghijklmnopqrst'].map((key) => cluster.client().store.put(key, taking(200)));
   const results = await cluster.settled(Promise.allSettled(writes));
@@ -38,7 +38,7 @@ test('writes that come together do not pass the limit together', async () => {
   for (const result of results) if (result.status === 'rejected') expect(result.reason).toMatchObject(FULL);
 });
 
-test('a full store replaces and deletes values, renews sessions and releases locks', async () => {
+test('a full store still replaces and deletes values, renews sessions and releases locks', async () => {
   const cluster = await StoreCluster.start(1, () => ({ maxBytes: 1000 }));
   const { store } = cluster.client();
   const grant = await cluster.settled(new Mutex(store, 'job', { ttlMs: 3000 }).lock());
@@ -55,7 +55,7 @@ test('a full store replaces and deletes values, renews sessions and releases loc
   expect(await cluster.settled(storeStatus(store))).toMatchObject({ bytes: 0 });
 });
 
-test('members with different limits have the same data', async () => {
+test("followers with a lower `maxBytes` still apply the leader's writes", async () => {
   const cluster = await StoreCluster.start();
   for (const id of ids.filter((id) => id !== cluster.leader)) {
     cluster.optionsOf = () => ({ maxBytes: 200 });
@@ -66,7 +66,7 @@ test('members with different limits have the same data', async () => {
   for (const id of ids) expect(await cluster.keysOf(id)).toEqual(['a']);
 });
 
-test('former values take a quarter of the limit, on all members', async () => {
+test('history is compacted to a quarter of `maxBytes` on all members', async () => {
   const cluster = await StoreCluster.start(1, () => ({ maxBytes: 4 * MIB }));
   const { store } = cluster.client();
   for (let round = 0; round < 20; round++) await cluster.settled(store.put('a', taking(100_000)));
@@ -90,11 +90,14 @@ test.each([
   [259, '', undefined, 44],
   [64, '--max-old-space-size=16', undefined, 1],
   [16_432, '--max-old-space-size=16384', undefined, 2048],
-])('a heap of %d MiB with "%s" and a worker limit of %s holds %d MiB', (limit, flags, workerMb, expected) => {
-  expect(defaultMaxBytes({ limitBytes: limit * MIB, flags, workerMb })).toBe(expected * MIB);
-});
+])(
+  'heap limit %d MiB, flags "%s" and worker limit %s give a default `maxBytes` of %d MiB',
+  (limit, flags, workerMb, expected) => {
+    expect(defaultMaxBytes({ limitBytes: limit * MIB, flags, workerMb })).toBe(expected * MIB);
+  },
+);
 
-/** The room of a store whose only key, `a`, takes 600 bytes. */
+/** Creates the quota for a store whose only key, `a`, uses 600 bytes. */
 function openRoom({ maxBytes = 1000, leases = 0, leads = true } = {}) {
   const local = { size: () => ({ bytes: 600, leases }), get: (key: string) => (key === 'a' ? [taking(600)] : null) };
   const callsIn = vi.fn().mockReturnValue([]);
@@ -128,8 +131,8 @@ test.each<[string, object[], number]>([
   ['a put that keeps the value', [{ type: 'put', key: 'a', value: null }], 400],
   ['a nested put', [nested(put('b', 150))], 250],
   ['a nested deletion, which may not run', [nested(deletion())], 400],
-  ['a deletion that a nested transaction has used', [nested(deletion(), put('b', 600)), deletion()], 400],
-])('either branch of a transaction has an exact limit after %s', async (_, steps, bytes) => {
+  ['a deletion whose space a nested transaction already used', [nested(deletion(), put('b', 600)), deletion()], 400],
+])('the quota is enforced to the byte in both transaction branches after %s', async (_, steps, bytes) => {
   const { verdictOn } = openRoom();
   for (const branch of ['success', 'failure']) {
     const adding = (more: number) =>
@@ -138,7 +141,7 @@ test.each<[string, object[], number]>([
   }
 });
 
-test('a put that shrinks a value makes no room for its batch, since it may fail', async () => {
+test('a put that shrinks a value frees no quota for its batch, since the put may fail', async () => {
   expect(await openRoom().verdictOn(['put', 'a', ''], ['put', 'b', taking(401)])).toBe('store-full');
 });
 
@@ -154,7 +157,7 @@ test.each([
   expect(await openRoom({ maxBytes: MIB, leases }).verdictOn([name])).toBe(verdict);
 });
 
-test('pending writes of a quarter of the limit hold back replacements, but not deletions', async () => {
+test('when pending writes reach a quarter of `maxBytes`, puts are rejected but deletions are not', async () => {
   const { room, verdictOn } = openRoom({ maxBytes: 4 * MIB });
   for (let sent = 0; sent < MIB; sent += 4096) void room.admit(new Uint8Array(4096), () => new Promise(() => {}));
   expect([await verdictOn(['put', 'a', '']), await verdictOn(['remove', 'a'])]).toEqual(['overloaded', 'admitted']);
@@ -167,7 +170,7 @@ test('both branches of a transaction may replace the same value in a full store'
   );
 });
 
-test('small writes pass while large ones wait, up to a share of their own', async () => {
+test('small writes have a separate in-flight budget, so large writes do not block them', async () => {
   const local = { size: () => ({ bytes: 0, leases: 0 }), get: () => null };
   const limit = { share: 10_000, allowsLease: () => true, maxBytes: () => MIB };
   const room = new StoreQuota({
@@ -187,7 +190,7 @@ test('small writes pass while large ones wait, up to a share of their own', asyn
   }
 });
 
-/** The room of an empty store, in which each command puts as many bytes as it has. */
+/** Creates the quota for an empty store. Each command counts as a put of the command's own length. */
 function emptyRoom(maxBytes: number) {
   const room = new StoreQuota({
     local: { size: () => ({ bytes: 0, leases: 0 }), get: () => null } as never,
@@ -204,13 +207,13 @@ function emptyRoom(maxBytes: number) {
   return { room, proposed, send };
 }
 
-test('a small write that grows the store passes beside large ones that fit', () => {
+test('a small write that grows the store is admitted while large writes are pending', () => {
   const { proposed, send } = emptyRoom(4 * MIB);
   for (const bytes of [300_000, 300_000, 300_000, 200]) void send(bytes);
   expect(proposed).toHaveLength(4);
 });
 
-test('large writes beyond 8 MiB wait on the leader, and smaller ones go ahead', async () => {
+test('large writes queue on the leader when 8 MiB are in flight, and small writes bypass them', async () => {
   const { proposed, send } = emptyRoom(64 * MIB);
   const [first] = [4 * MIB, 4 * MIB, 4 * MIB + 1, 4 * MIB + 2, 65_536, 200].map(send);
   await expect(send(65_537)).rejects.toMatchObject({ code: 'overloaded' });
@@ -219,14 +222,14 @@ test('large writes beyond 8 MiB wait on the leader, and smaller ones go ahead', 
   expect(proposed.map(({ bytes }) => bytes)).toEqual([4 * MIB, 4 * MIB, 65_536, 200, 4 * MIB + 1]);
 });
 
-test('a put with a value of the wrong type does not lift the limit', async () => {
+test('a put with a non-string value does not disable the quota', async () => {
   const { verdictOn } = openRoom();
   await verdictOn(['put', 'b', 7]);
   const together = [verdictOn(['put', 'b', taking(300)]), verdictOn(['put', 'c', taking(300)])];
   expect(await Promise.all(together)).toEqual(['admitted', 'overloaded']);
 });
 
-test('a write waits behind those of its own session, and passes those of others', async () => {
+test("a write queues behind its own session's writes, but overtakes those of other sessions", async () => {
   const { room } = emptyRoom(64 * MIB);
   const proposed = new Map<string, () => void>();
   const of = (session: number, bytes: number) =>

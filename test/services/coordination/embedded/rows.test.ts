@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest';
 import { afterPrefix } from '../../../../src/services/coordination/embedded/rows.js';
 
-describe('the first key behind all with a prefix', () => {
+describe('afterPrefix', () => {
   it.each([
     ['a/', 'a0'],
     ['a\xFF\xFF', 'b'],
     ['\xFFa', '\xFFb'],
     ['\xFF', undefined],
     ['', undefined],
-  ])('of %j is %j', (prefix, after) => {
+  ])('maps the prefix %j to the exclusive upper bound %j', (prefix, after) => {
     expect(afterPrefix(prefix)).toBe(after);
   });
 });

@@ -4,7 +4,7 @@ import { VirtualClock } from '../../../../src/entries/testing.js';
 import { StoreService } from '../../../../src/services/coordination/embedded/service.js';
 import { notifyNodeFailure } from '../../../../src/replication/log/node-failure.js';
 
-/** The service of the follower `a`, on a mock of its replica at revision 5. */
+/** Creates the `StoreService` of follower `a`, on a mock replica at revision 5. */
 function open() {
   const clock = new VirtualClock();
   const head = { revision: 5 };
@@ -23,7 +23,7 @@ function open() {
 
 describe('a follower', () => {
   it.each(['status', { watch: { from: '', after: 0 } }, { renew: ['1'] }, { left: ['1'] }])(
-    'sends %j to the leader',
+    'redirects the request %j to the leader',
     async (request) => {
       await expect(async () => open().service.answer(request)).rejects.toMatchObject({
         code: 'not-leader',
@@ -33,14 +33,14 @@ describe('a follower', () => {
   );
 
   it.each([null, { renew: ['1', 2] }, { watch: { from: '', after: -1 } }, { watch: { from: '', to: 1, after: 0 } }])(
-    'refuses %j',
+    'rejects the malformed request %j',
     (request) => {
       expect(() => open().service.answer(request)).toThrow('does not know this request');
     },
   );
 
   it.each(['the leader changes', 'it closes'])(
-    'catches up with a watch that is ahead, and answers when %s',
+    'catches up when a watch is ahead of it, and answers the watch when %s',
     async (when) => {
       const { clock, node, service } = open();
       const answered = vi.fn();
@@ -54,7 +54,7 @@ describe('a follower', () => {
   );
 });
 
-it('a failed member answers the watch that waits, and refuses the next', async () => {
+it('a failed member answers pending watches and rejects new ones', async () => {
   const { node, service } = open();
   const waiting = service.watch({ from: '', after: 5 });
   node.read.mockRejectedValue(new Error('disk'));
@@ -66,18 +66,24 @@ it('a failed member answers the watch that waits, and refuses the next', async (
 it.each([
   [65_535, [3, 3, 3]],
   [65_536, [0, 1, 2]],
-])('a leader with a change of %i bytes has answered %j watches after each turn', async (length, expected) => {
-  const { clock, node, service } = open();
-  const turns: (() => void)[] = [];
-  Object.assign(clock, { soon: (turn: () => void) => turns.push(turn) });
-  node.status = () => ({ id: 'a', leader: 'a' });
-  vi.spyOn(service, 'watch').mockResolvedValue({ changes: [['k', 5, ['x'.repeat(length), 5, 5, 1, '']]], revision: 5 });
-  const answered = vi.fn();
-  for (let watch = 0; watch < 3; watch++)
-    void Promise.resolve(service.answer({ watch: { from: '', after: 4 } })).then(answered);
-  for (const count of expected) {
-    await new Promise((resolve) => setImmediate(resolve));
-    expect(answered).toHaveBeenCalledTimes(count);
-    turns.shift()?.();
-  }
-});
+])(
+  'for a change of %i bytes, the leader has answered %j watches on successive event loop turns',
+  async (length, expected) => {
+    const { clock, node, service } = open();
+    const turns: (() => void)[] = [];
+    Object.assign(clock, { soon: (turn: () => void) => turns.push(turn) });
+    node.status = () => ({ id: 'a', leader: 'a' });
+    vi.spyOn(service, 'watch').mockResolvedValue({
+      changes: [['k', 5, ['x'.repeat(length), 5, 5, 1, '']]],
+      revision: 5,
+    });
+    const answered = vi.fn();
+    for (let watch = 0; watch < 3; watch++)
+      void Promise.resolve(service.answer({ watch: { from: '', after: 4 } })).then(answered);
+    for (const count of expected) {
+      await new Promise((resolve) => setImmediate(resolve));
+      expect(answered).toHaveBeenCalledTimes(count);
+      turns.shift()?.();
+    }
+  },
+);

@@ -9,33 +9,33 @@ function defaultLimit(room: number) {
   return { heap, log, limit: new SizeLimit(8 * MIB, { log }, () => heap.room) };
 }
 
-it('a given limit stays, whatever the store holds', () => {
+it("an explicit `maxBytes` does not change with the store's size", () => {
   expect(new SizeLimit(1000, {}).maxBytes(5000, 1)).toBe(1000);
 });
 
-it('the default rises only when a write needs it, by a quarter of the free heap', () => {
+it('the default limit grows by a quarter of the free heap, only when a write needs it', () => {
   const { limit } = defaultLimit(12 * MIB);
   expect(limit.maxBytes(7 * MIB, MIB)).toBe(8 * MIB);
   expect(limit.maxBytes(7 * MIB, MIB + 1)).toBe(10 * MIB);
 });
 
-it('the default neither rises nor falls once the heap is full', () => {
+it('the default limit stays constant once the heap is full', () => {
   const { heap, limit } = defaultLimit(12 * MIB);
   limit.maxBytes(8 * MIB, 1);
   heap.room = -MIB;
   for (const held of [11, 9, 2]) expect(limit.maxBytes(held * MIB, 10 * MIB)).toBe(11 * MIB);
 });
 
-it('the default leaves room for locks beside stored data, also in a full heap', () => {
+it('the default limit leaves space for locks above the stored data, even with a full heap', () => {
   const { limit } = defaultLimit(-MIB);
   for (const more of [0, 500, MIB]) expect(limit.maxBytes(30 * MIB + more, 200)).toBe(31 * MIB);
 });
 
-it('the default ends at 2 GiB', () => {
+it('the default limit is capped at 2 GiB', () => {
   expect(defaultLimit(9000 * MIB).limit.maxBytes(8 * MIB, 1)).toBe(2048 * MIB);
 });
 
-it('a store beyond the default warns once', () => {
+it('warns once when the store exceeds the default limit', () => {
   const { log, limit } = defaultLimit(MIB);
   limit.maxBytes(8 * MIB);
   expect(log).not.toHaveBeenCalled();
@@ -47,7 +47,7 @@ it.each([
   [0, false, false],
   [8, true, false],
   [9, true, true],
-])('with %d MiB of free heap, leases may exceed their share: %s, and former values: %s', (room, leases, history) => {
+])('with %d MiB of free heap, `allowsLease` is %s and `allowsMoreHistory` is %s', (room, leases, history) => {
   const { limit } = defaultLimit(room * MIB);
   expect([limit.allowsLease(100_000), limit.allowsMoreHistory()]).toEqual([leases, history]);
 });

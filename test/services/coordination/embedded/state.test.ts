@@ -42,14 +42,14 @@ describe('the state of an embedded store', () => {
     ['<', '3', true],
     ['>', '1', false],
     ['>', '0', true],
-  ])('compares every row of a range: 1 and 2 %s %s is %s', (is, than, succeeded) => {
+  ])('applies a comparison to every row in a range: [1, 2] %s %s is %s', (is, than, succeeded) => {
     const log = new StateLog(storeState);
     log.all(['put', 'a1', '1'], ['put', 'a2', '2']);
     const compare = [{ from: 'a', to: 'b', what: 'value', is, than }];
     expect(log.call('transact', { compare, success: [], failure: [] })).toMatchObject({ succeeded });
   });
 
-  it('ends a key with the lease of its last write alone', () => {
+  it('deletes a key on revocation only if its latest write used the revoked lease', () => {
     const log = new StateLog(storeState);
     log.all(['grant', 1000, '1'], ['grant', 1000, '12']);
     log.all(['put', 'moved', '', '1'], ['put', 'moved', '', '12'], ['put', 'freed', '', '1'], ['put', 'freed', '']);
@@ -59,7 +59,7 @@ describe('the state of an embedded store', () => {
     expect(['moved', 'freed', 'again', 'twice'].filter((key) => log.query('get', key) === null)).toEqual(['twice']);
   });
 
-  it('is the same after a restore, with every byte, large values, leases and history', async () => {
+  it('preserves binary data, large values, leases and history across a snapshot restore', async () => {
     const log = new StateLog(storeState);
     const bytes = String.fromCharCode(...Array.from({ length: 256 }, (_, byte) => byte));
     for (let at = 0; at < 12; at++) log.call('grant', 1000 + at, `${at + 1}`);
@@ -78,8 +78,8 @@ describe('the state of an embedded store', () => {
   });
 });
 
-describe('a store with the revisions 2 to 4', () => {
-  /** `inflate` raises a counter of bytes without taking the memory. */
+describe('a store with revisions 2 to 4', () => {
+  /** `inflate` sets a byte counter without allocating the memory. */
   const state = defineState(
     collections,
     {
@@ -117,7 +117,7 @@ describe('a store with the revisions 2 to 4', () => {
     [303, null],
     [302, 3],
     [1, 3],
-  ])('with room for %i bytes of history, compacts up to %s', (bytes, revision) => {
+  ])('given a history budget of %i bytes, picks %s as the revision to compact to', (bytes, revision) => {
     expect(open().query('excess', bytes)).toBe(revision);
   });
 
@@ -125,7 +125,7 @@ describe('a store with the revisions 2 to 4', () => {
     [-101, 1],
     [-100, 2],
     [1000, 4],
-  ])('with a history of 64 MiB and %i bytes, forgets up to revision %i at a write', (bytes, compacted) => {
+  ])('with a history of 64 MiB plus %i bytes, compacts to revision %i on the next write', (bytes, compacted) => {
     const log = open();
     log.all(['inflate', 'historyBytes', 64 * 1024 ** 2 + bytes], ['put', 'd', '']);
     expect(log.query('head')).toMatchObject({ revision: 5, compacted });
@@ -135,7 +135,7 @@ describe('a store with the revisions 2 to 4', () => {
     [-1, '12', undefined],
     [0, '12', 'store-full'],
     [9, '2', undefined],
-  ])('with 2 GiB and %i bytes, answers the new value %s with the code %s', (bytes, value, code) => {
+  ])('at 2 GiB plus %i bytes, responds to a put of %s with error code %s', (bytes, value, code) => {
     const log = open();
     log.call('inflate', 'bytes', 2 * 1024 ** 3 + bytes);
     expect(codeOf(log, 'put', 'a', value)).toBe(code);
@@ -145,7 +145,7 @@ describe('a store with the revisions 2 to 4', () => {
     [2, 5],
     [4, 5],
     [9, 9],
-  ])('that is restored for revision %i goes on from %i', (wanted, revision) => {
+  ])('when a restore skips to revision %i, continues from revision %i', (wanted, revision) => {
     const log = open();
     log.call('skipTo', wanted);
     expect(log.query('head')).toMatchObject({ revision, compacted: revision });

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { StoreCluster } from './store-cluster.js';
 
 it.each([0, 1])(
-  'the last member stops within two seconds, though there is no majority, with %i sessions',
+  'the last member closes within two seconds without a quorum, with %i open sessions',
   async (sessions) => {
     const cluster = await StoreCluster.start();
     const last = cluster.leader!;

@@ -18,7 +18,7 @@ export const ids: readonly NodeId[] = ['a', 'b', 'c'];
 /** These tests cause failures on purpose. */
 const onError = (): void => {};
 
-/** Members that keep a store, and their clients, on one virtual clock. */
+/** A cluster of store members and clients that share a virtual clock. */
 export class StoreCluster extends VirtualTime {
   readonly network = new SilentNetwork({ clock: this.clock });
   readonly members = new Map<NodeId, StoreMember>();
@@ -27,7 +27,7 @@ export class StoreCluster extends VirtualTime {
   readonly #transports = new Map<NodeId, Transport>();
   #clients = 0;
 
-  /** Further options of each member that is opened from now on. */
+  /** Extra options for members that are opened from now on. */
   optionsOf: (id: NodeId) => Partial<StoreReplicaOptions> = () => ({});
 
   constructor(seed = 1) {
@@ -45,9 +45,9 @@ export class StoreCluster extends VirtualTime {
   }
 
   /**
-   * Opens a member, on the journal that it had.
+   * Opens a member, reusing its journal if it has one.
    *
-   * @param openingMs - how long others reach it before it listens to anything, as members of former versions
+   * @param openingMs - how long the member is reachable before it handles messages, as happens in older versions
    */
   async open(id: NodeId, openingMs = 0): Promise<void> {
     const journal = this.#journals.get(id) ?? new MemoryJournal();
@@ -68,7 +68,7 @@ export class StoreCluster extends VirtualTime {
     await this.open(id);
   }
 
-  /** Kills all members, and starts a new cluster in their place, without data. */
+  /** Kills all members and replaces them with a new, empty cluster. */
   async replace(): Promise<void> {
     for (const id of ids) await this.kill(id);
     this.#journals.clear();
@@ -76,12 +76,12 @@ export class StoreCluster extends VirtualTime {
     await this.until(() => this.leader !== undefined);
   }
 
-  /** A copy of the journal of a member, as it is now. */
+  /** Returns a copy of a member's current journal. */
   backUp(id: NodeId): Promise<MemoryJournal> {
     return copyOf(this.#journals.get(id)!);
   }
 
-  /** Kills all members, and starts a new cluster in their place, on a backup. */
+  /** Kills all members and replaces them with a new cluster restored from `backup`. */
   async restore(backup: MemoryJournal): Promise<void> {
     for (const id of ids) await this.kill(id);
     const members = Object.fromEntries(ids.map((member) => [member, null]));
@@ -93,7 +93,7 @@ export class StoreCluster extends VirtualTime {
     await this.until(() => this.leader !== undefined);
   }
 
-  /** Ends a member without a hand-over. */
+  /** Stops a member without transferring leadership. */
   async kill(id: NodeId): Promise<void> {
     const member = this.members.get(id)!;
     await this.settled(member.node.close());
@@ -101,13 +101,13 @@ export class StoreCluster extends VirtualTime {
     await this.#transports.get(id)!.close();
   }
 
-  /** The id of the member that leads; `undefined` for none, or for two that both think so. */
+  /** The leader's id, or `undefined` unless exactly one member considers itself the leader. */
   get leader(): NodeId | undefined {
     const leaders = [...this.members].filter(([, { node }]) => node.status().role === 'leader');
     return leaders.length === 1 ? leaders[0]![0] : undefined;
   }
 
-  /** The keys that a member has by now, from its journal and its log alone. */
+  /** The keys in a member's local state, read without contacting the leader. */
   async keysOf(id: NodeId): Promise<readonly string[]> {
     const { rows } = await accessOf(this.members.get(id)!).with({ reads: 'local' }).range({ from: '' });
     return rows.map(([key]) => key);
@@ -122,7 +122,7 @@ export class StoreCluster extends VirtualTime {
     };
   }
 
-  /** Cuts a process off from all members, or mends that. */
+  /** Disconnects a member or client from all members, or reconnects it if `isCut` is false. */
   cut(id: NodeId, isCut = true): void {
     for (const other of ids) {
       if (other === id) continue;

@@ -13,13 +13,16 @@ describe('a transaction on an embedded store', () => {
   });
   afterAll(() => place.remove!());
 
-  it.each([16_380, 20_000])('returns a previous value of %i bytes, which sessions do not keep', async (length) => {
-    await store.put('large', 'x'.repeat(length));
-    const { entries } = await transact(store, { then: [{ delete: 'large' }] });
-    expect(entries[0]!.text).toHaveLength(length);
-  });
+  it.each([16_380, 20_000])(
+    "returns a previous value of %i bytes, which is too large for the session's result cache",
+    async (length) => {
+      await store.put('large', 'x'.repeat(length));
+      const { entries } = await transact(store, { then: [{ delete: 'large' }] });
+      expect(entries[0]!.text).toHaveLength(length);
+    },
+  );
 
-  it('does one thing or another, at one revision', async () => {
+  it('runs either `then` or `else`, with all writes at one revision', async () => {
     const revision = await store.put('from', '10');
     await store.put('to', '0');
     const move = {
@@ -68,7 +71,7 @@ describe('a transaction on an embedded store', () => {
     expect(await transact(store, { if: holding, then })).toMatchObject({ succeeded: true });
   });
 
-  it('refuses more than 128 steps, and a session that is over', async () => {
+  it('rejects more than 128 steps, or a closed session', async () => {
     const steps = (length: number) => Array.from({ length }, (_, at) => ({ get: `${at}` }));
     expect((await transact(store, { then: steps(128) })).entries).toHaveLength(128);
     await expect(transact(store, { then: [], else: steps(129) })).rejects.toMatchObject({ code: 'too-large' });
@@ -87,18 +90,18 @@ describe('a transaction on an embedded store', () => {
     expect(await store.get('twice')).toBeNull();
   });
 
-  it('leaves former revisions to be read', async () => {
+  it('leaves earlier revisions readable with `listAt`', async () => {
     const revision = await store.put('old', 'before');
     await transact(store, { then: [{ delete: 'old' }] });
     expect((await listAt(store, 'old', revision)).entries[0]?.text).toBe('before');
     await expect(listAt(store, 'old', revision + 100n)).rejects.toMatchObject({ code: 'future-revision' });
   });
 
-  it('is refused by other stores', async () => {
+  it('throws `not-supported` on a store that is not embedded', async () => {
     await expect(transact(memoryStore(), { then: [] })).rejects.toMatchObject({ code: 'not-supported' });
   });
 
-  it('writes a key that ends with its session', async () => {
+  it('can write a key that is deleted when its session closes', async () => {
     const session = await store.openSession();
     await transact(store, { then: [{ put: 'leased', value: '', session }] });
     await session.close();
@@ -112,12 +115,12 @@ describe('a transaction on an embedded store', () => {
     }
   });
 
-  it('leaves the first revision to be read, when nothing was there', async () => {
+  it('leaves revision 1 readable as an empty store', async () => {
     await store.put('later', '');
     expect((await listAt(store, '', 1n)).entries).toEqual([]);
   });
 
-  it('is seen by a watch when it deletes a key that is not ASCII', async () => {
+  it('triggers a watch event when it deletes a non-ASCII key', async () => {
     await store.put('größe', '');
     const events = store.watch('grö')[Symbol.asyncIterator]();
     await events.next();
@@ -126,12 +129,12 @@ describe('a transaction on an embedded store', () => {
     await events.return?.();
   });
 
-  it('gives a revision that guards writes, also of a key that is not ASCII', async () => {
+  it('returns a revision that works as a guard token, even for a non-ASCII key', async () => {
     const { revision } = await transact(store, { then: [{ put: 'tür', value: '' }] });
     expect(await store.put('guarded', '', { guard: { key: 'tür', token: revision } })).toBe(revision + 1n);
   });
 
-  it('makes a key the last of its queue by writing it again', async () => {
+  it('moves a key to the back of its queue by rewriting it', async () => {
     for (const key of ['queue/a', 'queue/b']) await store.put(key, '');
     const { revision } = await transact(store, { then: [{ put: 'queue/a', value: '' }] });
     expect(await store.previous('queue/', revision + 1n)).toMatchObject({ key: 'queue/a' });

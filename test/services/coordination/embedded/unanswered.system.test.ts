@@ -3,7 +3,7 @@ import { Mutex, type CoordinationStore } from '../../../../src/entries/coordinat
 import { listAt, transact } from '../../../../src/entries/coordination/embedded.js';
 import { StoreCluster } from './store-cluster.js';
 
-/** What a call says that no member answers. */
+/** Runs `call` on a client that is cut off from all members, and returns its error. */
 async function unanswered(call: (store: CoordinationStore) => Promise<unknown>): Promise<unknown> {
   const cluster = await StoreCluster.start();
   const { id, store } = cluster.client();
@@ -24,13 +24,13 @@ const calls: Readonly<Record<string, (store: CoordinationStore) => Promise<unkno
   listAt: (store) => listAt(store, '', 2n),
 };
 
-it.each(Object.keys(calls))('%s without an answer goes by its own name', async (name) => {
+it.each(Object.keys(calls))('the timeout error of %s names the method', async (name) => {
   const error = await unanswered(calls[name]!);
   expect(error).toMatchObject({ code: 'timeout' });
   expect(String(error)).toMatch(new RegExp(`: ${name} had no answer within 30000 ms\\. `));
 });
 
-it('a write that may have happened says what to do', async () => {
+it('the error for a write with an unknown outcome advises reading before writing again', async () => {
   const cluster = await StoreCluster.start();
   const leader = cluster.leader!;
   cluster.cut(leader);
@@ -43,7 +43,7 @@ it('a write that may have happened says what to do', async () => {
   expect(error).toMatchObject({ outcome: 'unknown', message: expect.stringContaining('read before you write again') });
 });
 
-it('a lock without an answer says which one it is, and is not taken', async () => {
+it('a `tryLock` timeout names the lock and has outcome `failed`', async () => {
   const error = await unanswered((store) => new Mutex(store, 'nightly').tryLock());
   expect(error).toMatchObject({ code: 'timeout', outcome: 'failed' });
   expect(String(error)).toMatch(/the lock locks\/nightly\/ .* openSession had no answer within/);

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { VirtualClock } from '../../../../src/entries/testing.js';
 import { WATCH_MS, WatchHub } from '../../../../src/services/coordination/embedded/watch-hub.js';
 
-it('a watch misses no change on a member that is stopping, when another watch asks after that change', async () => {
+it('a pending watch on a stopping member receives a change even if a newer watch starts after it', async () => {
   const changes: [key: string, revision: number, row: null][] = [];
   const local = { head: () => ({ revision: changes.length }), changesAfter: (after: number) => changes.slice(after) };
   const hub = new WatchHub(local as never, new VirtualClock());
@@ -16,7 +16,7 @@ it('a watch misses no change on a member that is stopping, when another watch as
   ]);
 });
 
-it('all waiting watches are told to list again when a snapshot has replaced their changes', async () => {
+it('all pending watches must resync when a snapshot skips over their changes', async () => {
   let revision = 3;
   const local = { head: () => ({ revision }), changesAfter: (after: number) => (after < revision ? null : []) };
   const hub = new WatchHub(local as never, new VirtualClock());
@@ -30,7 +30,7 @@ it('all waiting watches are told to list again when a snapshot has replaced thei
 it.each([
   [500, WATCH_MS],
   [501, 0],
-])('a watch without changes that is %i revisions behind gets the revision after %i ms', async (revision, ms) => {
+])('an idle watch that is %i revisions behind receives the current revision after %i ms', async (revision, ms) => {
   const clock = new VirtualClock();
   const hub = new WatchHub({ head: () => ({ revision }), changesAfter: () => [] } as never, clock);
   const answer = hub.changes({ from: 'a', after: 0 });

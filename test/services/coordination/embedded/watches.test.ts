@@ -6,7 +6,7 @@ import { WatchRecorder } from '../../../../src/tools/testing/conformance/store-f
 import { ids, StoreCluster } from './store-cluster.js';
 
 describe('a watch on an embedded store', () => {
-  it('tells only what is new, though the member that answers has yet to apply what the watch has seen', async () => {
+  it('returns only new changes, even from a member that lags behind the watch', async () => {
     const cluster = await StoreCluster.start();
     const leader = cluster.members.get(cluster.leader!)!;
     const behind = ids.find((id) => id !== cluster.leader)!;
@@ -20,7 +20,7 @@ describe('a watch on an embedded store', () => {
     expect((await cluster.settled(answer)).changes!.map(([key]) => key)).toEqual(['c']);
   });
 
-  it('lists again when the store has lost its data', async () => {
+  it('resyncs when the store has lost its data', async () => {
     const cluster = await StoreCluster.start();
     const { store } = cluster.client();
     const follower = new WatchRecorder(store.watch(''));
@@ -32,7 +32,7 @@ describe('a watch on an embedded store', () => {
     expect([...follower.state]).toEqual([['d', 'new']]);
   });
 
-  it('is refused by a member that does not lead, and may be cut off', async () => {
+  it('is rejected by a follower, since a follower could be partitioned', async () => {
     const cluster = await StoreCluster.start();
     const { id, store } = cluster.client();
     const follower = ids.find((member) => member !== cluster.leader)!;
@@ -47,10 +47,10 @@ describe('a watch on an embedded store', () => {
         ),
       );
     }
-    expect([...codes]).toEqual(['unreachable']); // it says who leads, and that one cannot be reached
+    expect([...codes]).toEqual(['unreachable']); // the follower redirects to the leader, which is unreachable
   });
 
-  it('goes on within a second of the end of an outage, however long that was', async () => {
+  it('resumes within a second after a long outage ends', async () => {
     const cluster = await StoreCluster.start();
     const { id, store } = cluster.client();
     const follower = new WatchRecorder(store.watch(''));
@@ -66,7 +66,7 @@ describe('a watch on an embedded store', () => {
   });
 });
 
-it('a watch still hears of its keys after another one, whose prefix is as long, was answered', async () => {
+it('a watch still receives changes after another watch with the same prefix length completes', async () => {
   const cluster = await StoreCluster.start();
   const leader = cluster.members.get(cluster.leader!)!;
   const after = Number(await cluster.settled(leader.put('other', '')));
@@ -79,7 +79,7 @@ it('a watch still hears of its keys after another one, whose prefix is as long, 
   expect(told.map(({ changes }) => changes!.map(([key]) => key))).toEqual([['a'], ['b']]);
 });
 
-it('the status of a store comes from its leader, and is given up without one', async () => {
+it('`storeStatus` queries the leader, and fails with a temporary error if it is unreachable', async () => {
   const cluster = await StoreCluster.start();
   const { id, store } = cluster.client();
   await cluster.settled(store.put('a', '1'));

@@ -4,7 +4,7 @@ import { etcdGateway } from '../../../../src/entries/coordination/etcd-gateway.j
 import { embeddedPlace } from '../embedded/place.js';
 import { RECORDED, transcriptOf } from './transcript.js';
 
-it('the gateway gives the answers that were recorded from etcd', async () => {
+it("the gateway's responses match those recorded from etcd", async () => {
   const place = await embeddedPlace(['a']);
   onTestFinished(() => place.remove!());
   const gateway = etcdGateway(await place.open());

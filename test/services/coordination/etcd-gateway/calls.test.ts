@@ -4,8 +4,11 @@ import { EtcdCalls, type UnaryCall } from '../../../../src/services/coordination
 import { JsonFields } from '../../../../src/services/coordination/etcd-gateway/json.js';
 import { StoreCluster } from '../embedded/store-cluster.js';
 
-describe('the revocation of a lease', () => {
-  /** Revokes a lease with a key of revision 2, on a member whose own reads stay there. Resolves with the revision in the answer. */
+describe('revoking a lease', () => {
+  /**
+   * Revokes a lease whose key has revision 2, on a member whose local reads are stuck at that revision. Resolves with
+   * the revision in the response.
+   */
   async function revoke(hasLeader: boolean): Promise<number> {
     const cluster = await StoreCluster.start();
     const member = cluster.members.get('a')!;
@@ -22,19 +25,19 @@ describe('the revocation of a lease', () => {
     return (await cluster.settled(new EtcdCalls(member).revoke(new JsonFields({ ID: 7 })))).header.revision;
   }
 
-  it('is answered with a revision at which its keys are gone, on a member that lags', async () => {
+  it("returns a revision at which the lease's keys are deleted, even on a lagging member", async () => {
     expect(await revoke(true)).toBe(3);
   });
 
-  it('succeeds also when the leader is lost right after it', async () => {
+  it('succeeds even if the leader is lost immediately afterwards', async () => {
     expect(await revoke(false)).toBe(2);
   });
 });
 
-describe('the calls of a member', () => {
+describe('EtcdCalls', () => {
   const key = btoa('a');
 
-  /** The key has revision 2, and the lease 10. */
+  /** Starts a cluster in which `key` has revision 2 and is bound to lease 10. */
   async function open() {
     const cluster = await StoreCluster.start();
     const member = cluster.members.get(cluster.leader!)!;
@@ -46,26 +49,26 @@ describe('the calls of a member', () => {
     return { ask, access: accessOf(member) };
   }
 
-  it('grant a lease for a second at least', async () => {
+  it('grants leases with a TTL of at least one second', async () => {
     const { ask } = await open();
     expect(await ask('grant', { TTL: 0 })).toMatchObject({ TTL: 1 });
   });
 
-  it('show a lease as over once it has expired, before it is revoked', async () => {
+  it('reports a TTL of -1 for a lease that has expired but is not yet revoked', async () => {
     const { ask, access } = await open();
     expect(await ask('timeToLive', { ID: 10 })).toMatchObject({ grantedTTL: 60, keys: [] });
     vi.spyOn(access, 'left').mockResolvedValue([-1]);
     expect(await ask('timeToLive', { ID: 10 })).toEqual({ header: { revision: 2 }, ID: '10', TTL: -1 });
   });
 
-  it('read locally only for a serializable range', async () => {
+  it('reads locally only for a serializable range request', async () => {
     const { ask, access } = await open();
     const settings = vi.spyOn(access, 'with');
     for (const serializable of [true, false]) await ask('range', { key, serializable });
     expect(settings.mock.calls.map(([{ reads }]) => reads)).toEqual(['local', 'linearizable']);
   });
 
-  it('order leases as numbers', async () => {
+  it('compares lease ids numerically', async () => {
     const { ask } = await open();
     for (const lease of [9, 10, 11]) {
       const compare = [{ key, target: 'LEASE', result: 'LESS', lease }];
@@ -73,7 +76,7 @@ describe('the calls of a member', () => {
     }
   });
 
-  it('hide a write from the comparisons of its transaction, also two levels down', async () => {
+  it("hides a transaction's writes from its comparisons, even when nested two levels deep", async () => {
     const { ask } = await open();
     const inner = { request_txn: { compare: [{ key, target: 'MOD', mod_revision: 2 }] } };
     const { responses } = await ask('txn', {
@@ -82,7 +85,7 @@ describe('the calls of a member', () => {
     expect(responses).toMatchObject([{}, { response_txn: { responses: [{ response_txn: { succeeded: true } }] } }]);
   });
 
-  it('check the revision of each read in a transaction', async () => {
+  it('validates the revision of every read in a transaction', async () => {
     const { ask } = await open();
     const reads = [2, 3, 2].map((revision) => ({ request_range: { key, revision } }));
     await expect(ask('txn', { success: [{ request_put: { key } }, ...reads] })).rejects.toMatchObject({

@@ -9,7 +9,7 @@ import { type StorePlace } from '../../../../src/entries/testing.js';
 import { embeddedPlace } from '../embedded/place.js';
 import { allStoreCases } from '../store-cases.js';
 
-describe('the client of etcd on the gateway of an embedded store', () => {
+describe("the etcd client, against an embedded store's gateway", () => {
   let place: StorePlace;
   let server: Server;
   beforeAll(async () => {

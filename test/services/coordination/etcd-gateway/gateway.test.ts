@@ -8,7 +8,7 @@ import { embeddedPlace } from '../embedded/place.js';
 import { linesOf } from './lines.js';
 import { base64 } from './requests.js';
 
-describe('the gateway for clients of etcd', () => {
+describe('the etcd gateway', () => {
   let place: StorePlace;
   let store: CoordinationStore;
   let gateway: GatewayHandler;
@@ -24,7 +24,7 @@ describe('the gateway for clients of etcd', () => {
     return gateway(new Request(`http://localhost${path}`, { method: 'POST', body: text, ...(signal && { signal }) }));
   };
 
-  it('shows what the library has stored, and the other way round', async () => {
+  it('reads values written through the store API, and vice versa', async () => {
     await store.put('a', 'é');
     const { kvs } = (await (await ask('/v3/kv/range', { key: base64('a') })).json()) as { kvs: { value: string }[] };
     expect(kvs[0]!.value).toBe(base64('é'));
@@ -33,20 +33,20 @@ describe('the gateway for clients of etcd', () => {
   });
 
   it.each<[string, string, object | string, number, number]>([
-    ['no JSON', 'kv/put', '{', 400, 3],
-    ['too many bytes', 'kv/put', `{"key":"YQ==","more":"${'é'.repeat(1_600_000)}"}`, 400, 3],
-    ['a deletion from an empty key on', 'kv/deleterange', { key: '', range_end: 'AA==' }, 400, 3],
-    ['a key that is not there', 'kv/put', { key: base64('none'), ignore_value: true }, 400, 3],
-    ['a lease that is not there', 'kv/put', { key: base64('a'), lease: '404' }, 404, 5],
-    ['a revision to come', 'kv/range', { key: base64('a'), revision: '99999' }, 400, 11],
-  ])('refuses as etcd does: %s', async (_, path, body, status, code) => {
+    ['invalid JSON', 'kv/put', '{', 400, 3],
+    ['an oversized request', 'kv/put', `{"key":"YQ==","more":"${'é'.repeat(1_600_000)}"}`, 400, 3],
+    ['a range deletion with an empty start key', 'kv/deleterange', { key: '', range_end: 'AA==' }, 400, 3],
+    ['a missing key', 'kv/put', { key: base64('none'), ignore_value: true }, 400, 3],
+    ['a missing lease', 'kv/put', { key: base64('a'), lease: '404' }, 404, 5],
+    ['a future revision', 'kv/range', { key: base64('a'), revision: '99999' }, 400, 11],
+  ])('returns the same error status and code as etcd for %s', async (_, path, body, status, code) => {
     const response = await ask(`/v3/${path}`, body);
     expect([response.status, await response.json()]).toMatchObject([status, { code }]);
   });
 
   const answer = async (path: string, body: object): Promise<unknown> => (await ask(`/v3/${path}`, body)).json();
 
-  it('compares versions, creations and leases, also in a nested transaction', async () => {
+  it('compares version, create revision and lease, including in nested transactions', async () => {
     const key = base64('compared');
     const created = Number(await store.put('compared', ''));
     await store.put('compared', '');
@@ -63,14 +63,14 @@ describe('the gateway for clients of etcd', () => {
     }
   });
 
-  it('compares what was there before a transaction, also in a nested one after a put', async () => {
+  it("evaluates nested comparisons against the state before the transaction's writes", async () => {
     const key = base64('nested');
     const isNew = { compare: [{ key, target: 'VERSION', result: 'EQUAL', version: 0 }] };
     const result = await answer('kv/txn', { success: [{ request_put: { key } }, { request_txn: isNew }] });
     expect(result).toHaveProperty('responses.1.response_txn.succeeded', true);
   });
 
-  it('lets one of several such transactions take the branch for a new key', async () => {
+  it('lets only one of several concurrent nested transactions create a key', async () => {
     const key = base64('raced');
     const compare = [{ key, target: 'VERSION', result: 'EQUAL', version: 0 }];
     const success = [
@@ -86,17 +86,17 @@ describe('the gateway for clients of etcd', () => {
     expect((await ask('/v3/watch', '{"create_request":{}}'.repeat(1001))).status).toBe(400);
   });
 
-  it('ends the watches of an answer that is no longer read', async () => {
+  it('cancels the watches when the client cancels the response body', async () => {
     const watches = (): number => (store as StoreMember).contents().watches;
     const { body } = await ask('/v3/watch', '{"create_request":{}}'.repeat(2));
     const reader = body!.getReader();
     for (const _ of [1, 2]) await reader.read();
-    await expect.poll(watches).toBe(1); // they share one
+    await expect.poll(watches).toBe(1); // both watches share one store watch
     await reader.cancel();
     await expect.poll(watches).toBe(0);
   });
 
-  it('tells how long a lease lives and what it has, and that it is over', async () => {
+  it("reports a lease's TTL and keys, and a TTL of -1 after revocation", async () => {
     await answer('lease/grant', { ID: '78', TTL: 60 });
     await answer('kv/put', { key: base64('leased'), lease: '78' });
     expect(await answer('lease/timetolive', { ID: '78', keys: true })).toMatchObject({
@@ -109,13 +109,13 @@ describe('the gateway for clients of etcd', () => {
     expect(await answer('lease/revoke', { ID: '78' })).toMatchObject({ code: 5 });
   });
 
-  it('refuses the id of a lease the second time', async () => {
+  it('rejects a grant with a lease id that is already in use', async () => {
     const grant = (): Promise<Response> => ask('/v3/lease/grant', { ID: '77', TTL: 60 });
     expect([(await grant()).status, (await grant()).status]).toEqual([200, 412]);
     await ask('/v3/lease/revoke', { ID: '77' });
   });
 
-  it('gives a lease another id than a new cluster would', async () => {
+  it('generates different lease ids in each new cluster', async () => {
     const firstLease = async (): Promise<number> => {
       const fresh = await embeddedPlace(['a']);
       onTestFinished(() => fresh.remove!());
@@ -127,7 +127,7 @@ describe('the gateway for clients of etcd', () => {
     expect(Math.abs(one - other)).toBeGreaterThan(100);
   });
 
-  it('tells a watch each change from a revision on, and what was there before', async () => {
+  it('streams every change since `start_revision`, with previous values', async () => {
     const first = await store.put('watched', '1');
     const controller = new AbortController();
     const create = { key: base64('watched'), start_revision: String(first), prev_kv: true };
@@ -145,7 +145,7 @@ describe('the gateway for clients of etcd', () => {
     controller.abort();
   });
 
-  it('tells a watch nothing before the revision that it waits for', async () => {
+  it('sends no watch events before a future `start_revision`', async () => {
     const now = await store.put('future', '1');
     const controller = new AbortController();
     const create = { key: base64('future'), start_revision: String(now + 2n) };
@@ -156,7 +156,7 @@ describe('the gateway for clients of etcd', () => {
     controller.abort();
   });
 
-  it('says that a watch came too late for changes that are forgotten', async () => {
+  it('cancels a watch whose `start_revision` has been compacted', async () => {
     const revision = await store.put('old', '1');
     await ask('/v3/kv/compaction', { revision: String(revision) });
     const lines = linesOf(
@@ -167,32 +167,32 @@ describe('the gateway for clients of etcd', () => {
   });
 
   it.each([
-    ['what is not JSON', '{', 'not JSON'],
-    ['what is not an object', '[]', 'an object is expected'],
+    ['invalid JSON', '{', 'not JSON'],
+    ['a body that is not an object', '[]', 'an object is expected'],
     ['a key that is not base64', { key: '!' }, 'key is not base64'],
-    ['a number that is none', { key: 'YQ==', limit: 'ten' }, 'limit must be a whole number'],
-    ['a name that it does not know', { key: 'YQ==', sort_order: 'UP' }, 'sort_order must be one of'],
-  ])('refuses %s, and says what is wrong', async (_, body, message) => {
+    ['a non-numeric limit', { key: 'YQ==', limit: 'ten' }, 'limit must be a whole number'],
+    ['an unknown enum value', { key: 'YQ==', sort_order: 'UP' }, 'sort_order must be one of'],
+  ])('rejects %s with a descriptive message', async (_, body, message) => {
     const response = await ask('/v3/kv/range', body);
     expect(response.status).toBe(400);
     expect(await response.json()).toMatchObject({ code: 3, message: expect.stringContaining(message) as string });
   });
 
-  it('lists all leases, also more than are read at a time', async () => {
+  it('lists all leases, even if they span several read batches', async () => {
     const calls = accessOf(store).with({});
     const ids = await Promise.all(Array.from({ length: 1001 }, () => calls.grant(60_000)));
     const { leases } = (await (await ask('/v3/lease/leases', '')).json()) as { leases: { ID: string }[] };
     expect(leases.map(({ ID }) => ID).sort()).toEqual(ids.sort());
   });
 
-  it.each(['GET', 'POST'])('answers %s of a path that it does not have with those that it has', async (method) => {
+  it.each(['GET', 'POST'])('responds to %s on an unknown path with 404 and the supported paths', async (method) => {
     const response = await gateway(new Request('http://localhost/v3/lock/lock', { method }));
     expect(response.status).toBe(404);
     const message = expect.stringMatching(/\/v3\/lock\/lock.*\/v3\/kv\/range.*\/v3\/watch/) as string;
     expect(await response.json()).toMatchObject({ code: 5, message });
   });
 
-  it('is for an embedded store alone', () => {
+  it('throws `not-supported` for a store that is not embedded', () => {
     expect(() => etcdGateway(memoryStore())).toThrow(expect.objectContaining({ code: 'not-supported' }));
   });
 });

@@ -15,7 +15,7 @@ afterAll(() => place.remove!());
 
 type Headers = Readonly<Record<string, string>>;
 
-/** The status of a put, which has written if and only if that is 200. */
+/** Sends a put and returns its HTTP status. Asserts that the key was written if and only if the status is 200. */
 async function put(headers: Headers, options?: GatewayOptions): Promise<number> {
   await store.delete('plan');
   const body = JSON.stringify({ key: base64('plan'), value: base64('new') });
@@ -28,32 +28,32 @@ async function put(headers: Headers, options?: GatewayOptions): Promise<number> 
 it.each<[string, Headers]>([
   ['another site', { origin: 'https://other.example', 'sec-fetch-site': 'cross-site' }],
   ['another port', { origin: 'http://127.0.0.1:8080', 'sec-fetch-site': 'same-site' }],
-  ['another site, in a browser that does not say so', { origin: 'https://other.example' }],
-  ['another port, in such a browser', { origin: 'http://127.0.0.1:8080', 'content-type': 'application/json' }],
+  ['another site, without `Sec-Fetch-Site`', { origin: 'https://other.example' }],
+  ['another port, without `Sec-Fetch-Site`', { origin: 'http://127.0.0.1:8080', 'content-type': 'application/json' }],
   ['a sandbox or a file', { origin: 'null' }],
-  ['a name that leads here', { host: 'other.example:2379', origin: 'http://other.example:2379' }],
-  ['such a name over HTTPS', { host: 'other.example', 'sec-fetch-site': 'same-origin' }],
-])('refuses a page of %s', async (_, headers) => {
+  ['a DNS-rebound host', { host: 'other.example:2379', origin: 'http://other.example:2379' }],
+  ['a DNS-rebound host over HTTPS', { host: 'other.example', 'sec-fetch-site': 'same-origin' }],
+])('rejects a browser request from %s', async (_, headers) => {
   expect(await put(headers)).toBe(403);
 });
 
 it.each<[string, Headers]>([
   ['curl -d', { 'content-type': 'application/x-www-form-urlencoded' }],
-  ['fetch of Node.js', { 'sec-fetch-mode': 'cors' }],
-  ['a client that uses a name', { host: 'etcd.internal:2379' }],
-  ['a page of the same server', { origin: 'http://127.0.0.1:2379' }],
-  ['such a page behind a proxy', { origin: 'https://ops.example.com', 'sec-fetch-site': 'same-origin' }],
-])('answers %s', async (_, headers) => {
+  ['Node.js `fetch`', { 'sec-fetch-mode': 'cors' }],
+  ['a non-browser client that uses a hostname', { host: 'etcd.internal:2379' }],
+  ['a same-origin page', { origin: 'http://127.0.0.1:2379' }],
+  ['a same-origin page behind a proxy', { origin: 'https://ops.example.com', 'sec-fetch-site': 'same-origin' }],
+])('accepts a request from %s', async (_, headers) => {
   expect(await put(headers)).toBe(200);
 });
 
-it('answers only the names in hosts, once that is given', async () => {
+it('accepts only the hostnames in `hosts` when that option is set', async () => {
   const options = { hosts: ['etcd.internal'] };
   expect(await put({ host: 'etcd.internal:2379', origin: 'http://etcd.internal:2379' }, options)).toBe(200);
   expect(await put({ host: 'other.example:2379' }, options)).toBe(403);
 });
 
-it('wants its token for all but health and version', async () => {
+it('requires the configured token for API calls, but not for `/health`', async () => {
   const token = 'a-token-of-a-test';
   const sent = [token, `Bearer ${token}`, `${token}x`, ''];
   const statuses = [await put({}, { token })];

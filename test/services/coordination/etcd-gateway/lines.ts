@@ -1,4 +1,4 @@
-/** The JSON objects of a body, one for each line. */
+/** Reads a newline-delimited JSON body, one object at a time. */
 export function linesOf(body: ReadableStream<Uint8Array>): { next(): Promise<unknown> } {
   const reader = body.pipeThrough(new TextDecoderStream() as ReadableWritablePair<string, Uint8Array>).getReader();
   let text = '';

@@ -14,7 +14,7 @@ const LARGE = 'x'.repeat(70_000);
 const ALL = { key: base64('k/'), range_end: base64('k0') };
 const OVERLOADED = { code: 'overloaded' };
 
-/** A gateway on a follower, with three large values, and 200 kB of memory in each direction. */
+/** Opens a gateway on a follower, with three large values and a 200 kB memory budget in each direction. */
 async function openGateway() {
   const cluster = await StoreCluster.start();
   const store = cluster.members.get(cluster.leader === 'a' ? 'b' : 'a')!;
@@ -42,26 +42,29 @@ async function openGateway() {
 }
 
 describe('a JSON gateway whose memory is full', () => {
-  it.each(['read', 'cancelled', 'aborted'])('holds a list back until another is %s, but no small call', async (how) => {
-    const { cluster, send, ask, waits } = await openGateway();
-    const over = new AbortController();
-    const first = await ask('kv/range', ALL, over.signal);
-    const second = send('kv/range', ALL);
-    expect([await waits(second), await waits(send('kv/range', { ...ALL, keys_only: true }))]).toEqual([true, false]);
-    if (how === 'aborted') over.abort();
-    else await cluster.settled<unknown>(how === 'read' ? first.json() : first.body!.cancel());
-    expect(await waits(second)).toBe(false);
-    expect(await cluster.settled((await second).json())).toHaveProperty('kvs.2.value', base64(LARGE));
-  });
+  it.each(['read', 'cancelled', 'aborted'])(
+    'delays a large range response, but not a small one, until the previous response is %s',
+    async (how) => {
+      const { cluster, send, ask, waits } = await openGateway();
+      const over = new AbortController();
+      const first = await ask('kv/range', ALL, over.signal);
+      const second = send('kv/range', ALL);
+      expect([await waits(second), await waits(send('kv/range', { ...ALL, keys_only: true }))]).toEqual([true, false]);
+      if (how === 'aborted') over.abort();
+      else await cluster.settled<unknown>(how === 'read' ? first.json() : first.body!.cancel());
+      expect(await waits(second)).toBe(false);
+      expect(await cluster.settled((await second).json())).toHaveProperty('kvs.2.value', base64(LARGE));
+    },
+  );
 
-  it('breaks off a list that is not read', async () => {
+  it('aborts a range response that the client does not read', async () => {
     const { ask } = await openGateway();
     const stalled = await ask('kv/range', ALL);
     await ask('kv/range', ALL);
     await expect(stalled.text()).rejects.toMatchObject(OVERLOADED);
   });
 
-  it('keeps a list that is read slowly', async () => {
+  it('does not abort a range response that is read slowly', async () => {
     const { cluster, send, ask } = await openGateway();
     const reader = (await ask('kv/range', ALL)).body!.getReader();
     const second = send('kv/range', ALL);
@@ -69,7 +72,7 @@ describe('a JSON gateway whose memory is full', () => {
     expect((await cluster.settled(second)).status).toBe(200);
   });
 
-  it('ends a watch that is not read, and sends another its events in one chunk', async () => {
+  it('aborts an unread watch, and sends the next watch its events in one chunk', async () => {
     const { cluster, ask } = await openGateway();
     const watch = async () => {
       const reader = (await ask('watch', { create_request: { ...ALL, start_revision: 1 } })).body!.getReader();
@@ -81,7 +84,7 @@ describe('a JSON gateway whose memory is full', () => {
     await expect(stalled.reader.read()).rejects.toMatchObject(OVERLOADED);
   });
 
-  it('holds a large body back until a stalled one is refused, but no small one', async () => {
+  it('delays a large request body, but not a small one, until a stalled body is rejected', async () => {
     const { cluster, send, waits } = await openGateway();
     const endless = () => new ReadableStream({ start: (body) => body.enqueue(new Uint8Array(70_000)) });
     const [stalled] = Array.from({ length: 4 }, () => send('kv/put', endless()));
@@ -91,7 +94,7 @@ describe('a JSON gateway whose memory is full', () => {
     expect([(await cluster.settled(large)).status, (await stalled!).status]).toEqual([200, 503]);
   });
 
-  it('drops answers of transactions beyond four times its memory', async () => {
+  it('returns 503 once unread transaction responses exceed four times the memory budget', async () => {
     const { ask } = await openGateway();
     const statuses: number[] = [];
     while (statuses.length < 5) statuses.push((await ask('kv/txn', { success: [{ request_range: ALL }] })).status);
@@ -99,10 +102,10 @@ describe('a JSON gateway whose memory is full', () => {
   });
 });
 
-describe('large requests of etcd clients', () => {
+describe('large etcd requests', () => {
   const caller = { signal: new AbortController().signal };
 
-  it('run 3 MiB at a time, while smaller ones go ahead', async () => {
+  it('are limited to 3 MiB in flight, while small requests bypass the queue', async () => {
     const { cluster, calls } = await openGateway();
     const begun: number[] = [];
     const { promise, resolve } = deferred();
@@ -113,7 +116,7 @@ describe('large requests of etcd clients', () => {
     expect(begun).toEqual([MIB, MIB, MIB, 65_536, 1, 65_538, 65_537]);
   });
 
-  it('are refused beyond 512 MiB, until one that waits has timed out', async () => {
+  it('are rejected when 512 MiB are pending, until a queued request times out', async () => {
     const { cluster, calls, waits } = await openGateway();
     const run = (bytes: number) => calls.runInLane(bytes, caller, () => deferred().promise);
     void run(511 * MIB);
@@ -124,7 +127,7 @@ describe('large requests of etcd clients', () => {
   });
 });
 
-it('a range waits for a turn only if it is large', async () => {
+it('a range request is queued only if its response is large', async () => {
   const { cluster, store, calls, waits } = await openGateway();
   for (const name of '012') await cluster.settled(store.put(`k/${name}`, ''));
   vi.spyOn(calls.feed, 'turn').mockReturnValue(deferred().promise);
@@ -134,7 +137,7 @@ it('a range waits for a turn only if it is large', async () => {
   expect(found).toEqual([true, true, false, false]);
 });
 
-it('an answer in parts has the same text as a whole one', () => {
+it('`jsonParts` produces the same JSON as serializing the whole response at once', () => {
   const kvs = [0, 1, 49_152, 49_153, 98_306].map((length) => ({
     lease: undefined,
     value: 'ÿ'.repeat(length),

@@ -2,13 +2,13 @@ import { base64, type GatewayCall } from './requests.js';
 
 const KEYS = ['a', 'b', 'b/1', 'c', 'é'];
 
-/** Leases that must be granted first. As texts they have another order. */
+/** Lease ids that must be granted first. They sort differently as strings than as numbers. */
 export const LEASES = ['9', '10', '-5', '9007199254740993'];
 
-/** Makes requests over a few keys, most of them valid. */
+/** Generates random, mostly valid requests over a few keys. */
 export class RandomRequests {
   readonly #random: () => number;
-  /** The last revision of the store. */
+  /** The store's latest revision. */
   revision = 1;
 
   constructor(random: () => number) {
@@ -53,7 +53,7 @@ export class RandomRequests {
     return { key: base64(this.#pick(KEYS)), ...value, ...lease, prev_kv: this.#chance(0.5) };
   }
 
-  /** With an end: etcd does not notice when a range without one collides with a put. */
+  /** Never uses an open-ended range, because etcd does not detect when such a range overlaps a put. */
   #delete(): object {
     return { ...this.#range(KEYS), prev_kv: this.#chance(0.5) };
   }

@@ -19,22 +19,25 @@ it.each([
   );
 });
 
-it.each(['success', 'failure'])('the nesting of transactions in %s has a limit', (branch) => {
-  const nested = (depth: number): object => (depth === 0 ? {} : { [branch]: [{ request_txn: nested(depth - 1) }] });
-  expect(() => toTransaction(new JsonFields(nested(MAX_OPERATIONS)))).not.toThrow();
-  expect(() => toTransaction(new JsonFields(nested(MAX_OPERATIONS + 1)))).toThrow('too many operations');
-});
+it.each(['success', 'failure'])(
+  'rejects transactions nested deeper than `MAX_OPERATIONS` in the %s branch',
+  (branch) => {
+    const nested = (depth: number): object => (depth === 0 ? {} : { [branch]: [{ request_txn: nested(depth - 1) }] });
+    expect(() => toTransaction(new JsonFields(nested(MAX_OPERATIONS)))).not.toThrow();
+    expect(() => toTransaction(new JsonFields(nested(MAX_OPERATIONS + 1)))).toThrow('too many operations');
+  },
+);
 
 it.each([
   [{ cancel_request: { watch_id: 7 } }, { cancel: 7n }],
   [{ progress_request: {} }, 'progress'],
   [{}, undefined],
-])('a stream of watches reads the request %j', (request, expected) => {
+])('`toWatchRequest` parses %j', (request, expected) => {
   expect(toWatchRequest(new JsonFields(request), true)).toEqual(expected);
 });
 
 it.each([true, false])(
-  'a watch keeps its options, and takes fragments if its stream has them: %s',
+  '`toWatchRequest` keeps watch options, and allows fragments only if the stream does (%s)',
   (takesFragments) => {
     const create_request = { key, watch_id: 7, filters: [1], fragment: true, progress_notify: true };
     expect(toWatchRequest(new JsonFields({ create_request }), takesFragments)).toMatchObject({

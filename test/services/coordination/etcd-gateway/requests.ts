@@ -9,7 +9,7 @@ const put = (key: string, value: string, more: object = {}): GatewayCall => [
 const range = (key: string, more: object = {}): GatewayCall => ['kv/range', { key: base64(key), ...more }];
 const all = { key: base64('\0'), range_end: base64('\0') };
 
-/** Requests whose answers are the same from etcd and from its gateway here, one after the other on a new store. */
+/** Requests that get identical responses from etcd and from our gateway, when sent in order to a new store. */
 export const calls: readonly GatewayCall[] = [
   range('a'),
   put('a', '1'),
@@ -98,7 +98,7 @@ const wide = (name: string): object => ({
   request_txn: { compare: many(100, () => absent), success: many(100, (n) => putOf(base64(`${name}${n}`))) },
 });
 
-/** Requests at the edges, to follow {@link calls}. */
+/** Edge-case requests, to be sent after {@link calls}. */
 export const edgeCalls: readonly GatewayCall[] = [
   ['kv/range', { range_end: base64('\0') }],
   ['kv/deleterange', { range_end: base64('\0') }],

@@ -7,10 +7,10 @@ import { calls, edgeCalls, type GatewayCall } from './requests.js';
 /** The transcript of a real etcd. `twin.system.test.ts` checks it, and rewrites it with `--update`. */
 export const RECORDED = fileURLToPath(new URL('answers-of-etcd.txt', import.meta.url));
 
-/** What differs between any two servers. */
+/** Fields that differ between any two servers. */
 const OWN = ['cluster_id', 'member_id', 'raft_term'];
 
-/** Reads an answer without the headers of the steps of a transaction, and without the fields in `dropped`. */
+/** Parses a response, omitting the headers of transaction steps and the fields in `dropped`. */
 export function parse(text: string, dropped: readonly string[] = []): unknown {
   return JSON.parse(text, (name, value: unknown) => {
     if (OWN.includes(name) || dropped.includes(name)) return undefined;
@@ -27,7 +27,7 @@ function show(answer: unknown): string {
   return text.length > 1000 ? createHash('sha256').update(text).digest('hex') : text;
 }
 
-/** Sends the chosen requests and always the same random ones to a new store, and returns a line for each answer. */
+/** Sends the hand-picked requests and a seeded random sequence to a new store. Returns one line per response. */
 export async function transcriptOf(post: (path: string, body: string) => Promise<Response>): Promise<string> {
   const random = new RandomRequests(seededRandom(1));
   let transcript = '';

@@ -10,7 +10,10 @@ import { LEASES, RandomRequests } from './random-requests.js';
 import { base64, type GatewayCall } from './requests.js';
 import { parse, RECORDED, transcriptOf } from './transcript.js';
 
-/** Starts both servers for the tests of a suite, and returns what asks both: etcd first. */
+/**
+ * Starts etcd and the gateway for a suite. The returned function sends a request to both, and lists etcd's response
+ * first.
+ */
 function useTwins(): (call: GatewayCall, signal?: AbortSignal) => Promise<[Response, Response]> {
   let port: number;
   let gateway: GatewayHandler;
@@ -29,7 +32,7 @@ function useTwins(): (call: GatewayCall, signal?: AbortSignal) => Promise<[Respo
   };
 }
 
-/** Compares the answers to a request, and resolves with the revision in them. */
+/** Asserts that both servers respond identically to `call`, and resolves with the response's revision. */
 async function same(ask: ReturnType<typeof useTwins>, call: GatewayCall, dropped?: readonly string[]): Promise<number> {
   const request = JSON.stringify(call).slice(0, 2000);
   const shown = async (response: Response) => {
@@ -42,10 +45,10 @@ async function same(ask: ReturnType<typeof useTwins>, call: GatewayCall, dropped
 }
 
 describe.runIf(isInstalled('etcd'))('the gateway of an embedded store', () => {
-  describe('with chosen requests', () => {
+  describe('with hand-picked requests', () => {
     const ask = useTwins();
 
-    it('is compared with a true record of the answers of etcd', async () => {
+    it('the recorded transcript matches a real etcd server', async () => {
       await expect(await transcriptOf(async (...call) => (await ask(call))[0])).toMatchFileSnapshot(RECORDED);
     });
 
@@ -53,7 +56,7 @@ describe.runIf(isInstalled('etcd'))('the gateway of an embedded store', () => {
       ['kv/put', '{"key":"YQ==","lease":9223372036854775808}'],
       ['kv/put', '{"key":"YQ==","lease":1.5}'],
       ['kv/range', '{"key":"YQ=="'],
-    ])('refuses %s %s as etcd does, in other words', async (...call) => {
+    ])('rejects %s %s with the same status and code as etcd', async (...call) => {
       await same(ask, call, ['error', 'message']);
     });
   });
@@ -61,7 +64,7 @@ describe.runIf(isInstalled('etcd'))('the gateway of an embedded store', () => {
   describe('with random requests', () => {
     const ask = useTwins();
 
-    it.runIf(isThorough)(`answers as etcd does (seed ${FIRST_SEED})`, async () => {
+    it.runIf(isThorough)(`returns the same responses as etcd (seed ${FIRST_SEED})`, async () => {
       for (const ID of LEASES) await same(ask, ['lease/grant', { ID, TTL: 3600 }]);
       const requests = new RandomRequests(seededRandom(FIRST_SEED));
       for (let left = budget(500, 10_000); left > 0; left--) {
@@ -79,7 +82,7 @@ describe.runIf(isInstalled('etcd'))('the gateway of an embedded store', () => {
       await same(ask, ['kv/deleterange', { key: a }]);
     });
 
-    /** Compares the first lines, but for the order among watches. */
+    /** Compares the first `count` lines from both servers, ignoring the order between watches. */
     async function sameLines(body: string, count: number): Promise<void> {
       const stop = new AbortController();
       const read = async ({ body: stream }: Response): Promise<unknown[]> => {
@@ -101,18 +104,22 @@ describe.runIf(isInstalled('etcd'))('the gateway of an embedded store', () => {
       ['of all keys', create({ range_end: base64('\0'), start_revision: 2 }), 2],
       ['of an empty range', create({ key: b, range_end: a }), 1],
       ['with an id', create({ key: a, start_revision: 2, watch_id: 7 }), 2],
-      ['beside another', `${create({ key: a, start_revision: 2 })}\n${create({ key: b, start_revision: 2 })}`, 4],
-      ['with an id that is taken', create({ key: a, watch_id: 1 }).repeat(2) + create({ key: a }).repeat(2), 4],
+      [
+        'that shares its stream',
+        `${create({ key: a, start_revision: 2 })}\n${create({ key: b, start_revision: 2 })}`,
+        4,
+      ],
+      ['with a duplicate id', create({ key: a, watch_id: 1 }).repeat(2) + create({ key: a }).repeat(2), 4],
       ['that is cancelled', `${create({ key: a, watch_id: 3 })}{"cancel_request":{"watch_id":3}}`, 2],
-      ['with a request for progress', `${create({ key: a })}{"progress_request":{}}`, 2],
-    ])('answers a watch %s as etcd does', (_, body, count) => sameLines(body, count));
+      ['with a progress request', `${create({ key: a })}{"progress_request":{}}`, 2],
+    ])('matches etcd for a watch %s', (_, body, count) => sameLines(body, count));
 
     it('refuses a watch with a key that is not base64', async () => {
       const [expected, found] = await ask(['watch', create({ key: '!' })]);
       expect([expected.ok, found.status]).toEqual([false, 400]);
     });
 
-    it.each([3, 4, 5])('answers a watch from %i after a compaction at 4 as etcd does', async (start) => {
+    it.each([3, 4, 5])('matches etcd for a watch from revision %i after compaction at revision 4', async (start) => {
       await same(ask, ['kv/compaction', { revision: 4 }]);
       await sameLines(create({ key: a, start_revision: start }), 2);
     });

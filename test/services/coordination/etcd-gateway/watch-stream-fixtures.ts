@@ -25,10 +25,10 @@ export function create(key: string, more: Partial<WatchSpec> = {}): WatchStreamR
   return { create: { ...plain, range: { from: key, to: `${key}\0` }, filters: new Set(), ...more } };
 }
 
-/** Three of these fit a page, and four do not. */
+/** Three of these values fit in a page, but four do not. */
 export const LARGE = 'x'.repeat(0.3 * PAGE_BYTES);
 
-/** An answer in a line: `0 created @1`, `0 a2 a3 @3`. */
+/** Formats a watch response as one line, such as `0 created @1` or `0 a2 a3 @3`. */
 export function shown({
   header,
   watch_id: id,
@@ -53,18 +53,18 @@ export async function scene(where: 'leader' | 'follower' | 'client' = 'leader') 
   const store: CoordinationStore =
     where === 'client' ? cluster.client().store : where === 'leader' ? leader : cluster.members.get(follower)!;
   const [feed, calls] = [new WatchFeed(store), accessOf(leader).with({})];
-  await cluster.settled(store.get('a')); // a client looks for the leader first
+  await cluster.settled(store.get('a')); // lets a client discover the leader first
   const put = async (key: string, ...values: string[]): Promise<void> => {
     for (const value of values) await cluster.settled(calls.put(key, value));
   };
   const together = (success: Operation[]) => cluster.settled(calls.transact({ compare: [], success, failure: [] }));
 
-  /** Lets all work end that needs no more than some milliseconds. */
+  /** Advances the clock by `ms`, draining the event loop after each millisecond. */
   async function idle(ms: number): Promise<void> {
     for (let left = ms; left > 0; left--) await cluster.clock.run(1).then(() => new Promise(setImmediate));
   }
 
-  /** A client that reads only when it is told to. */
+  /** Opens a watch stream whose client reads only on demand. */
   function open() {
     const [over, unsent] = [new AbortController(), [] as WatchStreamRequest[]];
     let arrive = (): void => {};
@@ -82,7 +82,7 @@ export async function scene(where: 'leader' | 'follower' | 'client' = 'leader') 
       heard.push((await answers.next()).value as Heard);
       next = undefined;
     };
-    /** All answers that come without a pause. */
+    /** Reads responses until none arrives for 5 ms. */
     async function read(most = Infinity): Promise<Heard[]> {
       while (heard.length < most) {
         next ??= take().catch(() => {});

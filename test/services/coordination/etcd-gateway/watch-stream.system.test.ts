@@ -5,8 +5,8 @@ import { PROGRESS_NOTIFY_MS } from '../../../../src/services/coordination/etcd-g
 import { seedsFor } from '../../../support/budget.js';
 import { ALL, create, LARGE, putOf, revisionsIn, scene, shown, type Heard } from './watch-stream-fixtures.js';
 
-describe('progress', () => {
-  it('is answered after the events of a watch that begins in the past', async () => {
+describe('a watch progress response', () => {
+  it('is sent after the catch-up events of a watch that starts in the past', async () => {
     const { put, open } = await scene();
     await put('a', LARGE, LARGE, LARGE, LARGE);
     await put('b', '');
@@ -15,7 +15,7 @@ describe('progress', () => {
     expect(await client.lines()).toEqual(['0 created @6', '0 a2 a3 a4 @4', '0 a5 @6', '-1 @6']);
   });
 
-  it('covers the writes that were acknowledged before the request, on a member that lags', async () => {
+  it('covers writes acknowledged before the request, even on a lagging member', async () => {
     const { put, open, cluster, follower } = await scene('follower');
     const client = open();
     await client.send(create('a'));
@@ -28,7 +28,7 @@ describe('progress', () => {
     expect(await client.lines()).toEqual(['-1 @2']);
   });
 
-  it('waits for the start of a watch, which a client would otherwise resume too early', async () => {
+  it("is delayed until a watch's future start, so that the client does not resume too early", async () => {
     const { put, open } = await scene();
     const client = open();
     await client.send(create('a', { start: 3 }), 'progress');
@@ -37,7 +37,7 @@ describe('progress', () => {
     expect(await client.lines()).toEqual(['-1 @2']);
   });
 
-  it('waits on each stream until the feed has reached the store', async () => {
+  it('is delayed on every stream until the feed catches up with the store', async () => {
     const { put, open, feed } = await scene();
     const clients = [open(), open(), open()];
     for (const client of clients) await client.send(create('a'));
@@ -50,7 +50,7 @@ describe('progress', () => {
     for (const client of clients) expect(await client.lines()).toEqual(['-1 @2']);
   });
 
-  it('is noted for quiet watches that ask for it', async () => {
+  it('is sent periodically to idle watches that set `progressNotify`', async () => {
     const { put, open, cluster } = await scene();
     const client = open();
     await client.send(create('a', { progressNotify: true }), create('b', { progressNotify: true }), create('c'));
@@ -60,7 +60,7 @@ describe('progress', () => {
     expect(await client.lines()).toEqual(['0 @2']);
   });
 
-  it('is not noted for a watch that waits for its turn at the history', async () => {
+  it('is not sent to a watch that is still queued to read history', async () => {
     const { together, open, cluster } = await scene();
     await together(['a', 'b', 'c', 'd'].map((key) => putOf(key, LARGE)));
     const client = open();
@@ -71,10 +71,10 @@ describe('progress', () => {
   });
 });
 
-describe('large answers', () => {
+describe('large watch responses', () => {
   const five = ['a', 'b', 'c', 'd', 'e'].map((key) => putOf(key, LARGE));
 
-  it('keep a revision whole', async () => {
+  it('do not split a revision by default', async () => {
     const { open, together } = await scene();
     const client = open();
     await client.send(create('', ALL));
@@ -82,7 +82,7 @@ describe('large answers', () => {
     expect((await client.lines()).slice(1)).toEqual(['0 a2 b2 c2 d2 e2 @2']);
   });
 
-  it('come in fragments for a watch that takes them', async () => {
+  it('are split into fragments if the watch allows fragments', async () => {
     const { open, together } = await scene();
     const client = open();
     await client.send(create('', { ...ALL, allowsFragments: true }));
@@ -90,7 +90,7 @@ describe('large answers', () => {
     expect((await client.lines()).slice(1)).toEqual(['0 a2 b2 c2 ... @2', '0 d2 e2 @2']);
   });
 
-  it('keep no copy of their events while they wait for a reader', async () => {
+  it('build their events on access instead of retaining a copy', async () => {
     const { open, together } = await scene();
     const client = open();
     await client.send(create('', ALL));
@@ -101,9 +101,9 @@ describe('large answers', () => {
   });
 
   it.each([
-    ['as they happen', 0],
-    ['from the history', 1],
-  ])('go to one stream in each turn of the event loop, %s', async (_, start) => {
+    ['for live events', 0],
+    ['for historical events', 1],
+  ])('are sent to one stream per event loop turn, %s', async (_, start) => {
     const { open, together, feed } = await scene();
     const turns: (() => void)[] = [];
     const clients = [open(), open(), open()];
@@ -123,8 +123,8 @@ describe('large answers', () => {
   });
 });
 
-describe('watches under random writes, reads, requests for progress and cuts', () => {
-  it.each(seedsFor(1, 10))('miss nothing, with seed %i', async (seed) => {
+describe('watches under random writes, reads, progress requests and partitions', () => {
+  it.each(seedsFor(1, 10))('miss no events (seed %i)', async (seed) => {
     const { put, open, cluster, follower } = await scene('follower');
     const [client, random] = [open(), seededRandom(seed)];
     const pick = <Value>(values: readonly Value[]): Value => values[Math.floor(random() * values.length)]!;
@@ -180,7 +180,7 @@ describe('a slow reader', () => {
     expect(revisionsIn([...first, ...second, ...(await slow.read())])).toEqual([2, 3, 4, 5, 6, 7, 8, 9, 10, 11]);
   });
 
-  it('has only a page kept for it, and learns that the rest is compacted', async () => {
+  it('gets only one buffered page, then a cancellation if later events were compacted', async () => {
     const { put, open, cluster, calls } = await scene();
     const client = open();
     await client.send(create('a'));
@@ -190,7 +190,7 @@ describe('a slow reader', () => {
     expect([revisionsIn(answers), shown(answers.at(-1)!)]).toEqual([[2, 3, 4, 5], '0 canceled compacted 10 @9']);
   });
 
-  it('has its requests left unread while the queue is full', async () => {
+  it('gets backpressure on its requests while the response queue is full', async () => {
     const { put, open } = await scene();
     const client = open();
     await client.send(create('a'));

@@ -4,8 +4,8 @@ import { WatchStream } from '../../../../src/services/coordination/etcd-gateway/
 import { create, revisionsIn, scene, shown, type Heard } from './watch-stream-fixtures.js';
 import { ALL, putOf } from './watch-stream-fixtures.js';
 
-describe('a stream of watches', () => {
-  it('answers created in the order of the requests, also for refused ones and old revisions', async () => {
+describe('WatchStream', () => {
+  it('sends `created` responses in request order, including for rejected and catch-up watches', async () => {
     const { put, open } = await scene();
     await put('a', '1');
     const client = open();
@@ -15,7 +15,7 @@ describe('a stream of watches', () => {
     expect(lines).toEqual(['0 created @2', '-1 created canceled @2', '1 created @2', '2 created @2', '0 a2 @2']);
   });
 
-  it('sends nothing for a watch after its cancellation, and goes on with the others', async () => {
+  it('stops sending events to a cancelled watch, and keeps serving other watches', async () => {
     const { put, open } = await scene();
     const client = open();
     await client.send(create('a'), create('a'), { cancel: 0n }, { cancel: 9n });
@@ -23,7 +23,7 @@ describe('a stream of watches', () => {
     expect(await client.lines()).toEqual(['0 created @1', '1 created @1', '0 canceled @1', '1 a2 @2']);
   });
 
-  it('leaves out what the filters name, and what comes before the start', async () => {
+  it('omits filtered event types and events before the start revision', async () => {
     const { put, open, leader, cluster } = await scene();
     const client = open();
     const without = (filter: 'NOPUT' | 'NODELETE') => create('a', { filters: new Set([filter]) });
@@ -34,7 +34,7 @@ describe('a stream of watches', () => {
     expect(await client.lines()).toEqual(['1 a2 @2', '0 a3 @3', '2 a3 @3']);
   });
 
-  it('does not report a write that was acknowledged before the watch, on a member that lags', async () => {
+  it('does not report a write that was acknowledged before the watch, even on a lagging member', async () => {
     const { put, open, cluster, follower } = await scene('follower');
     cluster.cut(follower);
     await put('a', '1');
@@ -45,7 +45,7 @@ describe('a stream of watches', () => {
     expect(await client.lines()).toEqual(['0 created @2']);
   });
 
-  it('cancels only the watches whose start is compacted', async () => {
+  it('cancels only the watches whose start revision is compacted', async () => {
     const { put, open, cluster, calls } = await scene();
     await put('a', '1', '2', '3');
     await cluster.settled(calls.compact(3));
@@ -54,7 +54,7 @@ describe('a stream of watches', () => {
     expect((await client.lines()).slice(2)).toEqual(['0 canceled compacted 4 @4', '1 a4 @4']);
   });
 
-  it('cancels a watch whose member has skipped changes', async () => {
+  it('cancels a watch when its member missed changes that are now compacted', async () => {
     const { put, open, cluster, calls, follower } = await scene('follower');
     const client = open();
     await client.send(create('a'));
@@ -74,7 +74,7 @@ describe('a stream of watches', () => {
     expect(await client.lines()).toEqual(['7 created @1', '-1 created canceled @1', '7 a2 @2']);
   });
 
-  it('gives no watch events before its start, when it catches up with an older one', async () => {
+  it("sends no events before a watch's start revision when it catches up alongside an older watch", async () => {
     const { put, open, feed } = await scene();
     await put('a', '1', '2', '3');
     const client = open();
@@ -83,7 +83,7 @@ describe('a stream of watches', () => {
     expect(revisionsIn(await client.read())).toEqual([4]);
   });
 
-  it('cancels all watches when the store goes back', async () => {
+  it("cancels all watches when the store's revision rolls back", async () => {
     const { put, open, feed } = await scene();
     const client = open();
     await client.send(create('a'), create('b'));
@@ -92,7 +92,7 @@ describe('a stream of watches', () => {
     expect((await client.lines()).slice(2).sort()).toEqual(['0 canceled compacted 1 @1', '1 canceled compacted 1 @1']);
   });
 
-  it('answers all requests of a body, and ends with its last watch', async () => {
+  it('answers every request passed to `answerAll`, and ends when its last watch is cancelled', async () => {
     const { cluster, feed } = await scene();
     const answers = new WatchStream(feed, new AbortController().signal).answerAll([
       create('a'),
@@ -104,14 +104,14 @@ describe('a stream of watches', () => {
     expect((await answers.next()).done).toBe(true);
   });
 
-  it.each(['head', 'read'] as const)('fails when %s of its feed fails', async (call) => {
+  it.each(['head', 'read'] as const)("fails when the feed's `%s` rejects", async (call) => {
     const { cluster, feed } = await scene();
     vi.spyOn(feed, call).mockRejectedValue(new Error('broken'));
     const answers = new WatchStream(feed, new AbortController().signal).answerAll([create('a')]);
     await expect(cluster.settled(answers.next().then(() => answers.next()))).rejects.toThrow('broken');
   });
 
-  it('uses one watch of the store for all streams, and none after the last', async () => {
+  it('shares one store watch among all streams, and closes it with the last stream', async () => {
     const { open, leader } = await scene();
     const clients = [open(), open()];
     for (const client of clients) await client.send(create('a'), create('b'));
@@ -125,21 +125,24 @@ describe('prev_kv', () => {
   const previous = (answers: readonly Heard[]) =>
     answers.flatMap(({ events = [] }) => events.map(({ prev_kv: before }) => before?.value));
 
-  it.each(['leader', 'client'] as const)('is the value before the revision, on a %s', async (where) => {
-    const { put, open, together } = await scene(where);
-    await put('a', '1');
-    const client = open();
-    await client.send(create('', { ...ALL, start: 1, withPrevious: true }));
-    await put('a', '2');
-    await together([
-      putOf('b'),
-      putOf('a', '3'),
-      { type: 'delete', range: { from: 'a', to: 'b' }, withPrevious: false },
-    ]);
-    expect(previous(await client.read())).toEqual([undefined, '1', undefined, '2', '2']);
-  });
+  it.each(['leader', 'client'] as const)(
+    "holds the key's value from before the event's revision, on a %s",
+    async (where) => {
+      const { put, open, together } = await scene(where);
+      await put('a', '1');
+      const client = open();
+      await client.send(create('', { ...ALL, start: 1, withPrevious: true }));
+      await put('a', '2');
+      await together([
+        putOf('b'),
+        putOf('a', '3'),
+        { type: 'delete', range: { from: 'a', to: 'b' }, withPrevious: false },
+      ]);
+      expect(previous(await client.read())).toEqual([undefined, '1', undefined, '2', '2']);
+    },
+  );
 
-  it('costs a member no read, and outlasts a compaction while it waits to be sent', async () => {
+  it('needs no extra read on a member, and survives a compaction while queued', async () => {
     const { put, open, feed, cluster, calls } = await scene();
     const [client, reads] = [open(), vi.spyOn(feed, 'rowBefore')];
     await client.send(create('a', { withPrevious: true }));
@@ -149,8 +152,8 @@ describe('prev_kv', () => {
   });
 });
 
-describe('the limits of a server', () => {
-  it('refuse a watch beyond their number, until one is cancelled', async () => {
+describe('watch limits', () => {
+  it('rejects new watches at `MAX_WATCHES` until a watch is cancelled', async () => {
     const { open, feed } = await scene();
     for (let left = MAX_WATCHES - 1; left > 0; left--) feed.reserve({ from: '' });
     const client = open();
@@ -160,7 +163,7 @@ describe('the limits of a server', () => {
     expect(answers[1]!.cancel_reason).toContain(`${MAX_WATCHES} watches`);
   });
 
-  it('refuse a watch beyond the bytes of their keys, until a stream ends', async () => {
+  it('rejects new watches when watched keys total `MAX_KEY_BYTES`, until a stream closes', async () => {
     const { open, feed } = await scene();
     feed.reserve({ from: 'x'.repeat(MAX_KEY_BYTES - 3) });
     const [first, second] = [open(), open()];

@@ -2,7 +2,7 @@ import { createRequire } from 'node:module';
 import { Client, credentials, Metadata, type ChannelCredentials, type StatusObject } from '@grpc/grpc-js';
 import { loadSync, type ServiceDefinition } from '@grpc/proto-loader';
 
-/** etcd's own `.proto` files, as the package `etcd3` has them. */
+/** etcd's `.proto` definitions, as shipped in the `etcd3` package. */
 const definitions = loadSync(createRequire(import.meta.url).resolve('etcd3/proto/rpc.proto'), {
   keepCase: true,
   longs: String,
@@ -10,16 +10,16 @@ const definitions = loadSync(createRequire(import.meta.url).resolve('etcd3/proto
   defaults: true,
 });
 
-/** An answer, with bytes in base64 and long numbers as texts. */
+/** A response, with bytes as base64 and 64-bit integers as strings. */
 export interface Reply {
   readonly header: Readonly<Record<'revision' | 'cluster_id' | 'member_id' | 'raft_term', string>>;
   readonly [field: string]: unknown;
 }
 
-/** No proxy of the environment is asked. */
+/** Channel options that ignore proxy environment variables. */
 export const DIRECT = { 'grpc.enable_http_proxy': 0 };
 
-/** Makes calls of etcd's gRPC API by their names, such as `KV/Put`. */
+/** Calls etcd's gRPC methods by name, such as `KV/Put`. */
 export class EtcdClient {
   readonly #client: Client;
 
@@ -27,7 +27,7 @@ export class EtcdClient {
     this.#client = new Client(`127.0.0.1:${port}`, secure, { ...DIRECT, ...options });
   }
 
-  /** Resolves with the answer, or with the status and the text of the error. */
+  /** Resolves with the response, or with the error's status code and message as a string. */
   ask(name: string, request: object = {}, metadata: Record<string, string> = {}): Promise<Reply | string> {
     const { path, requestSerialize: write, responseDeserialize: read } = methodOf(name);
     return new Promise((resolve) => {
@@ -37,14 +37,17 @@ export class EtcdClient {
     });
   }
 
-  /** The same for a call that must succeed. */
+  /** Like `ask`, but throws if the call fails. */
   async call(...call: Parameters<EtcdClient['ask']>): Promise<Reply> {
     const reply = await this.ask(...call);
     if (typeof reply === 'string') throw new Error(reply);
     return reply;
   }
 
-  /** `next` resolves with the next answer, and after the last with the status and its text. */
+  /**
+   * Opens a bidirectional stream. `next` resolves with the next response, or with the final status once the stream
+   * ends.
+   */
   open(name: string, metadata: Record<string, string> = {}) {
     const { path, requestSerialize: write, responseDeserialize: read } = methodOf(name);
     const stream = this.#client.makeBidiStreamRequest(path, write, read, metadataOf(metadata)).on('error', () => {});

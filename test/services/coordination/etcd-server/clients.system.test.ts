@@ -27,7 +27,7 @@ let folder: string;
 let endpoints: string[];
 const members: ReturnType<typeof start>[] = [];
 
-/** Starts members that serve clients of etcd, and resolves with their endpoints. */
+/** Starts members that serve the etcd API, and resolves with their endpoints. */
 async function startCluster(ids: readonly string[], flags: readonly string[]): Promise<string[]> {
   const ports = await freePorts(2 * ids.length);
   const all = ids.flatMap((id, at) => ['--member', `${id}=127.0.0.1:${ports[ids.length + at]}`]);
@@ -52,7 +52,7 @@ afterAll(async () => {
   await rm(folder, { recursive: true });
 });
 
-describe('etcd3 on the cluster of the command line', () => {
+describe('the `etcd3` package, against a cluster started by the CLI', () => {
   function connect(at = 0): Etcd3 {
     const client = new Etcd3({
       hosts: endpoints[at]!,
@@ -75,7 +75,7 @@ describe('etcd3 on the cluster of the command line', () => {
     ]);
   });
 
-  it('keeps a lease alive, and loses its keys with it', async () => {
+  it('renews a lease, and deletes its keys on revocation', async () => {
     const client = connect();
     const lease = client.lease(60);
     await lease.put('leased').value('1');
@@ -86,14 +86,14 @@ describe('etcd3 on the cluster of the command line', () => {
     await expect(client.put('leased').lease(id).exec()).rejects.toThrow(EtcdLeaseInvalidError);
   });
 
-  it('gives a lock to one at a time', async () => {
+  it('grants a lock to one client at a time', async () => {
     const [lock, other] = [await connect(0).lock('lock').acquire(), connect(1)];
     await expect(other.lock('lock').acquire()).rejects.toThrow(EtcdLockFailedError);
     await lock.release();
     expect(await other.lock('lock').do(() => 'taken')).toBe('taken');
   });
 
-  it('elects the next one when the leader resigns', async () => {
+  it('elects the next candidate when the leader resigns', async () => {
     const [one, other, reader] = [connect(0).election('office'), connect(1).election('office'), connect(2)];
     const first = await one.campaign('first').wait();
     const second = other.campaign('second');
@@ -107,7 +107,7 @@ describe('etcd3 on the cluster of the command line', () => {
     await second.resign();
   });
 
-  it('loses no increment of transactions that contend', async () => {
+  it('loses no increments when transactions contend', async () => {
     const clients = [0, 1, 2].map(connect);
     const add = (client: Etcd3) =>
       client
@@ -117,7 +117,7 @@ describe('etcd3 on the cluster of the command line', () => {
     expect(await clients[0]!.get('sum').number()).toBe(6);
   });
 
-  it('tells two watches of one stream apart', async () => {
+  it('routes events to the right watch when two watches share a stream', async () => {
     const [client, heard] = [connect(2), [] as string[]];
     const watchers = await Promise.all([client.watch().key('x').create(), client.watch().prefix('y/').create()]);
     watchers.forEach((watcher, at) => watcher.on('put', ({ key }) => heard.push(`${at} ${key.toString()}`)));
@@ -127,7 +127,7 @@ describe('etcd3 on the cluster of the command line', () => {
   });
 });
 
-describe.runIf(isInstalled('etcdctl'))('etcdctl on the cluster of the command line', () => {
+describe.runIf(isInstalled('etcdctl'))('etcdctl, against a cluster started by the CLI', () => {
   const usual = (): string[] => ['--endpoints', endpoints.join(), '--user', `any:${TOKEN}`];
 
   function begin(line: string, input = '', flags = usual()): ReturnType<typeof start> {
@@ -156,7 +156,7 @@ describe.runIf(isInstalled('etcdctl'))('etcdctl on the cluster of the command li
     expect([await run('txn', script), await run('txn', script)]).toEqual(['SUCCESS\n\nOK\n', 'FAILURE\n\nt\nnew\n']);
   });
 
-  it('watches from a revision, with former values', async () => {
+  it('watches from a revision, with previous values', async () => {
     const from = (await revision()) + 1;
     await run('put w 1');
     const watch = begin(`watch w --prev-kv --rev ${from}`);
@@ -173,7 +173,7 @@ describe.runIf(isInstalled('etcdctl'))('etcdctl on the cluster of the command li
     expect([await run(`lease revoke ${id}`), await run('get l')]).toEqual([`lease ${id} revoked\n`, '']);
   });
 
-  it('compacts', async () => {
+  it('compacts the history, so that reading an older revision fails', async () => {
     for (const value of [1, 2, 3]) await run(`put c ${value}`);
     const last = await revision();
     expect(await run(`compaction ${last}`)).toBe(`compacted revision ${last}\n`);
@@ -183,7 +183,7 @@ describe.runIf(isInstalled('etcdctl'))('etcdctl on the cluster of the command li
   it.each([
     ['lock', 'lock job', 'lock job'],
     ['office', 'elect job first', 'elect job second'],
-  ])('hands over a %s when its holder ends', async (_, first, second) => {
+  ])('hands the %s to the next waiter when its holder exits', async (_, first, second) => {
     const holder = begin(first);
     await expect.poll(() => holder.text, PATIENCE).toMatch(/^job\//);
     const next = begin(second);
@@ -197,7 +197,7 @@ describe.runIf(isInstalled('etcdctl'))('etcdctl on the cluster of the command li
     expect(await Promise.all([holder.ended, next.ended])).toEqual([0, 0]);
   });
 
-  it('lists the members by the ids that their statuses have, and one leads', async () => {
+  it('shows the same ids in `member list` and `endpoint status`, with exactly one leader', async () => {
     const rows = async (line: string) =>
       (await run(line))
         .trim()
@@ -218,7 +218,7 @@ describe.runIf(isInstalled('etcdctl'))('etcdctl on the cluster of the command li
     expect(await run('put k 1', '', ['--endpoints', endpoints[0]!])).toMatch(/^1: [^]*user name is empty/);
   });
 
-  it('is let in by a certificate in place of the token', async () => {
+  it('authenticates with a client certificate instead of the token', async () => {
     const names = [{ type: 'ip', value: '127.0.0.1' }] as const;
     const identity = await (await Authority.create('store')).issue('d', { names });
     const [cert, key, ca] = [join(folder, 'cert'), join(folder, 'key'), join(folder, 'ca')];
@@ -231,7 +231,7 @@ describe.runIf(isInstalled('etcdctl'))('etcdctl on the cluster of the command li
     await expect(fetch(`http://${endpoint}/version`)).rejects.toThrow();
   });
 
-  it('keeps a watch while a member stops', async () => {
+  it('keeps watching when a member shuts down', async () => {
     const from = (await revision()) + 1;
     const watch = begin(`watch s --rev ${from}`);
     await run('put s 1');
@@ -243,7 +243,7 @@ describe.runIf(isInstalled('etcdctl'))('etcdctl on the cluster of the command li
   });
 });
 
-it('answers no other host name than an address when the command line serves it', async () => {
+it('the etcd server started by the CLI rejects requests for an unknown hostname', async () => {
   const options = { ...DIRECT, 'grpc.default_authority': 'other.example' };
   const client = new EtcdClient(Number(endpoints[1]!.split(':')[1]), options);
   onTestFinished(() => client.close());

@@ -6,7 +6,7 @@ import { toEtcdError } from '../../../../src/services/coordination/etcd-server/e
 import { guardMiddleware } from '../../../../src/services/coordination/etcd-server/guard.js';
 import { EtcdMember } from '../../../../src/services/coordination/etcd-server/member.js';
 
-it('a member notices each time that it loses or finds a leader', async () => {
+it('`EtcdMember` updates `hasLeader` and the term at each leader change', async () => {
   const clock = new VirtualClock();
   const status = vi.fn();
   const member = new EtcdMember({ clock, transport: { id: 'a' }, node: { status } } as never, 'shop', {} as never);
@@ -24,7 +24,7 @@ it.each([
   ['overloaded', 'failed', 'too many requests'],
   ['closed', 'failed', 'server stopped'],
   ['closed', 'unknown', 'request timed out'],
-] as const)('a member tells %s with outcome %s as "%s"', (code, outcome, words) => {
+] as const)('`toEtcdError` maps %s with outcome %s to "%s"', (code, outcome, words) => {
   expect(toEtcdError(new QuorateError(code, '', { outcome }))).toMatchObject({
     message: `etcdserver: ${words}`,
     outcome,
@@ -36,13 +36,13 @@ it.each([
   [{ token: 'right', origin: '' }, 'web pages'],
   [{ token: 'right', 'sec-fetch-site': '' }, 'web pages'],
   [{ authorization: 'wrong' }, 'invalid auth token'],
-])('a member with a token and no leader refuses %j', async (metadata, words) => {
+])('a leaderless member that requires a token rejects a call with metadata %j', async (metadata, words) => {
   const guard = { needsToken: true, checkHost: () => {}, accepts: async (token: string) => token === 'right' };
   const call = guardMiddleware(guard as never, () => false)(async () => null);
   await expect(async () => call(null, { method: 'Put', metadata } as never)).rejects.toThrow(words);
 });
 
-/** The member `a`. Of the others, `b` tells its URL, and `c` is away. */
+/** Creates member `a`. Its peer `b` reports a client URL, and its peer `c` is unreachable. */
 function memberAt(address: string | null, advertised?: string) {
   const status = () => ({ id: 'a', addresses: { a: address, b: 'b:1', c: 'c:1' }, learners: ['c'] });
   const store = {
@@ -57,7 +57,7 @@ function memberAt(address: string | null, advertised?: string) {
   return { member, published: () => Array.from(ofMembers.own, (urlOf) => urlOf()) };
 }
 
-it('a member lists a client URL for each member, also for one that is away', async () => {
+it('the member list has a client URL for every member, even an unreachable member', async () => {
   expect((await memberAt(null).member.list({ host: 'own' }))['members']).toMatchObject([
     { name: 'a', peerURLs: [], clientURLs: ['http://own'], isLearner: false },
     { name: 'b', peerURLs: ['b:1'], clientURLs: ['http://b:2'], isLearner: false },
@@ -68,7 +68,7 @@ it('a member lists a client URL for each member, also for one that is away', asy
 it.each([
   [true, 'http://a:2'],
   [false, 'http://mapped:9'],
-])('if the caller may name another member (%s), a member lists itself as %s', async (mayNameOther, url) => {
+])('with `mayNameOther: %s`, a member lists its client URL as %s', async (mayNameOther, url) => {
   const { member } = memberAt('a:1');
   member.publish({ host: '0.0.0.0', port: 2 });
   expect(await member.list({ host: 'mapped:9', mayNameOther })).toHaveProperty('members.0.clientURLs', [url]);
@@ -80,7 +80,7 @@ it('a member that has not joined refuses to list the members', async () => {
   await expect(member.list({ host: 'own' })).rejects.toThrow('no leader');
 });
 
-it('a member tells no peer address to a caller without the token', async () => {
+it('the member list hides peer addresses from unauthenticated callers', async () => {
   const { member } = memberAt('a:1', 'https://given');
   expect((await member.list({ host: 'own', isAnonymous: true }))['members']).toMatchObject(
     [['https://given'], ['http://b:2'], ['http://c.invalid:2379']].map((clientURLs) => ({ peerURLs: [], clientURLs })),

@@ -12,11 +12,11 @@ const definitions = loadSync(createRequire(import.meta.url).resolve('etcd3/proto
 const descriptorOf = (name: string): Descriptor =>
   (definitions[`etcdserverpb.${name}`] ?? definitions[`mvccpb.${name.split('.').at(-1)}`])!.type as Descriptor;
 
-/** Types that are the same on the wire have one name. */
+/** Normalizes a type name, so that types with the same wire format compare equal. */
 const onWire = (type: string): string =>
   type.replace('TYPE_', '').toLowerCase().replace('enum', 'int32').replace('string', 'bytes');
 
-/** The fields whose number, type or repetition differs, also in nested messages. */
+/** Lists the fields whose number, type or `repeated` label differs from etcd's, including in nested messages. */
 function differences(fields: Messages[0], message: string): string[] {
   return Object.entries(fields).flatMap(([name, [number, type, repeated]]) => {
     const theirs = descriptorOf(message).field.find((field) => field.name === name);
@@ -29,7 +29,7 @@ function differences(fields: Messages[0], message: string): string[] {
   });
 }
 
-it.each(Object.keys(MESSAGES))('%s has its fields as the definitions of the package etcd3 have them', (method) => {
+it.each(Object.keys(MESSAGES))('the fields of %s match the `.proto` definitions in the `etcd3` package', (method) => {
   const [request, answer] = MESSAGES[method]!;
   const name = method === 'Compact' ? 'Compaction' : method;
   expect([...differences(request, `${name}Request`), ...differences(answer, `${name}Response`)]).toEqual([]);

@@ -49,38 +49,41 @@ async function startPatroni(name: string, etcdPort: number) {
   return { server, sql, status: async () => (await get('patroni')).json() as Promise<Record<string, unknown>> };
 }
 
-it.runIf(isInstalled('patroni'))('Patroni starts, rides out the kill of each member, and fails over', async () => {
-  const operator = await Operator.open(realpathSync('dist/cli/main.js'));
-  const ids = ['a', 'b', 'c'];
-  const ports = await freePorts(3);
-  const start = (id: string) =>
-    operator.type(
-      `quorate cluster start --id ${id} --directory ${id} --etcd-port ${ports[ids.indexOf(id)]} --token-file token`,
-    );
-  await operator.type(`export QUORATE_MEMBERS=${MEMBERS}`);
-  await operator.type(`echo ${TOKEN} > token`);
-  await Promise.all(ids.map(start));
-  await operator.expectWell(MEMBERS);
-
-  const first = await startPatroni('first', ports[0]!);
-  const second = await startPatroni('second', ports[0]!);
-  await first.sql`CREATE TABLE kills (id text)`;
-  const { postmaster_start_time } = await first.status();
-  for (const id of ids) {
-    await operator.type(`quorate cluster transfer ${id}`);
-    await operator.kill(id);
-    const seen = Number((await first.status())['dcs_last_seen']);
-    await expect.poll(async () => (await first.status())['dcs_last_seen'], PATIENCE).toBeGreaterThan(seen + 5);
-    await first.sql`INSERT INTO kills VALUES (${id})`;
-    await start(id);
+it.runIf(isInstalled('patroni'))(
+  'Patroni starts, survives each store member being killed, and fails over',
+  async () => {
+    const operator = await Operator.open(realpathSync('dist/cli/main.js'));
+    const ids = ['a', 'b', 'c'];
+    const ports = await freePorts(3);
+    const start = (id: string) =>
+      operator.type(
+        `quorate cluster start --id ${id} --directory ${id} --etcd-port ${ports[ids.indexOf(id)]} --token-file token`,
+      );
+    await operator.type(`export QUORATE_MEMBERS=${MEMBERS}`);
+    await operator.type(`echo ${TOKEN} > token`);
+    await Promise.all(ids.map(start));
     await operator.expectWell(MEMBERS);
-  }
-  expect(await first.status()).toMatchObject({ timeline: 1, postmaster_start_time });
-  await expect.poll(() => second.sql`SELECT id FROM kills`, PATIENCE).toHaveLength(3);
 
-  // As a power cut: the leader's key stays until its lease ends.
-  const [postmaster] = await first.sql`SELECT pg_read_file('postmaster.pid') AS file`;
-  first.server.process.kill('SIGKILL');
-  process.kill(parseInt(postmaster!['file']), 'SIGQUIT');
-  await expect.poll(() => second.sql`INSERT INTO kills VALUES ('first') RETURNING id`, PATIENCE).toHaveLength(1);
-});
+    const first = await startPatroni('first', ports[0]!);
+    const second = await startPatroni('second', ports[0]!);
+    await first.sql`CREATE TABLE kills (id text)`;
+    const { postmaster_start_time } = await first.status();
+    for (const id of ids) {
+      await operator.type(`quorate cluster transfer ${id}`);
+      await operator.kill(id);
+      const seen = Number((await first.status())['dcs_last_seen']);
+      await expect.poll(async () => (await first.status())['dcs_last_seen'], PATIENCE).toBeGreaterThan(seen + 5);
+      await first.sql`INSERT INTO kills VALUES (${id})`;
+      await start(id);
+      await operator.expectWell(MEMBERS);
+    }
+    expect(await first.status()).toMatchObject({ timeline: 1, postmaster_start_time });
+    await expect.poll(() => second.sql`SELECT id FROM kills`, PATIENCE).toHaveLength(3);
+
+    // Simulate a power failure: the leader key remains until its lease expires.
+    const [postmaster] = await first.sql`SELECT pg_read_file('postmaster.pid') AS file`;
+    first.server.process.kill('SIGKILL');
+    process.kill(parseInt(postmaster!['file']), 'SIGQUIT');
+    await expect.poll(() => second.sql`INSERT INTO kills VALUES ('first') RETURNING id`, PATIENCE).toHaveLength(1);
+  },
+);

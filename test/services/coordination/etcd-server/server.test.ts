@@ -40,15 +40,15 @@ async function serve(options: Partial<EtcdServerOptions> = {}, member = store) {
   return { server, connect, post, client: connect() };
 }
 
-describe('the server for clients of etcd', () => {
-  it('shows by gRPC what JSON has stored on the same port, with all values of a byte', async () => {
+describe('the etcd server', () => {
+  it('serves JSON and gRPC on one port, and round-trips all 256 byte values between them', async () => {
     const { client, post } = await serve();
     const value = Buffer.from(Array.from({ length: 256 }, (_, byte) => byte)).toString('base64');
     await post('kv/put', { key: value, value });
     expect(await client.call('KV/Range', { key: value })).toMatchObject({ kvs: [{ key: value, value }] });
   });
 
-  it('names its cluster, itself and the term in each header', async () => {
+  it('includes the cluster id, member id and term in response headers', async () => {
     const [{ client }, other] = [await serve(), await serve({ cluster: 'other' })];
     const { header, leader, raftTerm, version } = await client.call('Maintenance/Status');
     expect([leader, raftTerm, version]).toEqual([header.member_id, `${store.node.status().term}`, '3.5.13']);
@@ -66,7 +66,7 @@ describe('the server for clients of etcd', () => {
     expect(await (await serve()).client.ask(name, body)).toContain(`12 quorate does not implement ${text}`);
   });
 
-  it('refuses a damaged message, another encoding, and one past its limit, and stores nothing', async () => {
+  it('rejects corrupt, non-Protobuf and oversized messages, and stores nothing', async () => {
     const { server, client } = await serve();
     const [session, before] = [await dial(server.address), store.contents().revision];
     const put = async (body: Uint8Array, fields = {}) =>
@@ -85,7 +85,7 @@ describe('the server for clients of etcd', () => {
     expect(await watch.next()).toMatchObject({ events: [{ kv: { value: base64('later') } }] });
   });
 
-  it('forgets the watches of a client that has left', async () => {
+  it("removes a client's watches when the client cancels its stream", async () => {
     const watch = (await serve()).client.open('Watch/Watch');
     await watch.ask({ create_request: { key } });
     expect(store.contents().watches).toBe(1);
@@ -93,7 +93,7 @@ describe('the server for clients of etcd', () => {
     await expect.poll(() => store.contents().watches).toBe(0);
   });
 
-  it('ends all streams when it closes, and cuts none', async () => {
+  it('ends all streams gracefully when it closes', async () => {
     const { server, client, post } = await serve();
     const [watch, renewals, silent] = ['Watch/Watch', 'Lease/LeaseKeepAlive', 'Watch/Watch'].map((name) =>
       client.open(name),
@@ -105,13 +105,13 @@ describe('the server for clients of etcd', () => {
     expect(await json.text()).toContain('"created":true');
   });
 
-  it('is for a member alone', async () => {
+  it('rejects a store that is not a cluster member', async () => {
     await expect(openEtcdServer(memoryStore() as StoreMember, { listen })).rejects.toThrow(/must be a member/);
   });
 });
 
 describe('a member that is cut off', () => {
-  it('refuses calls and ends streams that need a leader, and serves the others once it is back', async () => {
+  it('fails calls and streams that set `hasleader`, and serves the rest after it reconnects', async () => {
     const [network, ids] = [new MemoryNetwork({ clock: systemClock }), ['a', 'b', 'c']];
     const common = {
       members: { a: null, b: null, c: null },
@@ -136,7 +136,7 @@ describe('a member that is cut off', () => {
     expect(await client.ask('Maintenance/Status')).toMatchObject({ leader: '0', errors: ['etcdserver: no leader'] });
     const renewal = client.open('Lease/LeaseKeepAlive').ask({ ID: 1 });
     const left = client.ask('Lease/LeaseTimeToLive', { ID: 1 });
-    await client.call('KV/Range', read); // both have arrived by now
+    await client.call('KV/Range', read); // both lease requests have arrived by now
     for (const other of ['b', 'c']) network.connect('a', other);
     expect([await renewal, await left]).toMatchObject([{ TTL: '0' }, { TTL: '-1' }]);
     await members[1]!.put('a', '2');
@@ -144,8 +144,8 @@ describe('a member that is cut off', () => {
   });
 });
 
-describe('the guards of the server', () => {
-  it('want the token for calls, streams and JSON', async () => {
+describe("the etcd server's access control", () => {
+  it('requires the token for unary calls, streams and JSON requests', async () => {
     const { client, post } = await serve({ token });
     const [missing, wrong] = ['3 etcdserver: user name is empty', '16 etcdserver: invalid auth token'];
     for (const name of ['KV/Range', 'Maintenance/Status', 'Lease/LeaseLeases']) {
@@ -159,13 +159,13 @@ describe('the guards of the server', () => {
     expect(answers.map(({ status }) => status)).toEqual([401, 200]);
   });
 
-  it('list the members for a caller without a token, but not for one with a wrong token', async () => {
+  it('allows `MemberList` without a token, but not with a wrong token', async () => {
     const { client } = await serve({ token });
     expect(await client.ask('Cluster/MemberList')).toMatchObject({ members: [{ name: 'a', peerURLs: [] }] });
     expect(await client.ask('Cluster/MemberList', {}, { token: `${token}x` })).toMatch(/^16 /);
   });
 
-  it('take the token as a password, and no other', async () => {
+  it('accepts only the token as a login password', async () => {
     const { client } = await serve({ token });
     expect(await client.ask('Auth/Authenticate', { name: 'any', password: token })).toMatchObject({ token });
     for (const password of ['', `${token}x`]) {
@@ -180,24 +180,27 @@ describe('the guards of the server', () => {
     ['auth/authenticate', { password: token, name: 'n'.repeat(16_384) }, 400, { code: 3 }],
     ['cluster/member/list', {}, 200, { members: [{ name: 'a', clientURLs: ['https://a.example:2379'] }] }],
     ['maintenance/status', {}, 401, { code: 16 }],
-  ])('answer %s in JSON without the token (%#)', async (path, body, status, expected) => {
-    const { post } = await serve({ token, advertiseUrl: 'https://a.example:2379' });
-    const answer = await post(path, body);
-    expect([answer.status, await answer.json()]).toMatchObject([status, expected]);
-  });
+  ])(
+    'returns the expected status for a JSON request to %s without a token (%#)',
+    async (path, body, status, expected) => {
+      const { post } = await serve({ token, advertiseUrl: 'https://a.example:2379' });
+      const answer = await post(path, body);
+      expect([answer.status, await answer.json()]).toMatchObject([status, expected]);
+    },
+  );
 
-  it('answer a login with the words that let clients go on, if there is no token', async () => {
+  it('responds to a login with "authentication is not enabled" if no token is configured', async () => {
     const { client, post } = await serve();
     const error = 'etcdserver: authentication is not enabled';
     expect(await client.ask('Auth/Authenticate')).toBe(`9 ${error}`);
     expect(await (await post('auth/authenticate', {})).json()).toMatchObject({ code: 9, error });
   });
 
-  it('refuse an advertiseUrl without a scheme', async () => {
+  it('rejects an `advertiseUrl` without a scheme', async () => {
     await expect(openEtcdServer(store, { listen, advertiseUrl: 'a:2379' })).rejects.toThrow(/advertiseUrl/);
   });
 
-  it('answer only the given host names, by gRPC and JSON', async () => {
+  it('accepts only the hostnames in `hosts`, over gRPC and JSON', async () => {
     const { server, connect } = await serve({ hosts: ['store.example'] });
     const byJson = async (host: string): Promise<number | undefined> => {
       const target = { ...listen, port: server.port, path: '/version', headers: { host }, agent: false };
@@ -209,12 +212,12 @@ describe('the guards of the server', () => {
     expect(await byGrpc('other.example')).toMatch(/^7 the gateway refuses requests for the host other.example/);
   });
 
-  it('refuse calls of web pages', async () => {
+  it('rejects gRPC calls that have an `Origin` header', async () => {
     const { client } = await serve();
     expect(await client.ask('KV/Put', { key }, { origin: 'https://other.example' })).toMatch(/^7 web pages/);
   });
 
-  it('take only clients with a certificate when there is an authority', async () => {
+  it('requires a client certificate when `tls.ca` is set', async () => {
     const authority = await Authority.create('store');
     const { cert, key: secret, ca } = await authority.issue('localhost');
     const { connect } = await serve({ tls: { cert, key: secret, ca } });
@@ -226,7 +229,7 @@ describe('the guards of the server', () => {
     expect(await ask()).toMatch(/^14 /);
   });
 
-  it.each(['0.0.0.0', '::', '127.example'])('refuse to listen on %s without a token or an authority', async (host) => {
+  it.each(['0.0.0.0', '::', '127.example'])('refuses to listen on %s without `token` or `tls.ca`', async (host) => {
     await expect(openEtcdServer(store, { listen: { host, port: 0 } })).rejects.toThrow(/unless token or tls.ca/);
   });
 });

@@ -13,7 +13,7 @@ function told(error: unknown): string {
   return `${code} ${message}`;
 }
 
-describe('errors in the words of etcd', () => {
+describe('toEtcdError', () => {
   it.each([
     ['not-leader', '14 etcdserver: no leader'],
     ['timeout', '14 etcdserver: request timed out'],
@@ -21,12 +21,12 @@ describe('errors in the words of etcd', () => {
     ['closed', '14 etcdserver: server stopped'],
     ['store-full', '8 etcdserver: mvcc: database space exceeded'],
     ['unavailable', '14 ours'],
-  ])('tell %s as %s', (code, text) => {
+  ])('maps %s to %s', (code, text) => {
     expect(told(new QuorateError(code, 'ours'))).toBe(text);
   });
 
   it.each(['not-leader', 'overloaded', 'closed', 'node-failed', 'session-expired', 'too-large'])(
-    'never make a client repeat a write whose outcome is unknown: %s',
+    'maps %s with an unknown outcome to a timeout, so that clients do not retry the write',
     (code) => {
       const error = new QuorateError(code, 'there is no connection available', { outcome: 'unknown' });
       expect(told(error)).toBe('14 etcdserver: request timed out');
@@ -34,7 +34,7 @@ describe('errors in the words of etcd', () => {
   );
 });
 
-describe('the end of streams', () => {
+describe('StreamTerminator', () => {
   function scene() {
     const [clock, stopping, member] = [new VirtualClock(), new AbortController(), { hasLeader: true }];
     const ends = new StreamTerminator(clock, () => member.hasLeader, stopping.signal);
@@ -50,7 +50,7 @@ describe('the end of streams', () => {
     return { clock, stopping, member, open };
   }
 
-  it('comes after 3 s without a leader, for those that need one', async () => {
+  it('ends streams that require a leader after 3 s without a leader', async () => {
     const { clock, member, open } = scene();
     const streams = [open(true), open(false), open(true)];
     member.hasLeader = false;
@@ -58,7 +58,7 @@ describe('the end of streams', () => {
     expect(streams).toEqual([{ end: '14 etcdserver: no leader' }, {}, { end: '14 etcdserver: no leader' }]);
   });
 
-  it('does not come of elections', async () => {
+  it('keeps streams open through short elections', async () => {
     const { clock, member, open } = scene();
     const stream = open(true);
     for (const hasLeader of [false, true, false]) {
@@ -68,7 +68,7 @@ describe('the end of streams', () => {
     expect(stream).toEqual({});
   });
 
-  it('comes for all when the server stops', async () => {
+  it('ends all streams when the server stops', async () => {
     const { clock, stopping, open } = scene();
     const stream = open(false);
     stopping.abort(stoppedError());
@@ -77,8 +77,8 @@ describe('the end of streams', () => {
   });
 });
 
-describe('requests in batches', () => {
-  it('are read ahead up to a limit, and none is lost', async () => {
+describe('inBatches', () => {
+  it('reads ahead at most `MAX_BATCH` requests, and loses none', async () => {
     const clock = new VirtualClock();
     let taken = 0;
     async function* requests(): AsyncGenerator<Fields> {
@@ -92,7 +92,7 @@ describe('requests in batches', () => {
     expect(found.map((fields) => fields.number('ID'))).toEqual(Array.from({ length: taken }, (_, at) => at + 1));
   });
 
-  it('include those that wait when the stream ends', async () => {
+  it('yields the buffered requests when the stream ends', async () => {
     async function* requests(): AsyncGenerator<Fields> {
       for (let sent = 0; sent < 50; sent++) yield new ProtobufFields({});
     }
@@ -104,7 +104,7 @@ describe('requests in batches', () => {
     expect(count).toBe(50);
   });
 
-  it('end with the error of a request that cannot be read', async () => {
+  it('throws when reading a request fails', async () => {
     async function* requests(): AsyncGenerator<Fields> {
       yield new ProtobufFields({});
       throw new Error('damaged');

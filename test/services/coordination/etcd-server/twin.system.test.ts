@@ -22,7 +22,7 @@ const METHODS: Readonly<Record<string, string | undefined>> = {
   'lease/leases': 'Lease/LeaseLeases',
 };
 
-/** The `.proto` file of `etcd3` has other names for these. */
+/** Enum values are sent as numbers, because the `.proto` file in `etcd3` names them differently. */
 const ENUMS: Readonly<Record<string, readonly string[] | undefined>> = {
   target: ['VERSION', 'CREATE', 'MOD', 'VALUE', 'LEASE'],
   result: ['EQUAL', 'GREATER', 'LESS', 'NOT_EQUAL'],
@@ -36,7 +36,7 @@ function withNumbers(request: object): object {
   ) as object;
 }
 
-/** Without what differs between any two servers, and without the headers of the steps of a transaction. */
+/** Strips server-specific fields and the headers of transaction steps from a response. */
 function comparable(reply: unknown, dropped: readonly string[] = []): unknown {
   return JSON.parse(JSON.stringify(reply), (name, value: unknown) => {
     if (['cluster_id', 'member_id', 'raft_term', ...dropped].includes(name)) return undefined;
@@ -44,7 +44,7 @@ function comparable(reply: unknown, dropped: readonly string[] = []): unknown {
   });
 }
 
-/** Starts both servers for the tests of a suite. The client of etcd is the first. */
+/** Starts etcd and our server for a suite. `clients[0]` connects to etcd. */
 function useTwins() {
   const clients: EtcdClient[] = [];
   let stop: () => Promise<unknown>;
@@ -58,7 +58,7 @@ function useTwins() {
   });
   afterAll(() => (clients.forEach((client) => client.close()), stop()));
 
-  /** Compares the answers to a call, and resolves with the revision in them. */
+  /** Asserts that both servers respond identically to a call, and resolves with the response's revision. */
   async function same([path, body]: GatewayCall): Promise<number> {
     const [name, request] = [METHODS[path] ?? path, JSON.stringify(body).slice(0, 2000)];
     const [expected, found] = await Promise.all(clients.map((client) => client.ask(name, withNumbers(body as object))));
@@ -69,10 +69,10 @@ function useTwins() {
 }
 
 describe.runIf(isInstalled('etcd'))('the gRPC API of an embedded store', () => {
-  describe('with chosen calls', () => {
+  describe('with hand-picked calls', () => {
     const { clients, same } = useTwins();
 
-    it('answers as etcd does', async () => {
+    it('returns the same responses as etcd', async () => {
       for (const call of [...calls, ...edgeCalls])
         if (call[0] in METHODS && typeof call[1] === 'object') await same(call);
     });
@@ -82,11 +82,11 @@ describe.runIf(isInstalled('etcd'))('the gRPC API of an embedded store', () => {
       ['KV/Put', { key: 'YQ==', value: Buffer.alloc(1_600_000).toString('base64') }],
       ['Lease/LeaseGrant', { TTL: '9000000001' }],
       ['Lease/LeaseRevoke', { ID: '404' }],
-    ])('refuses a call of %s with the status and the text of etcd', async (...call) => {
+    ])('rejects an invalid %s call with the same status and message as etcd', async (...call) => {
       expect(await same(call)).toBe(0);
     });
 
-    it('keeps leases alive as etcd does, with all 64 bits of their ids', async () => {
+    it("matches etcd's keepalive responses for full 64-bit lease ids", async () => {
       const ids = ['9223372036854775807', '-9223372036854775808', '9223372036854775806'];
       for (const ID of ids.slice(0, 2)) await same(['lease/grant', { ID, TTL: 600 }]);
       const renew = async (client: EtcdClient): Promise<unknown> => {
@@ -108,7 +108,7 @@ describe.runIf(isInstalled('etcd'))('the gRPC API of an embedded store', () => {
       { key: base64('é'), filters: [1], start_revision: 50 },
     ];
 
-    it(`answers as etcd does, and its watches get the same events (seed ${FIRST_SEED})`, async () => {
+    it(`returns the same responses and watch events as etcd (seed ${FIRST_SEED})`, async () => {
       const streams = clients.map((client) => client.open('Watch/Watch'));
       for (const watch of watches) {
         const [expected, found] = await Promise.all(streams.map(({ ask }) => ask({ create_request: watch })));
@@ -143,7 +143,7 @@ describe.runIf(isInstalled('etcd'))('the gRPC API of an embedded store', () => {
       expect(found).toEqual(expected);
     });
 
-    it(`answers as etcd does while revisions are compacted (seed ${FIRST_SEED})`, async () => {
+    it(`returns the same responses as etcd across compactions (seed ${FIRST_SEED})`, async () => {
       const requests = new RandomRequests(seededRandom(FIRST_SEED + 2));
       requests.revision = await same(['kv/put', { key: base64('a') }]);
       for (let left = budget(150, 2000); left > 0; left--)

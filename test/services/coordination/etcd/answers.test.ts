@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { connectEtcd, type EtcdOptions, type Fetch } from '../../../../src/entries/coordination/etcd.js';
 import { refusedWatchError } from '../../../../src/services/coordination/etcd/responses.js';
 
-/** What a program gets when the server answers so. */
+/** Returns the error from `connectEtcd` when the server responds with `status` and `body`. */
 async function errorOf(status: number, body: string, options: EtcdOptions = {}): Promise<unknown> {
   const fetch = async (): Promise<Response> => new Response(body, { status });
   return connectEtcd({ fetch, ...options }).catch((error: unknown) => error);
@@ -10,42 +10,42 @@ async function errorOf(status: number, body: string, options: EtcdOptions = {}):
 
 describe('a server that is not etcd', () => {
   it.each([
-    ['a page', 200, '<html></html>'],
-    ['a missing page', 404, '404 page not found'],
-    ['a server with TLS', 400, 'Client sent an HTTP request to an HTTPS server.'],
-    ['other JSON', 200, '{"kvs":[]}'],
+    ['an HTML page', 200, '<html></html>'],
+    ['a 404 page', 404, '404 page not found'],
+    ['a TLS-required error', 400, 'Client sent an HTTP request to an HTTPS server.'],
+    ['JSON without a header', 200, '{"kvs":[]}'],
     ['a number', 200, '5'],
     ['null', 200, 'null'],
-    ['fields of other types', 200, '{"header":{"revision":"x"},"kvs":5}'],
+    ['fields of the wrong type', 200, '{"header":{"revision":"x"},"kvs":5}'],
     ['a header that is null', 200, '{"header":null}'],
-  ])('is named: %s', async (_, status, body) => {
+  ])('causes a `wrong-server` error that includes the URL when it returns %s', async (_, status, body) => {
     const error = await errorOf(status, body);
     expect(error).toMatchObject({ code: 'wrong-server', outcome: 'failed' });
     expect((error as Error).message).toContain('http://127.0.0.1:2379/v3/kv/range');
   });
 
-  /** As `fetch` of Node.js, where port 22 speaks SSH, and all others are etcd. */
+  /** Mimics Node.js `fetch`, with SSH on port 22 and etcd on all other ports. */
   const fetch: Fetch = async (url) => {
     if (!url.includes(':22/')) return Response.json({ header: { revision: '1' } });
     throw new TypeError('fetch failed', { cause: { code: 'HPE_INVALID_CONSTANT' } });
   };
 
-  it('has its words in the error', async () => {
+  it('has its response body quoted in the error message', async () => {
     expect(await errorOf(400, 'not\nhere')).toMatchObject({ message: expect.stringContaining('400: not here') });
   });
 
-  it('is named when it does not speak HTTP', async () => {
+  it('causes a `wrong-server` error that includes the URL when it does not speak HTTP', async () => {
     const refused = { code: 'wrong-server', message: expect.stringContaining('http://127.0.0.1:22 ') };
     await expect(connectEtcd({ endpoints: '127.0.0.1:22', fetch })).rejects.toMatchObject(refused);
   });
 
-  it('is passed over when it does not speak HTTP, and there is another one', async () => {
+  it('is skipped for the next endpoint when it does not speak HTTP', async () => {
     await using store = await connectEtcd({ endpoints: ['127.0.0.1:22', '127.0.0.1:2379'], fetch });
     expect(await store.get('a')).toBeNull();
   });
 });
 
-describe('an error of etcd', () => {
+describe('an etcd error response', () => {
   const failure = (code: number, message: string): string => JSON.stringify({ error: message, message, code });
 
   it.each([
@@ -54,12 +54,12 @@ describe('an error of etcd', () => {
     ['no leader', 503, failure(14, 'etcdserver: no leader'), 'unavailable', 'unknown'],
     ['no space', 429, failure(8, 'etcdserver: mvcc: database space exceeded'), 'unavailable', 'failed'],
     ['a large request', 400, failure(3, 'etcdserver: request is too large'), 'too-large', 'failed'],
-    ['a proxy without servers', 502, '<html></html>', 'unavailable', 'unknown'],
-    ['a proxy that limits the rate', 429, 'slow down', 'unavailable', 'failed'],
-    ['a proxy that wants a login', 401, '<html></html>', 'unauthorized', 'failed'],
-    ['a proxy that limits the size', 413, '', 'too-large', 'failed'],
-    ['a proxy that waited for the request', 408, '', 'unavailable', 'failed'],
-    ['a certificate with a name', 400, 'CommonName of client', 'unauthorized', 'failed'],
+    ['a proxy without upstream servers', 502, '<html></html>', 'unavailable', 'unknown'],
+    ["a proxy's rate limit", 429, 'slow down', 'unavailable', 'failed'],
+    ['a proxy that requires a login', 401, '<html></html>', 'unauthorized', 'failed'],
+    ["a proxy's size limit", 413, '', 'too-large', 'failed'],
+    ["a proxy's request timeout", 408, '', 'unavailable', 'failed'],
+    ['a client certificate with a CommonName', 400, 'CommonName of client', 'unauthorized', 'failed'],
     ['a missing lease', 404, failure(5, 'requested lease not found'), 'session-lost', 'failed'],
     ['a large message', 429, failure(8, 'message larger than max'), 'too-large', 'failed'],
     ['an invalid request', 400, failure(3, 'too many operations'), 'not-supported', 'failed'],
@@ -71,14 +71,20 @@ describe('an error of etcd', () => {
       'unavailable',
       'failed',
     ],
-    ['the form of etcd 3.7', 403, '{"code":7,"message":"permission denied","details":[]}', 'unauthorized', 'failed'],
-    ['the form of streams', 503, '{"error":{"grpc_code":14,"message":"no leader"}}', 'unavailable', 'unknown'],
-  ])('has a code and an outcome: %s', async (_, status, body, code, outcome) => {
+    [
+      'the error format of etcd 3.7',
+      403,
+      '{"code":7,"message":"permission denied","details":[]}',
+      'unauthorized',
+      'failed',
+    ],
+    ['the error format of streams', 503, '{"error":{"grpc_code":14,"message":"no leader"}}', 'unavailable', 'unknown'],
+  ])('maps to an error code and an outcome: %s', async (_, status, body, code, outcome) => {
     expect(await errorOf(status, body)).toMatchObject({ code, outcome });
   });
 });
 
-describe('options of connectEtcd', () => {
+describe('connectEtcd', () => {
   it.each([
     ['endpoints', { endpoints: [] }],
     ['endpoints', { endpoints: 'http://user:password@server' }],
@@ -90,11 +96,11 @@ describe('options of connectEtcd', () => {
     ['callTimeoutMs', { callTimeoutMs: 0 }],
     ['fetch', { fetch: 'fetch' }],
     ['clock', { clock: {} }],
-  ])('are checked: %s', async (option, options) => {
+  ])('rejects an invalid %s option', async (option, options) => {
     expect(await errorOf(200, '{}', options as EtcdOptions)).toMatchObject({ code: 'invalid-option', option });
   });
 
-  it('may leave out http://, and may end with a slash', async () => {
+  it('accepts endpoints without `http://` or with a trailing slash', async () => {
     const urls: string[] = [];
     const fetch = async (url: string): Promise<Response> => {
       urls.push(url);
@@ -105,7 +111,7 @@ describe('options of connectEtcd', () => {
   });
 });
 
-it('a listing of many entries comes in pages, all as of the same revision', async () => {
+it('a large listing is read in pages, all at the same revision', async () => {
   const asked: { readonly key: string; readonly revision: string }[] = [];
   const fetch: Fetch = async (_, { body }) => {
     const { key, revision, limit } = JSON.parse(body as string);
@@ -137,14 +143,14 @@ describe('when etcd is replaced', () => {
     return { header, reported, store };
   }
 
-  it('the store takes the id of the new cluster', async () => {
+  it('the store adopts the new cluster id', async () => {
     const { header, store } = await open();
     header.cluster_id = '2';
     await store.get('a');
     expect(store.cluster).toBe('2');
   });
 
-  it('the store reports that revisions went back, also under the same id', async () => {
+  it('the store reports a revision rollback, even if the cluster id is unchanged', async () => {
     const { header, reported, store } = await open();
     header.revision = '3';
     await store.get('a');
@@ -152,7 +158,7 @@ describe('when etcd is replaced', () => {
   });
 });
 
-it('a watch that etcd refuses has the code of its reason', () => {
+it("`refusedWatchError` derives the error code from etcd's cancel reason", () => {
   expect(refusedWatchError('rpc error: code = PermissionDenied desc = denied').code).toBe('unauthorized');
   expect(refusedWatchError('no leader').code).toBe('unavailable');
 });

@@ -5,7 +5,7 @@ import { VirtualTime } from '../../../support/virtual-time.js';
 
 const header = { revision: '9' };
 
-/** A store with a user. `tokens` has the token of each request but logins. */
+/** Opens a store with a username and password. `tokens` records the token of every request except logins. */
 async function open(refusedLogin?: object) {
   const time = new VirtualTime();
   const answer = vi.fn(async (): Promise<object> => ({ header }));
@@ -30,7 +30,7 @@ async function open(refusedLogin?: object) {
   return { time, store, answer, tokens, onError };
 }
 
-it('a client does not repeat a write of unknown outcome with a new token', async () => {
+it('a client does not log in again and retry a write whose outcome is unknown', async () => {
   const { store, answer, tokens } = await open();
   answer.mockResolvedValueOnce({ code: 14, message: 'request timed out' });
   await expect(store.put('a', '')).rejects.toMatchObject({ outcome: 'unknown' });
@@ -51,7 +51,7 @@ it('a client sends no token to a cluster without authentication', async () => {
   expect(tokens).toEqual([null]);
 });
 
-it('a client reports a loss once, though several answers show it', async () => {
+it('a client reports a rollback once, even if several responses reveal it', async () => {
   const { store, answer, onError } = await open();
   answer.mockResolvedValue({ header: { revision: '3' } });
   await Promise.all(['a', 'b', 'c'].map((key) => store.get(key)));

@@ -5,7 +5,7 @@ import { VirtualTime } from '../../../support/virtual-time.js';
 
 type Answer = (path: string) => readonly object[];
 
-/** A store with the prefix `é/`, on a mock that ends each stream after the lines of its answer. */
+/** Opens a store with the prefix `é/`, on a mock that sends the lines from `answer` and then ends the stream. */
 async function open(answer: Answer) {
   const time = new VirtualTime();
   const sent: Record<string, unknown[]> = {};
@@ -42,7 +42,7 @@ it('a read stays within the prefix, and is linearizable', async () => {
   expect(sent['kv/range']!.slice(-2)).toEqual([{ key: stored('k3') }, range]);
 });
 
-it('a session rounds its TTL up, counts on what etcd grants, and is lost by an answer without a TTL', async () => {
+it('a session rounds its TTL up, uses the granted TTL, and is lost when a renewal returns no TTL', async () => {
   const renewals = [{ TTL: '3' }, { TTL: '3' }];
   const ID = '9007199254740993';
   const { time, store, sent } = await open((path) => [
@@ -55,7 +55,7 @@ it('a session rounds its TTL up, counts on what etcd grants, and is lost by an a
 });
 
 describe('a watch whose stream ends', () => {
-  /** The first events. Reads find the last key of the streams so far, unless etcd `forgets` it. */
+  /** Returns the first `count` watch events. Reads return the most recently streamed key, unless `losesKey` is set. */
   async function watch(count: number, streams: object[][], forgets = false) {
     let kvs: object[] = [];
     let next: object[] = [];
@@ -74,7 +74,7 @@ describe('a watch whose stream ends', () => {
     return { seen, sent };
   }
 
-  it('goes on from its last event each time, and reports no event twice', async () => {
+  it('resumes from its last event without duplicates', async () => {
     const { seen, sent } = await watch(5, [
       [at(5), events(6, 7)],
       [at(20), events(7, 8)],
@@ -86,7 +86,7 @@ describe('a watch whose stream ends', () => {
     );
   });
 
-  it('goes on from a notice of progress, also after an error', async () => {
+  it('resumes from the last progress notification, even after an error', async () => {
     const { seen, sent } = await watch(2, [
       [at(5), { result: at(8) }, { code: 14, message: 'no leader' }],
       [at(20), events(9)],
@@ -105,9 +105,9 @@ describe('a watch whose stream ends', () => {
   it.each<[string, object[], boolean]>([
     ['has compacted its revision', [at(20), { canceled: true, compact_revision: '9' }], false],
     ['is at an earlier revision', [at(5)], false],
-    ['is another cluster', [{ header: { revision: '20', cluster_id: '2' } }], false],
-    ['has another history', [at(20)], true],
-  ])('lists again when etcd %s', async (_, lines, forgets) => {
+    ['has a different cluster id', [{ header: { revision: '20', cluster_id: '2' } }], false],
+    ['has a different history', [at(20)], true],
+  ])('resyncs when etcd %s', async (_, lines, forgets) => {
     const { seen } = await watch(
       3,
       [
@@ -134,7 +134,7 @@ describe('a write', () => {
     ['conflict', [4]],
     ['not-held', [6]],
     ['not-held', []],
-  ])('fails with %s if its lock has the revisions %j', async (code, lock) => {
+  ])('fails with %s when the guard key is found at revisions %j', async (code, lock) => {
     const { store, sent } = await open(() => [{ responses: [found(2), found(...lock)] }]);
     await expect(store.put('k', '', conditions)).rejects.toMatchObject({ code });
     await expect(store.delete('k', conditions)).rejects.toMatchObject({ code });
@@ -150,12 +150,12 @@ describe('a write', () => {
     [true, { succeeded: true, responses: [{ response_delete_range: { deleted: '1' } }] }],
     [false, { succeeded: true, responses: [{ response_delete_range: {} }] }],
     [false, { responses: [found(), found(4)] }],
-  ])('that deletes returns %s for %j', async (isDeleted, answer) => {
+  ])('`delete` returns %s for the response %j', async (isDeleted, answer) => {
     const { store } = await open(() => [answer]);
     expect(await store.delete('k', conditions)).toBe(isDeleted);
   });
 
-  it('to a queue reads the last place first, and takes a new one that ends with its session', async () => {
+  it('`enqueue` reads the last queue entry, then creates an entry bound to the session', async () => {
     const answer = { ID: '7', TTL: '9', succeeded: true, responses: [found(3)] };
     const { store, sent } = await open(() => [answer]);
     const session = await store.openSession();
@@ -171,20 +171,20 @@ describe('a write', () => {
     expect(sent['lease/revoke']).toEqual([{ ID: '7' }]);
   });
 
-  it('that fills etcd may have happened', async () => {
+  it("has outcome `unknown` when it exceeds etcd's space quota", async () => {
     const { store } = await open((path) => [path === 'kv/txn' ? { code: 8, message: 'database space exceeded' } : {}]);
     await expect(store.put('k', '')).rejects.toMatchObject({ outcome: 'unknown', cause: { code: 'store-full' } });
   });
 });
 
-it('the previous entry is the newest below a revision, and none is below the first', async () => {
+it('`previous` returns the newest entry before a revision, or null for revision 1', async () => {
   const { store, sent } = await open(() => [{ kvs: [pair(3)] }]);
   expect(await store.previous('k', 1n)).toBeNull();
   expect(await store.previous('k', 5n)).toMatchObject({ key: 'k3' });
   expect(sent['kv/range']!.at(-1)).toMatchObject({ max_mod_revision: '4', sort_target: 'MOD', sort_order: 'DESCEND' });
 });
 
-it('a listing ends at its limit, though etcd has more', async () => {
+it('a listing stops at its limit even if etcd has more entries', async () => {
   const { store } = await open(() => [{ kvs: [pair(3)], more: true }]);
   expect((await store.list('k', { limit: 3 })).entries).toHaveLength(3);
 });

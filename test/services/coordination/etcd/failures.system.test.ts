@@ -23,7 +23,7 @@ describe.runIf(isInstalled('etcd'))('a store on etcd', () => {
     await server.stop();
   });
 
-  /** Two clients of the same keys: one behind a network, the other beside it. */
+  /** Connects two clients under one prefix: `store` through a fault-injecting network, and `other` directly. */
   async function connect(options: EtcdOptions = {}) {
     const network = new Network();
     const common = { endpoints: url, prefix: `place-${++places}/` };
@@ -46,7 +46,7 @@ describe.runIf(isInstalled('etcd'))('a store on etcd', () => {
     expect((await fetch(`${url}/v3/kv/compaction`, { method: 'POST', body })).status).toBe(200);
   }
 
-  it('goes on with a watch that was cut, without a gap', async () => {
+  it('resumes an interrupted watch without missing events', async () => {
     const { network, store, other } = await connect();
     const follower = await follow(store);
     await other.put('a', '1');
@@ -61,7 +61,7 @@ describe.runIf(isInstalled('etcd'))('a store on etcd', () => {
     expect(typesOf(follower)).toEqual(['resync', 'put', 'put', 'delete', 'put']);
   });
 
-  it('lists again when changes were compacted during a cut, also a deletion at that very revision', async () => {
+  it('resyncs a watch that missed a deletion at exactly the compacted revision', async () => {
     const { network, store, other } = await connect();
     await other.put('a', '1');
     const follower = await follow(store);
@@ -74,7 +74,7 @@ describe.runIf(isInstalled('etcd'))('a store on etcd', () => {
     expect(typesOf(follower)).toEqual(['resync', 'resync']);
   });
 
-  it('lists again when etcd has lost its data', async () => {
+  it('resyncs a watch when etcd has lost its data', async () => {
     const empty = await startEtcd();
     try {
       let now = url;
@@ -92,7 +92,7 @@ describe.runIf(isInstalled('etcd'))('a store on etcd', () => {
     }
   });
 
-  it('opens the stream of a watch again after a minute, since a dead connection is silent', async () => {
+  it('reopens a watch stream every minute, since a dead connection raises no error', async () => {
     const minutes: (() => void)[] = [];
     const clock: Clock = {
       ...systemClock,
@@ -109,7 +109,7 @@ describe.runIf(isInstalled('etcd'))('a store on etcd', () => {
     expect(network.paths.filter((path) => path === '/v3/watch').length).toBe(minutes.length);
   });
 
-  it('does not repeat a write whose answer was lost, and says that its outcome is unknown', async () => {
+  it('does not retry a write whose response was lost, and reports an unknown outcome', async () => {
     const { network, store, other } = await connect({ endpoints: [url, `${url}/`] });
     network.onAnswer = () => {
       throw new TypeError('terminated');
@@ -119,7 +119,7 @@ describe.runIf(isInstalled('etcd'))('a store on etcd', () => {
     expect((await other.get('a'))?.text).toBe('1');
   });
 
-  it('asks the next server when the answer to a read was lost', async () => {
+  it('retries a read on the next server when the response is lost', async () => {
     const { network, store } = await connect({ endpoints: [url, `${url}/`] });
     let lost = 0;
     network.onAnswer = () => {
@@ -128,7 +128,7 @@ describe.runIf(isInstalled('etcd'))('a store on etcd', () => {
     expect(await store.get('a')).toBeNull();
   });
 
-  it('sends a write to the next server when one refuses connections', async () => {
+  it('sends a write to the next server when the first refuses connections', async () => {
     const asked: string[] = [];
     const fetch: Fetch = (to, init) => {
       asked.push(new URL(to).hostname);
@@ -140,7 +140,7 @@ describe.runIf(isInstalled('etcd'))('a store on etcd', () => {
     expect(asked).toEqual(['down', '127.0.0.1', '127.0.0.1']);
   });
 
-  it('passes over a server that gave no answer in time', async () => {
+  it('switches to the next server after a timeout', async () => {
     let isHung = false;
     const fetch: Fetch = (to, init) => {
       if (!isHung || !to.startsWith('http://127.0.0.1')) return globalThis.fetch(to.replace('next', '127.0.0.1'), init);
@@ -153,7 +153,7 @@ describe.runIf(isInstalled('etcd'))('a store on etcd', () => {
     await store.put('a', '2');
   });
 
-  it('takes its watches along when it passes over a server that is frozen', async () => {
+  it('moves its watches when it switches away from a frozen server', async () => {
     let isFrozen = false;
     const fetch: Fetch = async (to, init) => {
       if (!to.startsWith(`${url}/first`)) return globalThis.fetch(to, init);
@@ -166,7 +166,7 @@ describe.runIf(isInstalled('etcd'))('a store on etcd', () => {
     };
     const clock: Clock = {
       ...systemClock,
-      after: (ms, callback) => (ms === 60_000 ? () => {} : systemClock.after(ms, callback)), // no stream ends by its age
+      after: (ms, callback) => (ms === 60_000 ? () => {} : systemClock.after(ms, callback)), // disables the periodic reopening of streams
     };
     const { store, other } = await connect({ endpoints: [`${url}/first`, url], fetch, clock, callTimeoutMs: 1000 });
     const follower = await follow(store);
@@ -177,7 +177,7 @@ describe.runIf(isInstalled('etcd'))('a store on etcd', () => {
     expect(typesOf(follower)).toEqual(['resync', 'put']);
   });
 
-  it('needs one request for a free lock, and one to release it', async () => {
+  it('needs one request to acquire an uncontended lock, and one to release it', async () => {
     const { network, store } = await connect();
     const mutex = new Mutex(store, 'job');
     await mutex.run(() => {}); // opens the session
@@ -194,13 +194,13 @@ describe.runIf(isInstalled('etcd'))('a store on etcd', () => {
     expect(session.signal.reason).toMatchObject({ code: 'session-lost' });
   });
 
-  it('keeps values and sessions, and goes on with watches, when the server starts again', async () => {
+  it('keeps values, sessions and watches across a server restart', async () => {
     const { store, other } = await connect();
     const follower = await follow(store);
     const session = await store.openSession({ ttlMs: 5000 });
     await store.put('mine', '1', { session });
     await server.restart();
-    await other.put('b', '2').catch(() => other.put('b', '2')); // the first one may meet a connection that has ended
+    await other.put('b', '2').catch(() => other.put('b', '2')); // the first attempt may use a closed connection
     await follower.until(() => follower.state.has('b'), 'a change after the start');
     expect(typesOf(follower)).toEqual(['resync', 'put', 'put']);
     expect((await store.get('mine'))?.text).toBe('1');

@@ -14,7 +14,7 @@ const placeOn = (server: EtcdServer, options?: EtcdOptions) => ({
   remove: () => server.stop(),
 });
 
-/** The exposed client stays with the follower until it notices. */
+/** The exposed client keeps using the isolated follower until it detects the partition. */
 async function cutFollower() {
   const { members, ...cluster } = await startEtcdCluster();
   return {
@@ -52,7 +52,7 @@ async function operatorSettings() {
     const response = await fetch(url, init);
     if (!url.endsWith('/txn')) return response;
     const { header } = (await response.clone().json()) as { header?: { revision: string } };
-    await server.post('kv/compaction', { revision: header?.revision }).catch(() => {}); // another was first
+    await server.post('kv/compaction', { revision: header?.revision }).catch(() => {}); // a concurrent write has already compacted this revision
     return response;
   };
   return placeOn(server, { fetch: compacting });
@@ -79,7 +79,7 @@ describe.runIf(isInstalled('etcd'))('a store on etcd', { timeout: hasClusters ? 
   );
 
   it.each(['before', 'after'])(
-    'lists again after etcd was rebuilt with its old id; keys came %s the watch',
+    'resyncs after etcd is rebuilt with the same cluster id (keys written %s the watch began)',
     async (when) => {
       let server = await startEtcd();
       onTestFinished(() => server.stop());
@@ -102,7 +102,7 @@ describe.runIf(isInstalled('etcd'))('a store on etcd', { timeout: hasClusters ? 
     },
   );
 
-  it('does not call the write failed that fills the quota, and can still read and delete', async () => {
+  it('reports an unknown outcome for a write that exceeds the quota, and still reads and deletes', async () => {
     const server = await startEtcd({ args: ['--quota-backend-bytes', '200000'] });
     onTestFinished(() => server.stop());
     await using store = await openOn([server]);

@@ -17,13 +17,13 @@ describe.runIf(isInstalled('etcd'))('etcd with authentication', () => {
   });
   afterAll(() => server.stop());
 
-  it('refuses those without a user, with a wrong password, and without a role for the keys', async () => {
+  it('rejects a missing user, a wrong password, and a user without access to the prefix', async () => {
     for (const options of [{}, { ...user, password: 'wrong' }, { ...user, prefix: 'yours/' }]) {
       await expect(connectEtcd({ endpoints, ...options })).rejects.toMatchObject({ code: 'unauthorized' });
     }
   });
 
-  it('gets a new token when the old one has expired, also for watches', async () => {
+  it('gets a new token when the old token has expired, including for watches', async () => {
     let isExpired = false;
     const tokens = new Set<string>();
     const expiring: Fetch = (url, init) => {
@@ -44,8 +44,8 @@ describe.runIf(isInstalled('etcd'))('etcd with authentication', () => {
     await store.close();
   });
 
-  it('logs in again when the server was rebuilt, and waits with the old token', async () => {
-    for (let n = 0; n < 50; n++) await server.post('auth/authenticate', { name: 'app', password: 'secret' }); // a long log
+  it('logs in again when a rebuilt server hangs on the old token', async () => {
+    for (let n = 0; n < 50; n++) await server.post('auth/authenticate', { name: 'app', password: 'secret' }); // lengthens the Raft log
     await using store = await connectEtcd({ endpoints, ...user, callTimeoutMs: 1000, onError: () => {} });
     await server.stop();
     server = await startEtcd({ ports: server.ports });
@@ -61,7 +61,7 @@ describe.runIf(isInstalled('etcd'))('etcd with TLS and users', async () => {
   beforeAll(async () => enableUsers((server = await startEtcd({ tls: nameless }))));
   afterAll(() => server.stop());
 
-  it('is written by the command line, and watched', async () => {
+  it('delivers a write made by the CLI to a watch', async () => {
     await using store = await connectEtcd({ endpoints: server.url, tls: nameless, ...user });
     const events = store.watch('')[Symbol.asyncIterator]();
     await events.next();
@@ -69,7 +69,7 @@ describe.runIf(isInstalled('etcd'))('etcd with TLS and users', async () => {
     expect((await events.next()).value).toMatchObject({ entry: { key: 'greeting' } });
   });
 
-  it('says why it refuses a certificate with a common name', async () => {
+  it('explains why a client certificate with a common name is rejected', async () => {
     const connecting = connectEtcd({ endpoints: server.url, tls: await authority.identity('app'), ...user });
     await expect(connecting).rejects.toMatchObject({ code: 'unauthorized' });
     await expect(connecting).rejects.toThrow(/CommonName.*without a common name/);

@@ -17,19 +17,19 @@ function open() {
   return { read, watched: { client: { read } as never, keys: new Keys(''), prefix: '' } };
 }
 
-it('the first witness notices another count, and another newest entry', async () => {
+it('the initial checkpoint detects a different key count or newest entry', async () => {
   const { isSame } = await readCheckpoint(open().watched, signal);
   const others = ['key', 'value', 'mod_revision'].map((field) => ({ ...first, kvs: [{ ...newest, [field]: '8' }] }));
   expect([first, { ...first, count: '2' }, ...others].filter(isSame)).toEqual([first]);
 });
 
-it('the witness of a put notices another value at its revision', () => {
+it('the checkpoint of a put detects a different value at the same revision', () => {
   const { watched } = open();
   const { isSame } = checkpointOf(watched, { type: 'put', entry: watched.keys.entry(newest) });
   expect([first, { header, kvs: [{ ...newest, value: btoa('w') }] }].map(isSame)).toEqual([true, false]);
 });
 
-it('the witness of a deletion is the key just before it', () => {
+it('the checkpoint of a deletion verifies that the key existed at the previous revision', () => {
   const { range, isSame } = checkpointOf(open().watched, { type: 'delete', key: 'a', revision: 8n });
   expect(range).toEqual({ key: newest.key, revision: '7' });
   expect([first, { header }].map(isSame)).toEqual([true, false]);
@@ -39,7 +39,7 @@ it.each([
   ['has been compacted', { range: { revision: '9' } }],
   ['is a future revision', { code: 'went-back' }],
   ['no leader', { code: 'unavailable' }],
-])('a confirmation that meets "%s" ends with %j', async (message, result) => {
+])('`verifyCheckpoint` handles the etcd error "%s" with the result %j', async (message, result) => {
   const { watched, read } = open();
   read.mockImplementationOnce(async () =>
     readAnswer(JSON.stringify({ code: 11, message }), 400, '', () => expect.unreachable()),

@@ -12,12 +12,12 @@ async function checkLock(seeds: readonly number[], makeLock: LockMaker): Promise
   }
 }
 
-/** Processes that write to a document under a mutex. */
+/** Checks histories in which processes write to a document under a mutex. */
 export function checkMutex(seeds: readonly number[]): Promise<void> {
   return checkLock(seeds, (store, ttlMs) => new Mutex(store, 'document', { ttlMs }));
 }
 
-/** Processes that read a document twice, or write to it. */
+/** Checks histories in which processes read a document twice, or write to it, under a read-write lock. */
 export function checkReadWriteLock(seeds: readonly number[]): Promise<void> {
   return checkLock(seeds, (store, ttlMs) => {
     const { read, write } = new ReadWriteLock(store, 'document', { ttlMs });
@@ -25,7 +25,7 @@ export function checkReadWriteLock(seeds: readonly number[]): Promise<void> {
   });
 }
 
-/** Processes that share two permits. */
+/** Checks histories in which processes share a semaphore with two permits. */
 export async function checkSemaphore(seeds: readonly number[]): Promise<void> {
   let most = 0;
   for (const seed of seeds) {
@@ -36,7 +36,7 @@ export async function checkSemaphore(seeds: readonly number[]): Promise<void> {
   expect(most).toBe(2);
 }
 
-/** Resolves with how many had a permit at the same time, and who never got one. */
+/** Resolves with the peak number of permits held at once, and the processes that never finished. */
 async function sharePermits(seed: number): Promise<{ readonly held: number; readonly stuck: readonly string[] }> {
   const world = new World(seed);
   const permits = new Set<Parameters<World['isHeld']>[0]>();

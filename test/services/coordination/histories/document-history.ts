@@ -3,40 +3,40 @@ import type { CoordinationStore, Grant } from '../../../../src/entries/coordinat
 import { SharedDocument } from './document.js';
 import { TTL_MS, World, type Place } from './world.js';
 
-/** What an owner has: a grant, or as much of it as another lock gives. */
+/** A `Grant`, or the subset of it that another lock implementation provides. */
 export type Held = Pick<Grant, 'release'> & Partial<Grant>;
 
-/** The lock of a document, as one process has it. */
+/** One process's handle to the document's lock. */
 export interface DocumentLock {
   lock(): Promise<Held>;
-  /** For those that only read. */
+  /** Acquires the lock in shared mode. */
   lockToRead?(): Promise<Held>;
 }
 
-/** Makes the lock of a process. */
+/** Creates the lock handle for a process. */
 export type LockMaker = (store: CoordinationStore, ttlMs: number) => DocumentLock;
 
-/** What is wrong with a history: nothing in a good one. */
+/** The violations found in a history. All lists are empty if the lock is correct. */
 export interface Verdict {
-  /** Writes to the document that replaced what their writer had not seen. */
+  /** Writes that overwrote a version that the writer had not read. */
   readonly lostUpdates: readonly string[];
   /** Readers that saw the document change while they had it locked. */
   readonly tornReads: readonly string[];
-  /** Owners that looked at a good clock, and believed to have what others had. */
+  /** Owners with a correct clock that still believed they held the lock after another process acquired it. */
   readonly twoOwners: readonly string[];
   /** Owners that the document refused while they held the lock. */
   readonly refusedOwners: readonly string[];
-  /** Processes that never got the lock, though all faults were over. */
+  /** Processes that never got the lock, even after all faults ended. */
   readonly stuck: readonly string[];
 }
 
-/** Processes that take turns at a document, and never ask whether they still hold its lock. */
+/** Simulates processes that take turns using a document, without checking that they still hold its lock. */
 class DocumentHistory {
   readonly #world: World;
   readonly #makeLock: LockMaker;
   readonly #document = new SharedDocument();
   readonly #wrong = { tornReads: [] as string[], twoOwners: [] as string[], refusedOwners: [] as string[] };
-  /** The highest token that a process has got for itself alone. */
+  /** The highest token of any exclusive grant so far. */
   #lastOwner = 0n;
 
   constructor(seed: number, makeLock: LockMaker) {
@@ -60,7 +60,7 @@ class DocumentHistory {
     try {
       await this.#use(held, isReader, place);
     } finally {
-      await held.release().catch(() => {}); // other locks than ours may give up
+      await held.release().catch(() => {}); // `release` may reject in other lock implementations
     }
   }
 
@@ -89,7 +89,7 @@ class DocumentHistory {
   }
 }
 
-/** Runs a history that depends on nothing but its seed. */
+/** Runs a history that is fully determined by `seed`. */
 export function runHistory(seed: number, makeLock: LockMaker): Promise<Verdict> {
   return new DocumentHistory(seed, makeLock).run();
 }

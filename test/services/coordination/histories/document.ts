@@ -1,27 +1,27 @@
 import { Fence, type Fenced } from '../../../../src/entries/coordination.js';
 
 /**
- * What a lock protects. Each owner reads it, thinks, and writes back what it made of that, so a write that replaces another one which its
- * writer has not seen is the damage that the lock is there to prevent.
+ * The resource that the lock protects. Each owner performs a read-modify-write, so a broken lock shows up as a lost
+ * update.
  */
 export class SharedDocument {
-  /** What was written over without having been read. */
+  /** Describes each write that overwrote a version that its writer had not read. */
   readonly lostUpdates: string[] = [];
   #version = 0;
   readonly #fence = new Fence();
 
-  /** How often it was written. */
+  /** The number of writes so far. */
   get version(): number {
     return this.#version;
   }
 
-  /** @param lock - what the request says of its lock; `null` from owners that have no token */
+  /** @param lock - the request's fencing token, or `null` if the owner has none */
   read(lock: Fenced | null): number {
     if (lock !== null) this.#fence.check(lock);
     return this.#version;
   }
 
-  /** @param seen - the version that the new one is made of */
+  /** @param seen - the version that this write is based on */
   write(seen: number, lock: Fenced | null): void {
     if (lock !== null) this.#fence.check(lock);
     if (seen !== this.#version) this.lostUpdates.push(`a write made of version ${seen} replaced ${this.#version}`);

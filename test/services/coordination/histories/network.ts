@@ -7,14 +7,14 @@ import type { SimulatedProcess } from '../simulated-process.js';
 /** How long a process waits for an answer. */
 const TIMEOUT_MS = 300;
 
-/** How often requests and answers are lost, or are late. */
+/** The probabilities that a message is lost or delayed. */
 export interface Weather {
   readonly lost: number;
-  /** These may arrive long after their sender has given them up. */
+  /** Late messages may arrive long after the sender has timed out. */
   readonly late: number;
 }
 
-/** What is between a process and the others: requests and answers take time, and can be lost. */
+/** The simulated network of one process. Requests and responses are delayed, and may be lost. */
 export class Network {
   readonly #world: VirtualClock;
   readonly #process: SimulatedProcess;
@@ -28,7 +28,7 @@ export class Network {
     this.#weather = weather;
   }
 
-  /** Asks for something that is done elsewhere. */
+  /** Runs `request` as a remote call over this network. */
   ask<Result>(request: () => Result | Promise<Result>, signal?: AbortSignal): Promise<Result> {
     return new Promise((resolve, reject) => {
       const unwatch = signal === undefined ? () => {} : onAbort(signal, () => reject(signal.reason as Error));
@@ -59,7 +59,7 @@ export class Network {
     this.#world.after(delayMs, arrive);
   }
 
-  /** An engine as this process reaches it. */
+  /** Wraps an engine so that its calls go through this network. */
   reach(engine: StoreEngine): StoreEngine {
     const { name, caps } = engine;
     return {
@@ -80,7 +80,7 @@ export class Network {
     };
   }
 
-  /** Changes come in order. A lost one ends the subscription, as it ends a connection. */
+  /** Delivers changes in order. A lost change ends the subscription, as a broken connection would. */
   async #subscribe(
     engine: StoreEngine,
     prefix: string,

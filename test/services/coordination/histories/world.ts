@@ -7,32 +7,35 @@ import { MemoryEngine } from '../../../../src/services/coordination/memory-engin
 import { SimulatedProcess } from '../simulated-process.js';
 import { Network, type Weather } from './network.js';
 
-/** What a process of a history has. */
+/** The resources of one simulated process. */
 export interface Place {
   readonly name: string;
   readonly store: CoordinationStore;
-  /** Its clock. */
+  /** The process's own clock. */
   readonly clock: SimulatedProcess;
-  /** Its way to what is not in the store. */
+  /** Carries requests to resources outside the store. */
   readonly network: Network;
 }
 
-/** Of all sessions. */
+/** The TTL of every session. */
 export const TTL_MS = 1000;
 
-/** Faults begin no later. */
+/** No new faults start after this time. */
 const CALM_AFTER_MS = 10_000;
-/** Who is not done by then never will be. */
+/** A process that has not finished by this time counts as stuck. */
 const MOST_MS = 90_000;
 const CALM: Weather = { lost: 0, late: 0 };
 
 /**
- * Processes that share a store, and what goes wrong between them: requests and answers are lost or late, processes are paused and cut off,
- * and their clocks run too fast or too slowly, jump and stand. All of it depends on a seed alone.
+ * Simulates processes that share a store, and injects faults: lost and late messages, process pauses, partitions, and
+ * clocks that drift, jump or stop. The seed fully determines a run.
  */
 export class World {
   readonly random: () => number;
-  /** Whether clocks do more than run a little too fast or too slowly: then an owner can believe that it has what it has lost. */
+  /**
+   * Whether clocks also jump and stop, rather than only drift. If so, an owner may believe it holds a lock that it has
+   * lost.
+   */
   readonly hasBadClocks: boolean;
   readonly #clock = new VirtualClock();
   readonly #engine = new MemoryEngine(this.#clock);
@@ -45,7 +48,7 @@ export class World {
     this.hasBadClocks = this.random() < 0.5;
   }
 
-  /** Starts a process that does something again and again, until it has succeeded so many times. */
+  /** Starts a process that repeats `work` until it has succeeded `times` times. */
   start(name: string, times: number, work: (place: Place) => Promise<void>): void {
     const clock = new SimulatedProcess(this.#clock, 0.992 + this.random() * 0.016);
     const weather = (): Weather => (this.#clock.now() < CALM_AFTER_MS ? this.#weather : CALM);
@@ -69,7 +72,7 @@ export class World {
     this.#working.delete(place.name);
   }
 
-  /** Lets one fault after another happen to a process. */
+  /** Injects random faults into a process, one at a time. */
   async #trouble(process: SimulatedProcess): Promise<void> {
     const faults = [
       [() => process.pause(), () => process.resume()],
@@ -87,14 +90,14 @@ export class World {
     }
   }
 
-  /** Lets time pass until all are done. Resolves with those that never are, though all faults are over. */
+  /** Advances time until all processes finish or the deadline passes. Resolves with the names of stuck processes. */
   async run(): Promise<string[]> {
     while (this.#working.size > 0 && this.#clock.now() < MOST_MS) await this.#clock.run(500);
-    await new Promise(setImmediate); // what weak references point to stays in memory until then
+    await new Promise(setImmediate); // WeakRef targets cannot be collected until the event loop turns
     return [...this.#working];
   }
 
-  /** Whether an owner can be sure to hold a lock: never by a clock that jumps or stands. */
+  /** Whether the owner can be certain that it holds the lock. Always false if clocks can jump or stop. */
   isHeld(grant: Pick<Grant, 'requireHeld'>): boolean {
     if (this.hasBadClocks) return false;
     try {

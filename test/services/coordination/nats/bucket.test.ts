@@ -16,7 +16,7 @@ it.each([
   ['2.9.20', null],
   ['2.9.21', 8],
   ['2.10.1', 8],
-])('a cluster of version %s finds a lost race by a message id only if it must', async (version, sequence) => {
+])('uses a message id to detect a lost race only if cluster version %s needs it', async (version, sequence) => {
   const publish = async (_subject: string, _data: string, { msgID }: { msgID?: string }) => ({
     seq: 8,
     duplicate: msgID === 'after 7',
@@ -25,14 +25,14 @@ it.each([
   expect(await bucket.write(signal, 'k', '', { expected: 7 })).toBe(sequence);
 });
 
-it('a bucket that another client creates at the same time is checked, too', async () => {
+it('validates a bucket that another client created concurrently', async () => {
   const answer = (code: number): Error => Object.assign(new Error('refused'), { code });
   const info = vi.fn(async () => ({ config: { subjects: [] } })).mockRejectedValueOnce(answer(10_059));
   const bucket = bucketOn({ manager: { streams: { info, add: () => Promise.reject(answer(10_058)) } } });
   await expect(bucket.open(signal)).rejects.toMatchObject({ code: 'not-supported' });
 });
 
-it('a purge spares later values of its key, and is not tried where it is denied', async () => {
+it('a purge keeps newer values of the key, and is skipped when `deny_purge` is set', async () => {
   const purge = vi.fn(async () => ({ purged: 0 }));
   const bucket = bucketOn({ manager: { streams: { purge } } });
   for (const deny_purge of [false, true]) {
@@ -42,7 +42,7 @@ it('a purge spares later values of its key, and is not tried where it is denied'
   expect(purge.mock.calls).toEqual([['KV_b', { filter: '$KV.b.k', seq: 8 }]]);
 });
 
-it('the known first keys take in no key from beyond their end', async () => {
+it('`FirstKeysCache` ignores new keys that sort after its last cached key', async () => {
   const news = ['a', 'z', 'c'];
   const next = async (_signal: unknown, _filter: string, sequence: number) => ({ key: news[sequence - 1], sequence });
   const heads = new FirstKeysCache({ next } as never, async () => ({ last: 3, keys: ['new'] }) as never);
@@ -52,7 +52,7 @@ it('the known first keys take in no key from beyond their end', async () => {
   expect((await heads.first(signal, '', false)).keys).toEqual(['new']);
 });
 
-it('answers out of order are no loss of data, and do not hide one', async () => {
+it('out-of-order write responses neither count as data loss nor hide a real loss', async () => {
   const onLoss = vi.fn();
   const bucket = { state: () => Promise.reject(new Error('away')) };
   const origin = new BucketIdentity({ bucket, onLoss, report: () => {} } as never);
@@ -65,21 +65,21 @@ it('answers out of order are no loss of data, and do not hide one', async () => 
 it.each([
   [100, ['qb']],
   [101, ['qc']],
-])('the first keys after %i writes outside their prefix are %j', async (last, keys) => {
+])('after %i writes outside the prefix, `FirstKeysCache` returns %j', async (last, keys) => {
   const next = async (_signal: unknown, _filter: string, sequence: number) => ({ key: 'a', sequence });
   const heads = new FirstKeysCache({ next } as never, async () => ({ last, keys: ['qc'] }) as never);
   heads.remember('q', { keys: ['qb'], isAll: false, last: 0 }, new Set());
   expect((await heads.first(signal, 'q', false)).keys).toEqual(keys);
 });
 
-it('the first keys are remembered for the last 64 prefixes', async () => {
+it('`FirstKeysCache` keeps the 64 most recent prefixes', async () => {
   const heads = new FirstKeysCache({} as never, async () => ({ last: 0, keys: [] }) as never);
   for (let n = 0; n <= 64; n++) heads.remember(`${n}/`, { keys: [`${n}/a`], isAll: false, last: 0 }, new Set());
   expect((await heads.first(signal, '0/', false)).keys).toEqual([]);
   expect((await heads.first(signal, '1/', false)).keys).toEqual(['1/a']);
 });
 
-it('the removal of a message that is gone is not a failure', async () => {
+it('removing a message that no longer exists returns false instead of throwing', async () => {
   const deleteMessage = vi
     .fn()
     .mockRejectedValueOnce(new Error('no message found'))
@@ -101,7 +101,7 @@ describe('a bucket whose consumers cannot be read', () => {
   }
 
   it.each(['unauthorized', 'not-supported'])(
-    'tells a loss from an old leader by its creation time: %s',
+    'uses its creation time to distinguish data loss from a stale leader (%s)',
     async (code) => {
       const { origin, onLoss, read } = open(code);
       await Promise.all([read('1', 0), origin.write(signal, async () => 5)]);
@@ -112,7 +112,7 @@ describe('a bucket whose consumers cannot be read', () => {
     },
   );
 
-  it('is not used if the reason is an outage', async () => {
+  it('fails the read if the consumers are unreadable because of an outage', async () => {
     await expect(open('unavailable').read('1', 0)).rejects.toThrow('refused');
   });
 });

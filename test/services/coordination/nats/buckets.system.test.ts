@@ -8,7 +8,7 @@ import { startNatsWith } from '../../../support/servers/nats.js';
 import { until } from '../../../support/until.js';
 import { renewalClock } from '../renewal-clock.js';
 
-describe.runIf(isInstalled('nats'))('a store whose buckets an operator manages', () => {
+describe.runIf(isInstalled('nats'))('a NATS store with operator-managed buckets', () => {
   let servers: string;
   let streams: StreamAPI;
   beforeAll(async () => {
@@ -23,7 +23,7 @@ describe.runIf(isInstalled('nats'))('a store whose buckets an operator manages',
   const create = (name: string, more: Partial<StreamConfig>) =>
     streams.add({ name: `KV_${name}`, subjects: [`$KV.${name}.>`], max_msgs_per_subject: 1, discard: 'new', ...more });
 
-  it('loses its locks when only the bucket of entries is deleted', async () => {
+  it('loses its locks when only the entries bucket is deleted', async () => {
     const { clock, ttlMs, renew } = renewalClock();
     const errors: unknown[] = [];
     await using store = await open('deleted', { clock, onError: (error) => void errors.push(error) });
@@ -33,7 +33,7 @@ describe.runIf(isInstalled('nats'))('a store whose buckets an operator manages',
     expect(errors[0]).toMatchObject({ code: 'went-back' });
   });
 
-  it('warns once of a bucket of sessions in memory', async () => {
+  it('warns once if a session bucket uses memory storage', async () => {
     await create('memory_sessions_600', { storage: 'memory', max_age: 600e9 });
     const warnings: string[] = [];
     await using store = await open('memory', { log: (_, message) => void warnings.push(message) });

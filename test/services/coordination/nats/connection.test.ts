@@ -8,7 +8,7 @@ import { loginOf } from '../../../../src/services/coordination/nats/login.js';
 
 const { signal } = new AbortController();
 
-/** A link on a mock of the driver. */
+/** Creates a `NatsLink` on a mock driver. */
 function open(info: object = { cluster: 'east' }) {
   const clock = new VirtualClock();
   let next = deferred<object>();
@@ -35,8 +35,8 @@ function open(info: object = { cluster: 'east' }) {
   return { ...options, connection, link, emit, write };
 }
 
-describe('a link', () => {
-  it('fails the calls under way at each disconnect, and holds new ones until it is back', async () => {
+describe('NatsLink', () => {
+  it('fails in-flight calls on each disconnect, and queues new calls until it reconnects', async () => {
     const { emit, write, onReconnect } = open();
     const action = vi.fn(async () => {});
     for (let times = 0; times < 3; times++) {
@@ -52,7 +52,7 @@ describe('a link', () => {
     expect(onReconnect).toHaveBeenCalledTimes(3);
   });
 
-  it('fails calls at once while the server refuses it, but not in the next outage', async () => {
+  it('fails fast while the server rejects the connection, but queues calls in a later outage', async () => {
     const { emit, write } = open();
     for (const type of ['disconnect', 'error']) await emit(type);
     expect(await write()).toMatchObject({ code: 'unavailable', outcome: 'failed' });
@@ -62,14 +62,14 @@ describe('a link', () => {
     expect(await held).toBeUndefined();
   });
 
-  it('sends nothing for a call that was given up', async () => {
+  it('sends nothing for a call that is already aborted', async () => {
     expect(await open().write(undefined, AbortSignal.abort('late'))).toBe('late');
   });
 
   it.each([
-    ['leaves a server that is silent until a timeout', new TimeoutError('it', 1), false, 1],
-    ['stays with a server that answers other calls', new TimeoutError('it', 1), true, 0],
-    ['stays when a caller gives up', new Error('given up'), false, 0],
+    ['reconnects when a call times out and the server has sent nothing', new TimeoutError('it', 1), false, 1],
+    ['does not reconnect after a timeout if the server answers other calls', new TimeoutError('it', 1), true, 0],
+    ['does not reconnect when the caller aborts', new Error('given up'), false, 0],
   ])('%s', async (_, reason, answers, times) => {
     const { write, connection } = open();
     const call = new AbortController();
@@ -83,7 +83,7 @@ describe('a link', () => {
   it.each([
     [{ cluster: 'east' }, 1],
     [{}, 0],
-  ])('leaves a server after two seconds without a leader, if it is in a cluster: %j', async (info, times) => {
+  ])('reconnects after two seconds without a leader, but only in a cluster: %j', async (info, times) => {
     const { write, connection, clock } = open(info);
     const miss = () => write(() => Promise.reject(Object.assign(new Error('no leader'), { code: 10_008 })));
     await miss();
@@ -96,7 +96,7 @@ describe('a link', () => {
     expect(connection.reconnect).toHaveBeenCalledTimes(times);
   });
 
-  it('sends no hints from their refusal until it reconnects', async () => {
+  it('stops publishing hints once they are denied, until it reconnects', async () => {
     const { link, emit, connection, report } = open();
     for (const subject of ['other', 'hints']) {
       await emit('error', { operation: 'publish', subject });
@@ -111,7 +111,7 @@ describe('a link', () => {
     expect(report).toHaveBeenCalledOnce();
   });
 
-  it('subscribes again only after a refusal and a reconnect', async () => {
+  it('resubscribes only after a denied subscription followed by a reconnect', async () => {
     const { link, emit, connection } = open();
     const counts = [];
     for (const type of ['ping', 'reconnect', 'error', 'reconnect']) {
@@ -122,14 +122,14 @@ describe('a link', () => {
     expect(counts).toEqual([1, 1, 1, 2]);
   });
 
-  it('leaves no socket open', async () => {
+  it('discards the socket after closing the connection', async () => {
     const { link, connection } = open();
     await link.close();
     expect(connection.close).toHaveBeenCalledBefore(connection.protocol.transport.discard);
   });
 });
 
-describe('the driver', () => {
+describe('the NATS driver', () => {
   async function optionsFor(...servers: string[]) {
     const connect = vi.fn(
       async (_: { tls: { checkServerIdentity(name: string, certificate: object): unknown } }) => {},
@@ -144,7 +144,7 @@ describe('the driver', () => {
     return connect.mock.calls[0]![0];
   }
 
-  it('gets all servers, the login and TLS, and never stops reconnecting', async () => {
+  it('is configured with all servers, credentials, TLS and unlimited reconnects', async () => {
     expect(await optionsFor('a', 'b')).toMatchObject({
       servers: ['a', 'b'],
       user: 'ann',
@@ -162,13 +162,16 @@ describe('the driver', () => {
     ['localhost', 'IP Address:192.0.2.3', false],
     ['localhost', 'DNS:localhost', false],
     ['other', 'IP Address:192.0.2.2', false],
-  ])('trusts a server that it calls %s with a certificate for %s: %s', async (name, subjectaltname, isTrusted) => {
-    const { tls } = await optionsFor('a', 'tls://192.0.2.2:4222');
-    expect(tls.checkServerIdentity(name, { subject: {}, subjectaltname }) === undefined).toBe(isTrusted);
-    expect(tls).toMatchObject({ ca: 'ours' });
-  });
+  ])(
+    'checks the server name %s against a certificate for %s (trusted: %s)',
+    async (name, subjectaltname, isTrusted) => {
+      const { tls } = await optionsFor('a', 'tls://192.0.2.2:4222');
+      expect(tls.checkServerIdentity(name, { subject: {}, subjectaltname }) === undefined).toBe(isTrusted);
+      expect(tls).toMatchObject({ ca: 'ours' });
+    },
+  );
 
-  it('gets credentials with plain line ends, and a seed without any', () => {
+  it('receives credentials with LF line endings, and a seed without a trailing newline', () => {
     const read = (bytes: Uint8Array) => () => new TextDecoder().decode(bytes);
     const texts = [{ credentials: 'a\r\nb\r\nc' }, { nkey: Buffer.from('SU\n') }].flatMap((secret) => {
       const { authenticator } = loginOf({ credsAuthenticator: read, nkeyAuthenticator: read } as never, {
@@ -181,7 +184,7 @@ describe('the driver', () => {
   });
 });
 
-it('a link leaves a server on which no stream responds', async () => {
+it('`NatsLink` reconnects after two seconds of "no responders" errors', async () => {
   const { write, connection, clock } = open();
   for (const ms of [0, 2000]) {
     clock.advance(ms);
@@ -190,14 +193,14 @@ it('a link leaves a server on which no stream responds', async () => {
   expect(connection.reconnect).toHaveBeenCalledOnce();
 });
 
-it('a link queues no hints while it is cut', async () => {
+it('`NatsLink` drops hints while disconnected', async () => {
   const { link, emit, connection } = open();
   await emit('disconnect');
   link.publishHint('1 a');
   expect(connection.publish).not.toHaveBeenCalled();
 });
 
-it('a seed that cannot sign is refused, and is not shown', () => {
+it('an invalid nkey seed is rejected without appearing in the error', () => {
   const nkeyAuthenticator = () => () => {
     throw new Error('SUSECRET is invalid');
   };

@@ -6,7 +6,7 @@ import { VirtualTime } from '../../../support/virtual-time.js';
 import { onFakeNats } from '../on-mocks.js';
 import { keysOf } from '../store-cases.js';
 
-/** `silent` renews no session: its clock stands still. */
+/** Opens two stores on a fake server. `silent` never renews its sessions, because its clock is paused. */
 async function open(options?: Partial<NatsEngineOptions>) {
   const time = new VirtualTime();
   const nats = new FakeNatsBuckets(time.clock);
@@ -20,7 +20,7 @@ async function open(options?: Partial<NatsEngineOptions>) {
 }
 
 describe('sessions', () => {
-  it('end each by its own TTL, rounded up, unless they are renewed', async () => {
+  it('expire after their TTL, rounded up to whole seconds, unless renewed', async () => {
     const { store, runTo, own } = await open();
     for (const ttlMs of [1000, 1001, 2000, 2001, 5000]) await own(`${ttlMs}`, ttlMs);
     await store.put('renewed', '', { session: await store.openSession({ ttlMs: 1000 }) });
@@ -32,7 +32,7 @@ describe('sessions', () => {
     expect(await keysOf(store, '', 2)).toEqual(['2001', '5000']);
   });
 
-  it('take no write after their end, and leave their keys to be created again', async () => {
+  it('reject writes after they expire, and their keys can be recreated', async () => {
     const { time, store, silent } = await open();
     const session = await silent.openSession({ ttlMs: 1000 });
     await silent.put('a', '', { session });
@@ -42,7 +42,7 @@ describe('sessions', () => {
     expect((await store.list('')).entries).toMatchObject([{ key: 'a', text: 'new' }]);
   });
 
-  it('end a wait for their key when they expire, though nothing is written', async () => {
+  it('resolve `untilGone` for their keys when they expire, without any write', async () => {
     const { time, store, own } = await open();
     await own('a');
     await time.settled(store.untilGone('a'));
@@ -50,7 +50,7 @@ describe('sessions', () => {
     expect(time.clock.now()).toBeLessThan(1500);
   });
 
-  it('leave the place before theirs in a queue when they expire', async () => {
+  it('have their queue entries skipped by `enqueue` once they expire', async () => {
     const { time, store, own } = await open();
     await store.put('q/first', '');
     for (const key of ['q/second', 'q/third']) await own(key);
@@ -69,8 +69,8 @@ describe('sessions', () => {
   });
 });
 
-describe('a value that another client writes at the last moment', () => {
-  it('survives a deletion of the revision before', async () => {
+describe('a value that another client writes concurrently', () => {
+  it('survives a conditional delete of the previous revision', async () => {
     const { nats, store, silent } = await open();
     const ifRevision = await store.put('a', '');
     nats.beforeWrite.push(() => silent.put('a', 'new'));
@@ -88,7 +88,7 @@ describe('a value that another client writes at the last moment', () => {
 });
 
 describe('a bucket', () => {
-  it('and those of its sessions have the replicas that the first client chose, and only leaders answer', async () => {
+  it("shares the first client's replica count with its session buckets, and disables direct reads", async () => {
     const { nats, own } = await open({ replicas: 3 });
     await own('a');
     const config = { num_replicas: 3, allow_direct: false, discard: 'new', max_msgs_per_subject: 1 };
@@ -118,7 +118,7 @@ describe('a bucket', () => {
     expect(warn.mock.calls).toEqual([[expect.stringContaining('1 of 3')], [expect.stringContaining('in memory')]]);
   });
 
-  it.each([1, 5])('with a history of %i keeps nothing of a deleted key, and all other keys', async (history) => {
+  it.each([1, 5])('with a history of %i, drops all messages of a deleted key and keeps other keys', async (history) => {
     const { nats, store, runTo } = await open();
     nats.stream().config.max_msgs_per_subject = history;
     for (const key of ['a', 'b', 'b', 'c']) await store.put(key, '');
@@ -127,7 +127,7 @@ describe('a bucket', () => {
     expect(nats.stream().messages.map(({ subject }) => subject)).toEqual(['$KV.quorate.a', '$KV.quorate.c']);
   });
 
-  it('keeps a tenth of its bytes free, also from writes that come together', async () => {
+  it('keeps 10% of `max_bytes` free, even under concurrent writes', async () => {
     const { nats } = await open();
     nats.stream().config.max_bytes = 100_000;
     const store = await onFakeNats(nats);
@@ -141,7 +141,7 @@ describe('a bucket', () => {
     await store.put('d', new Uint8Array(27_000));
   });
 
-  it('that was replaced is reported, is another cluster, and ends the sessions', async () => {
+  it('reports `went-back`, changes the cluster id and ends sessions when it is replaced', async () => {
     const { nats, store, report, runTo } = await open();
     const session = await store.openSession({ ttlMs: 1000 });
     await store.put('lock', '', { session });
@@ -153,7 +153,7 @@ describe('a bucket', () => {
     expect(store.cluster).not.toBe(cluster);
   });
 
-  it.each(['list', 'put'])('that has lost its last write is reported by %s', async (call) => {
+  it.each(['list', 'put'])('reports `went-back` on %s after losing its last write', async (call) => {
     const { nats, store, report } = await open();
     for (const key of ['a', 'b', 'c']) await store.put(key, '');
     nats.stream().last = nats.stream().messages.pop()!.seq - 1;
@@ -161,7 +161,7 @@ describe('a bucket', () => {
     expect(report.mock.calls).toMatchObject([[{ code: 'went-back' }]]);
   });
 
-  it('is not listed by a replica that lacks the last write', async () => {
+  it('cannot be listed from a replica that lacks the last write', async () => {
     const { nats, store } = await open({ replicas: 3 });
     await store.put('a', '');
     nats.stream().last--;
@@ -169,7 +169,7 @@ describe('a bucket', () => {
   });
 });
 
-it('the first keys of a long list follow each change', async () => {
+it('a limited listing of a large prefix reflects every put and delete', async () => {
   const { nats, store } = await open();
   const stream = nats.stream();
   const empty = { data: new Uint8Array(), header: undefined, storedAt: 0 };
@@ -190,11 +190,14 @@ it.each([
   ['Permissions Violation for Publish', undefined, 'unauthorized', 'failed'],
   ['maximum bytes exceeded', 503, 'store-full', 'failed'],
   ['message size exceeds maximum allowed', 400, 'too-large', 'failed'],
-])('a write that meets "%s" (%s) is not repeated: %s, %s', async (message, status, code, outcome) => {
-  const { nats, store } = await open();
-  nats.beforeWrite.push(() => Promise.reject(Object.assign(new Error(message), { status })));
-  await expect(store.put('a', '')).rejects.toMatchObject({ code, outcome });
-});
+])(
+  'a write that fails with "%s" (%s) is not retried, and has code %s and outcome %s',
+  async (message, status, code, outcome) => {
+    const { nats, store } = await open();
+    nats.beforeWrite.push(() => Promise.reject(Object.assign(new Error(message), { status })));
+    await expect(store.put('a', '')).rejects.toMatchObject({ code, outcome });
+  },
+);
 
 const refusal = (message: string, fields?: object) => () => Promise.reject(Object.assign(new Error(message), fields));
 const conflict = refusal('wrong last sequence', { code: 10_071 });
@@ -208,11 +211,11 @@ describe('an expired key whose deletion fails', () => {
     return store.get('a');
   }
 
-  it('is gone for a user who may only read', async () => {
+  it('reads as missing for a read-only user', async () => {
     expect(await read(refusal('Permissions Violation'))).toBeNull();
   });
 
-  it('is not gone if the leader cannot write', async () => {
+  it('does not read as missing if the leader cannot write', async () => {
     await expect(read(refusal('timeout'))).rejects.toMatchObject({ code: 'unavailable' });
     expect(await read(conflict)).toMatchObject({ key: 'a' });
   });
@@ -223,7 +226,7 @@ it.each([
   [{ deny_delete: true }, true, ['a', 'c']],
   [{ deny_delete: true, deny_purge: true }, 'store-full', ['a', 'b', 'c']],
   [{ max_msgs_per_subject: 5 }, 'store-full', ['a', 'b', 'c']],
-])('a deletion from a full bucket with %j ends with %s', async (config, result, keys) => {
+])('deleting from a full bucket with %j results in %s', async (config, result, keys) => {
   const { nats, store } = await open();
   Object.assign(nats.stream().config, config);
   for (const key of ['a', 'b', 'c']) await store.put(key, '');
@@ -239,7 +242,7 @@ it('a deletion fails when reads keep showing a revision that was replaced', asyn
   await expect(store.delete('a')).rejects.toMatchObject({ code: 'unavailable', outcome: 'failed' });
 });
 
-it('a key that does not exist is created in up to four attempts', async () => {
+it('creating a missing key is attempted up to four times on conflicts', async () => {
   const { nats, store } = await open();
   nats.beforeWrite.push(conflict, conflict, conflict);
   await store.put('a', '', { ifRevision: 0n });
@@ -264,7 +267,7 @@ it('a renewal that conflicts neither ends nor extends its session', async () => 
   expect(session.signal.aborted).toBe(false);
 });
 
-it('the wait for an expired key ends behind waits for other keys', async () => {
+it('`untilGone` detects an expired key even while an earlier wait is pending', async () => {
   const { time, store, own } = await open();
   await own('a', 5000);
   await own('b');
@@ -285,7 +288,7 @@ it.each([
   expect((await onFakeNats(nats, { maxPayloadBytes })).caps.maxValueBytes).toBe(bytes);
 });
 
-it('a restart that changes the creation time of a bucket is not a loss', async () => {
+it("a restart that changes a bucket's creation time is not reported as data loss", async () => {
   const { nats, store, report } = await open();
   const { cluster } = store;
   Object.assign(nats.stream(), { created: '99' });
@@ -293,7 +296,7 @@ it('a restart that changes the creation time of a bucket is not a loss', async (
   expect([store.cluster, report.mock.calls]).toEqual([cluster, []]);
 });
 
-it('a listing removes old deletion markers, and no entry', async () => {
+it('a listing removes old deletion markers but keeps live entries', async () => {
   const { nats, store, runTo } = await open();
   for (const key of ['a', 'b', 'c']) await store.put(key, '');
   nats.stream().messages[1]!.header!.set('KV-Operation', 'DEL');
@@ -303,7 +306,7 @@ it('a listing removes old deletion markers, and no entry', async () => {
   expect(nats.stream().messages.map(({ seq }) => seq)).toEqual([1, 3]);
 });
 
-it('a long list goes on when its first thousand keys are gone', async () => {
+it('a limited listing finds later keys after the first thousand are deleted', async () => {
   const { nats, store } = await open();
   const stream = nats.stream();
   const empty = { data: new Uint8Array(), header: undefined, storedAt: 0 };
@@ -318,7 +321,7 @@ it.each([
   [3, true, 1],
   [1, true, 0],
   [3, false, 0],
-])('%i replicas on servers that miss races (%s) give %i warnings', async (replicas, missesRaces, count) => {
+])('%i replicas with `missesRaces: %s` cause %i warnings', async (replicas, missesRaces, count) => {
   const warn = vi.fn();
   await open({ replicas, missesRaces, warn });
   expect(warn).toHaveBeenCalledTimes(count);

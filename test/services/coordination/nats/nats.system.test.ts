@@ -35,7 +35,7 @@ describe.runIf(isInstalled('nats'))('a store on NATS', () => {
       const store = await connectNats({ servers: '${urlOf(port)}' });`,
   });
 
-  it.concurrent('uses a bucket that the tools of NATS can read, and leaves nothing there of deleted keys', async () => {
+  it.concurrent('uses a bucket that the NATS KV client can read, and purges deleted keys', async () => {
     const bucket = newBucket();
     await using store = await open({ bucket });
     const connection = await connect({ servers: urlOf(server.port) });
@@ -48,7 +48,7 @@ describe.runIf(isInstalled('nats'))('a store on NATS', () => {
     await connection.close();
   });
 
-  it.concurrent('deletes what a dead owner has left when it comes across it', async () => {
+  it.concurrent("deletes a dead owner's key when reading it", async () => {
     const bucket = newBucket();
     await using store = await open({ bucket });
     const silent = await open({ bucket, clock: { now: () => 0, wall: () => 0, after: () => () => {} } });
@@ -59,25 +59,25 @@ describe.runIf(isInstalled('nats'))('a store on NATS', () => {
     await silent.close();
   });
 
-  it.concurrent('tells watches at once, without waiting for the next look', async () => {
+  it.concurrent('notifies watches immediately, without waiting for the next poll', async () => {
     const bucket = newBucket();
     await using store = await open({ bucket, pollMs: 86_400_000 });
     await using other = await open({ bucket });
     const events = store.watch('a')[Symbol.asyncIterator]();
     await events.next();
     const next = events.next();
-    await store.get('a'); // the server has the subscription before it answers
+    await store.get('a'); // this round trip ensures that the server has the subscription
     await other.put('a', '1');
     expect((await next).value).toMatchObject({ type: 'put', entry: { key: 'a' } });
   });
 
-  it.concurrent('refuses writes that depend on a lock', async () => {
+  it.concurrent('rejects writes with a `guard` as `not-supported`', async () => {
     await using store = await open({ bucket: newBucket() });
     const guard = { key: 'lock', token: await store.put('lock', '') };
     await expect(store.put('a', '', { guard })).rejects.toMatchObject({ code: 'not-supported' });
   });
 
-  it.concurrent('says when a password is wrong', async () => {
+  it.concurrent('fails with `unauthorized` when the password is wrong', async () => {
     const guarded = await startNats('--user', 'me', '--pass', 'right');
     const servers = urlOf(guarded.port);
     await expect(open({ servers, user: 'me', pass: 'wrong' })).rejects.toMatchObject({ code: 'unauthorized' });
@@ -85,13 +85,13 @@ describe.runIf(isInstalled('nats'))('a store on NATS', () => {
     await guarded.stop();
   });
 
-  it.concurrent('refuses options that it cannot use', async () => {
+  it.concurrent('rejects invalid `bucket` and `servers` options', async () => {
     await expect(open({ bucket: 'a.b' })).rejects.toMatchObject({ option: 'bucket' });
     await expect(open({ servers: 5 as never })).rejects.toMatchObject({ option: 'servers' });
     await expect(open({ servers: 'nats://me:secret@host' })).rejects.toMatchObject({ option: 'servers' });
   });
 
-  it('keeps entries, sessions and watches when the server restarts, and its revisions rise', async () => {
+  it('keeps entries, sessions, watches and increasing revisions across a server restart', async () => {
     await using store = await open({ bucket: newBucket() });
     const session = await store.openSession({ ttlMs: 20_000 });
     await store.put('a', 'mine', { session });
