@@ -14,15 +14,15 @@ import { MockAmqp } from '../services/transaction/rabbitmq/mock-amqp.js';
 
 type Handler = (id: string, signal: AbortSignal) => Promise<unknown>;
 
-/** A part that runs users' handlers. */
+/** A service that runs user handlers. */
 interface Part {
-  /** The rules that apply to it. */
+  /** The rules that apply to this service. */
   readonly has: readonly ('timeout' | 'order' | 'keys' | 'retries' | 'final' | 'drain')[];
-  /** Handles {@link IDS}, one at a time. */
+  /** Starts the service, which handles {@link IDS} one at a time. */
   readonly open: (handle: Handler) => Promise<{ close(): Promise<unknown> }>;
 }
 
-/** The first letter is the key. */
+/** Work item ids. The first letter is the ordering key. */
 const IDS = ['a1', 'a2', 'b1'];
 const timeoutMs = 1000;
 const maxStuckMs = 6000;
@@ -137,7 +137,10 @@ const parts: Record<string, Part> = {
   },
 };
 
-/** Opens a part, and waits for its first call, which does `first`. The events are all later starts, and the `end` of that call. */
+/**
+ * Opens a service and waits for its first handler call, which runs `first`. `events` records the id of each later call,
+ * and `end` when the first call settles.
+ */
 async function start(name: string, first: (signal: AbortSignal) => Promise<unknown>) {
   const events: string[] = [];
   let calls = 0;
@@ -153,8 +156,8 @@ async function start(name: string, first: (signal: AbortSignal) => Promise<unkno
 const having = (rule: Part['has'][number]) => Object.keys(parts).filter((name) => parts[name]!.has.includes(rule));
 const cleanUp = (signal: AbortSignal) => sleep(Infinity, signal).then(() => sleep(600));
 
-describe('a handler that obeys its signal', () => {
-  it.each(having('timeout'))('fails at its time limit, and cleans up before other work starts: %s', async (name) => {
+describe('a handler that honours its abort signal', () => {
+  it.each(having('timeout'))('times out and finishes its cleanup before other work starts (%s)', async (name) => {
     const { events } = await start(name, cleanUp);
     await pass(4000);
     expect(events[0]).toBe('end');
@@ -163,15 +166,15 @@ describe('a handler that obeys its signal', () => {
     expect(reports.join()).not.toContain('has not stopped');
   });
 
-  it.each(having('drain'))('cleans up before close resolves: %s', async (name) => {
+  it.each(having('drain'))('finishes its cleanup before `close` resolves (%s)', async (name) => {
     const { events, close } = await start(name, cleanUp);
     await close();
     expect(events).toEqual(['end']);
   });
 });
 
-describe('a handler that ignores its signal', () => {
-  it.each(having('order'))('keeps its key until it ends, and is reported: %s', async (name) => {
+describe('a handler that ignores its abort signal', () => {
+  it.each(having('order'))('blocks its key until it returns, and is reported as stuck (%s)', async (name) => {
     const { events } = await start(name, () => sleep(5000));
     await pass(8000);
     expect(events.find((event) => event !== 'b1')).toBe('end');
@@ -179,7 +182,7 @@ describe('a handler that ignores its signal', () => {
     expect(reports.filter((report) => report.includes('has not stopped'))).toHaveLength(1);
   });
 
-  it.each(having('order'))('loses its key after maxStuckMs: %s', async (name) => {
+  it.each(having('order'))('stops blocking its key after `maxStuckMs` (%s)', async (name) => {
     const { events } = await start(name, () => sleep(Infinity));
     await pass(7500);
     expect(events).not.toContain('a2');
@@ -187,14 +190,14 @@ describe('a handler that ignores its signal', () => {
     expect(events).toContain('a2');
   });
 
-  it.each(having('keys'))('holds up no other key: %s', async (name) => {
+  it.each(having('keys'))('does not block other keys (%s)', async (name) => {
     const { events } = await start(name, () => sleep(Infinity));
     await pass(4000);
     expect(events).toEqual(['b1']);
   });
 
   it.each(having('timeout').filter((name) => !having('order').includes(name)))(
-    'is retried where there is no order: %s',
+    'is retried after its timeout if the service guarantees no ordering (%s)',
     async (name) => {
       const { events } = await start(name, () => sleep(Infinity));
       await pass(5000);
@@ -202,17 +205,17 @@ describe('a handler that ignores its signal', () => {
     },
   );
 
-  it.each(having('drain'))('does not hold up close: %s', async (name) => {
+  it.each(having('drain'))('does not block `close` (%s)', async (name) => {
     const { events, close } = await start(name, () => sleep(4000));
     await close();
     expect(events).toEqual([]);
   });
 });
 
-describe('the cause of an error', () => {
+describe('retries of a failed handler', () => {
   const failWith = (cause: Error) => () => Promise.reject(new Error('wrapped', { cause }));
 
-  it.each(having('retries'))('delays the retry by its retryAfterMs: %s', async (name) => {
+  it.each(having('retries'))("waits for the `retryAfterMs` of the error's cause (%s)", async (name) => {
     const { events } = await start(name, failWith(Object.assign(new Error('busy'), { retryAfterMs: 3000 })));
     await pass(2500);
     expect(events).not.toContain('a1');
@@ -220,23 +223,29 @@ describe('the cause of an error', () => {
     expect(events).toContain('a1');
   });
 
-  it.each(having('retries'))('ends the retries if it is final and the part has dead letters: %s', async (name) => {
-    const { events } = await start(name, failWith(new FinalError('no')));
-    await pass(3000);
-    expect(events).toContain('a2');
-    expect(events.includes('a1')).toBe(!having('final').includes(name));
-  });
+  it.each(having('retries'))(
+    'stops retrying on a wrapped `FinalError` only if the service has dead letters (%s)',
+    async (name) => {
+      const { events } = await start(name, failWith(new FinalError('no')));
+      await pass(3000);
+      expect(events).toContain('a2');
+      expect(events.includes('a1')).toBe(!having('final').includes(name));
+    },
+  );
 
-  it.each(['outboxes', 'notifications'])('may be a response with Retry-After: %s', async (name) => {
-    const { events } = await start(name, async () => ({ ok: false, headers: new Map([['retry-after', '3']]) }));
-    await pass(2500);
-    expect(events).not.toContain('a1');
-    await pass(2500);
-    expect(events).toContain('a1');
-  });
+  it.each(['outboxes', 'notifications'])(
+    'waits for the Retry-After header of a failed response that the handler returns (%s)',
+    async (name) => {
+      const { events } = await start(name, async () => ({ ok: false, headers: new Map([['retry-after', '3']]) }));
+      await pass(2500);
+      expect(events).not.toContain('a1');
+      await pass(2500);
+      expect(events).toContain('a1');
+    },
+  );
 });
 
-describe('a handler that leaves its work undone', () => {
+describe('a handler that returns without doing its work', () => {
   const starts: Record<string, (handler: () => unknown) => unknown> = {
     jobs: (handler) => memoryJobs({ clock }).queue('q').work(handler),
     schedules: (handler) => openSchedule(memoryStore({ clock }), 's', { everyMs: 1000 }, handler),
@@ -248,7 +257,7 @@ describe('a handler that leaves its work undone', () => {
       consumeRabbitMq(async () => new MockAmqp(), { queue: 'q', inbox: new Inbox(openDatabase()), clock }, handler),
   };
 
-  it.each(Object.keys(parts))('is refused if it is a generator: %s', async (name) => {
+  it.each(Object.keys(parts))('rejects a generator function as a handler (%s)', async (name) => {
     for (const handler of [function* () {}, async function* () {}])
       await expect(async () => starts[name]!(handler)).rejects.toThrow('generator');
   });
@@ -259,7 +268,7 @@ describe('a handler that leaves its work undone', () => {
     ['consumers', 'stream s'],
     ['tasks', 'tasks t'],
     ['RabbitMQ', 'queue q'],
-  ])("is named in its owner's log if it returns a failed response: %s", async (name, owner) => {
+  ])('logs a failed `Response` returned by the handler, and does not retry (%s)', async (name, owner) => {
     const { events } = await start(name, async () => new Response('', { status: 503 }));
     await pass(1000);
     expect(reports).toContainEqual(expect.stringMatching(`${owner} .*status 503`));

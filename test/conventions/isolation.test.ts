@@ -6,13 +6,16 @@ import { away, never } from '../services/jobs/world.js';
 import { World } from '../services/stream/world.js';
 import { LARGE, MemoryCalls } from '../traffic/rpc/grpc/memory-calls.js';
 
-/** Opens a part in which `bad` is in trouble. Returns a function that does some work for `bad` or for `good`. */
+/** Opens a service in which `bad` fails or hangs. Returns a function that does some work for `bad` or for `good`. */
 type Trouble = (world: World, done: (name: string) => unknown) => (name: string) => Promise<unknown>;
 
 const partitionOf = (key: string): number => Number(key === 'bad');
 const fail = (): Promise<never> => Promise.reject(away('failed'));
 
-/** Commands of an aggregate, since plain appends keep their order. A request for the partition of `bad` gets `trouble`. */
+/**
+ * Runs aggregate commands, and routes appends for the partition of `bad` to `faultyAppend`. Plain appends would not do,
+ * because they keep their order.
+ */
 const commands =
   (trouble: StreamEngine['append']): Trouble =>
   (world, done) => {
@@ -23,7 +26,7 @@ const commands =
     return (key) => aggregate.execute(key, {}).then(() => done(key));
   };
 
-/** The connection `bad` opens more stalled calls than the server has room for. */
+/** The connection `bad` opens more stalled calls than the server has capacity for. */
 const grpcCalls =
   (stall: (calls: MemoryCalls) => unknown): Trouble =>
   (world, done) => {
@@ -97,7 +100,7 @@ const troubles: Record<string, Trouble> = {
   },
 };
 
-it.each(Object.keys(troubles))('only the cause suffers: %s', async (name) => {
+it.each(Object.keys(troubles))('keeps serving healthy work next to a fault (%s)', async (name) => {
   const world = new World();
   const done: string[] = [];
   const work = troubles[name]!(world, (one) => done.push(one));

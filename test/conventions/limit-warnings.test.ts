@@ -20,7 +20,7 @@ async function warningsOf(act: () => unknown): Promise<number> {
 it.each([
   [9, 1],
   [10, 0],
-])('idempotency keys of 10 ms, dropped after %i ms, warn %i times', async (age, count) => {
+])('idempotency keys with a 10 ms TTL that are evicted after %i ms cause %i warning(s)', async (age, count) => {
   const clock = new VirtualClock();
   const now = vi.spyOn(clock, 'now');
   const handle = idempotencyKeys({ clock, maxKeys: 1, ttlMs: 10 })(() => 1);
@@ -33,14 +33,14 @@ it.each([
   expect(await warningsOf(call)).toBe(count);
 });
 
-it('a rate limiter warns once beyond maxKeys', async () => {
+it('a rate limiter warns once when it exceeds `maxKeys`', async () => {
   const limiter = new RateLimiter({ limit: 1, windowMs: 1000, maxKeys: 2 });
   const use = (...keys: string[]) => warningsOf(() => keys.map((key) => limiter.allow(key, 1, 0)));
   expect([await use('a', 'b'), await use('c', 'd', 'e')]).toEqual([0, 1]);
 });
 
 it.each([checkTcpOptions, checkUdpOptions, checkGossipOptions, checkWebSocketOptions])(
-  '%o warns of an unset secret on an exposed port',
+  '%o warns if `secret` is explicitly undefined on a non-loopback address',
   async (check) => {
     const on = (host: string, more: object) =>
       warningsOf(() => check({ id: 'a', cluster: 'c', listen: { host, port: 0 }, ...more }));
@@ -51,7 +51,7 @@ it.each([checkTcpOptions, checkUdpOptions, checkGossipOptions, checkWebSocketOpt
   },
 );
 
-it.each([true, false])('projections warn only if the stream is trimmed: %s', async (isTrimmed) => {
+it.each([true, false])('projections warn only if the stream was trimmed (trimmed: %s)', async (isTrimmed) => {
   const world = new World();
   const stream = world.open().stream('sales');
   const { position } = await world.end(stream.append([{ key: 'a', data: { by: 1 } }]));

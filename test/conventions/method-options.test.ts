@@ -17,7 +17,7 @@ it.each<[string, (app: App) => unknown]>([
   ['put', ({ store }) => store.put('k', 'v', typo)],
   ['lock', async ({ store }) => (await new Mutex(store, 'm').lock(typo)).release()],
   ['ready', (app) => app.ready(typo)],
-])("an unknown option of %s goes to the app's log, once", async (call, act) => {
+])("logs an unknown option of %s once, to the app's logger", async (call, act) => {
   const [log, ofProcess] = [vi.fn(), catchWarnings()];
   await using app = await openApp('memory:', { log });
   await act(app);

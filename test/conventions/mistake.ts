@@ -1,13 +1,13 @@
-/** A usual mistake at one place, and what must come of it. */
+/** A common usage mistake and its expected outcome. */
 export type Mistake = readonly [
   what: string,
   call: () => unknown,
-  /** The right result, or a part of the message of the error or the warning. That part names the place. */
+  /** The expected result, or a substring of the error or warning that names the offending argument. */
   outcome: { readonly gives: unknown } | { readonly refused: string } | { readonly warns: string },
 ];
 
-/** The mistakes at each place that takes a user's function or a bare value. */
+/** Mistakes, grouped by the API that accepts the callback or value. */
 export type Mistakes = Readonly<Record<string, readonly Mistake[]>>;
 
-/** Passes a value as a program without types would. */
+/** Bypasses type checking, as a plain JavaScript caller would. */
 export const untyped = (value: unknown): never => value as never;

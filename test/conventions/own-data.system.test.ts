@@ -1,4 +1,4 @@
-/** The house rule "Whose data is this?", for each opener that takes a directory or a journal. */
+/** Every function that opens a directory or a journal must check that the data belongs to it. */
 import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
@@ -36,7 +36,7 @@ const parts = Object.entries({
   streams: (place: Place) => openStreams(place),
 });
 
-it.each(parts)('a directory of %s is refused to other parts, groups and clusters', async (part, open) => {
+it.each(parts)('a %s data directory cannot be opened by another service, group or cluster', async (part, open) => {
   const directory = await temporaryDirectory();
   const place = placeIn(directory);
   const first = await open(place);
@@ -52,22 +52,25 @@ it.each(parts)('a directory of %s is refused to other parts, groups and clusters
   await (await open(place)).close();
 });
 
-it.each(parts)('a new group of %s is named on a used directory', async (part, open) => {
-  const directory = await temporaryDirectory();
-  const { group: _, ...unnamed } = placeIn(directory);
-  const first = await open(unnamed as Place);
-  await ('member' in first ? first.member : first).ready();
-  await first.close();
-  for (const group of ['labelled', 'unlabelled']) {
-    const place = placeIn(directory, group);
-    for (const [, openOther] of parts.filter(([name]) => name !== part || name === 'streams'))
-      await expect(openOther(place)).rejects.toMatchObject(refusal(group));
-    if (part !== 'streams') await (await open(place)).close();
-    await rm(join(directory, 'part.json'), { force: true });
-  }
-});
+it.each(parts)(
+  'a used %s directory accepts a new group name only from the same service, except streams',
+  async (part, open) => {
+    const directory = await temporaryDirectory();
+    const { group: _, ...unnamed } = placeIn(directory);
+    const first = await open(unnamed as Place);
+    await ('member' in first ? first.member : first).ready();
+    await first.close();
+    for (const group of ['labelled', 'unlabelled']) {
+      const place = placeIn(directory, group);
+      for (const [, openOther] of parts.filter(([name]) => name !== part || name === 'streams'))
+        await expect(openOther(place)).rejects.toMatchObject(refusal(group));
+      if (part !== 'streams') await (await open(place)).close();
+      await rm(join(directory, 'part.json'), { force: true });
+    }
+  },
+);
 
-it('a member that shares its journal starts again before it was added', async () => {
+it('a joining member with a shared journal can restart before it is added to the cluster', async () => {
   const options = { ...placeIn(await temporaryDirectory()), state, join: true, log() {} };
   const member = await openMember(options);
   await member.journal.append([{ group: 'notes', index: 0, data }]);
@@ -76,7 +79,7 @@ it('a member that shares its journal starts again before it was added', async ()
   expect(again.journal.groupsWithData()).toContain('notes');
 });
 
-it('a group holds data unless it has only the entry of its founding', async () => {
+it('`groupsWithData` omits a group that has only its bootstrap entry', async () => {
   await using journal = await openFileJournal({ directory: await temporaryDirectory(), cluster: 'shop', node: 'a' });
   const indexes = Object.entries({ founded: [0, 1], used: [1, 2], votes: [0] });
   await journal.append(indexes.flatMap(([group, all]) => all.map((index) => ({ group, index, data }))));
@@ -104,8 +107,8 @@ async function warningsOf(open: Openers[string], given: Given): Promise<unknown[
   return given.log.mock.calls.filter(([level]) => level === 'warn').map(([, message]) => message);
 }
 
-describe.each(Object.entries(logs))('%s with a longer list of members than at its founding', (_, open) => {
-  it('warns at once if it has the only copy', async () => {
+describe.each(Object.entries(logs))('%s reopened with more members than it was bootstrapped with', (_, open) => {
+  it('warns immediately if this node holds the only copy of the data', async () => {
     const journal = new MemoryJournal();
     await warningsOf(open, nodeOn(journal));
     expect(await warningsOf(open, nodeOn(journal, 'shop', ['a', 'b', 'c']))).toEqual([
@@ -113,7 +116,7 @@ describe.each(Object.entries(logs))('%s with a longer list of members than at it
     ]);
   });
 
-  it('otherwise warns once, when a listed server runs', async () => {
+  it('warns once when an extra member connects, if the cluster already has several members', async () => {
     const journal = new MemoryJournal();
     const network = new MemoryNetwork();
     await warningsOf(open, nodeOn(journal, 'shop', ['a', 'b']));

@@ -8,7 +8,7 @@ import { gather, majority, readRepair, sloppyQuorum } from 'quorate/quorum';
 import { TimeLimit, wrap } from 'quorate/resilience';
 import { VirtualClock } from 'quorate/testing';
 
-/** Like a stream: it listens to its signal, and holds no reference to it. */
+/** A fake response body. Like a real stream, it listens to its signal without keeping a reference to the signal. */
 class Body {
   readonly bodyUsed = false;
   abortedBy: unknown;
@@ -49,8 +49,8 @@ async function collectGarbage(): Promise<void> {
   (runInNewContext('gc') as () => void)();
 }
 
-describe.each(Object.entries(calls))('a body returned through %s', (_, call) => {
-  it('is aborted by the caller, and by nothing else', async () => {
+describe.each(Object.entries(calls))('a response body returned through %s', (_, call) => {
+  it("is aborted only by the caller's signal, even after timeouts and garbage collection", async () => {
     const caller = new AbortController();
     const body = await call(caller.signal);
     await clock.run(60_000);
@@ -59,14 +59,14 @@ describe.each(Object.entries(calls))('a body returned through %s', (_, call) => 
     expect(body.abortedBy).toBe('cancelled');
   });
 
-  it('leaves no listener on a long-lived signal once it is collected', async () => {
+  it('leaves no listener on a long-lived signal after garbage collection', async () => {
     const { signal } = new AbortController();
     await call(signal).then(() => clock.run(60_000));
     await expect.poll(() => collectGarbage().then(() => getEventListeners(signal, 'abort'))).toEqual([]);
   });
 });
 
-it('stopRest frees the connection of a request that returned no body', async () => {
+it('`gather` with `stopRest` aborts the signals of requests that returned no body', async () => {
   const signals: AbortSignal[] = [];
   await gather(async (_, signal) => signals.push(signal), system, { stopRest: true, clock });
   expect(signals.map(({ aborted }) => aborted)).toEqual([true, true, true]);

@@ -30,14 +30,14 @@ export function newScene(clock: Clock = systemClock): Scene {
 
 export type Make = (more: object, scene: Scene) => unknown;
 
-/** Makes something with more options, and closes it when the test ends. */
+/** Calls a factory with extra options, and closes the result when the test ends. */
 export async function made(make: Make, more: object): Promise<unknown> {
   const scene = newScene();
   const result = await make(more, scene);
   return isHandle(result) ? scene.keep(result) : result;
 }
 
-/** Causes a failure, and returns who heard of it. */
+/** Triggers a failure, and returns which of `onError`, `log` and `warning` received it. */
 export async function listen(
   fail: Exclude<Row['fails'], string | undefined>,
   to: readonly ('onError' | 'log')[],
@@ -46,7 +46,7 @@ export async function listen(
   const heard = (): string[] => {
     const given = onError.mock.calls.map(([error]: unknown[]) => error);
     const logged = log.mock.calls.flatMap(([, , fields]) => (Object(fields) as { error?: Error }).error ?? []);
-    // Files share their process, so a warning may come from an earlier test.
+    // Test files share a process, so a warning may come from an earlier test.
     const isOwn = ({ message }: Warning): boolean =>
       to.length === 0 || [...given, ...logged].some((error) => message.includes(reasonOf(error)));
     return Object.entries({ onError: given, log: logged, warning: warnings.filter(isOwn) })

@@ -3,12 +3,12 @@ import { catchWarnings } from '../support/warnings.js';
 import type { Wait } from './table.js';
 import { newScene, type Make, made, listen, allRows } from './rules-setup.js';
 
-/** Each warning is printed once in a process, so each test has an option of its own. */
+/** Each warning is printed once per process, so each test uses a different option name. */
 let unknownOptions = 0;
 const unknownOption = (): string => `zzz${++unknownOptions}`;
 
 function testUnknownOption(make: Make): void {
-  it('warns once of an unknown option, and of no other', async () => {
+  it('warns once about an unknown option, and not about valid options', async () => {
     const [warnings, option] = [catchWarnings(), unknownOption()];
     await made(make, { [option]: 1 });
     const unknown = warnings.filter(({ code }) => code === 'unknown-option');
@@ -17,7 +17,7 @@ function testUnknownOption(make: Make): void {
 }
 
 function testUnknownWaitOption({ prepare }: Wait): void {
-  it('warns of an unknown option', async () => {
+  it('warns about an unknown option', async () => {
     const { call } = await prepare(newScene());
     const [warnings, option, controller] = [catchWarnings(), unknownOption(), new AbortController()];
     const ended = call({ signal: controller.signal, [option]: 1 }).catch(() => {});
@@ -31,9 +31,9 @@ for (const { title, make, waits = {}, fails } of allRows) {
   if (typeof make === 'function') describe(title, () => testUnknownOption(make));
   if (typeof fails === 'function')
     describe(title, () => {
-      it('reports a failure to log, without onError', async () =>
+      it('sends a background error to `log` when `onError` is not set', async () =>
         expect(await listen(fails, ['log'])).toEqual(['log']));
-      it('reports a failure as a warning, without both', async () =>
+      it('emits a background error as a process warning when neither `onError` nor `log` is set', async () =>
         expect(await listen(fails, [])).toEqual(['warning']));
     });
   for (const [method, wait] of Object.entries(waits)) {

@@ -9,14 +9,14 @@ import { catchWarnings } from '../support/warnings.js';
 import type { Wait } from './table.js';
 import { isHandle, newScene, type Make, made, listen, allRows } from './rules-setup.js';
 
-/** The calls that refused a misspelt protection in every release. All others warn. */
+/** The functions that have thrown on a misspelt security option in every release. All others only warn. */
 const REFUSING =
   /^(connect|openMember(On)?|(open|connect)(Store|Jobs|Streams)|open(App|Inspection|GrpcServer|EtcdServer))$/;
 
 function testMaking(make: Make, protects: readonly string[], refuses: boolean): void {
   for (const name of protects) {
-    it(`${refuses ? 'refuses' : 'warns of'} a near miss of ${name}, and does not show the value`, async () => {
-      forgetWarnings(); // two import paths may have a call of one name
+    it(`${refuses ? 'refuses' : 'warns of'} a misspelling of the ${name} option without revealing its value`, async () => {
+      forgetWarnings(); // two entry points may export functions with the same name
       const warnings = catchWarnings();
       const error = await made(make, { [`${name}x`]: 'swordfish' }).catch((thrown: unknown) => thrown);
       const told = refuses ? (error as Error) : warnings.find(({ code }) => code === 'unknown-option');
@@ -25,7 +25,7 @@ function testMaking(make: Make, protects: readonly string[], refuses: boolean): 
     });
   }
 
-  it('can be closed twice and by using, and then lets the process end, if it lives long', async () => {
+  it('tolerates disposal and repeated `close`, and then lets the process exit', async () => {
     const holds = processHolds();
     const handle = await made(make, {});
     if (isHandle(handle)) {
@@ -40,7 +40,7 @@ function testMaking(make: Make, protects: readonly string[], refuses: boolean): 
 function testWaiting({ prepare, timesOut }: Wait): void {
   const reason = new Error('given up');
 
-  it('keeps the process alive until its signal aborts, and leaves nothing behind', async () => {
+  it('keeps the process alive until its signal aborts, then removes its abort listener', async () => {
     const { call } = await prepare(newScene());
     const [holds, controller] = [processHolds(), new AbortController()];
     const ended = call({ signal: controller.signal }).catch((error: unknown) => error);
@@ -53,19 +53,19 @@ function testWaiting({ prepare, timesOut }: Wait): void {
     expect(getEventListeners(controller.signal, 'abort')).toEqual([]);
   });
 
-  it('rejects with the reason of a signal that has aborted before', async () => {
+  it('rejects with the abort reason if the signal is already aborted', async () => {
     const { call } = await prepare(newScene());
     await expect(call({ signal: AbortSignal.abort(reason) })).rejects.toBe(reason);
   });
 
   if (timesOut === undefined) return;
 
-  it('gives up after timeoutMs', async () => {
+  it('rejects after `timeoutMs`', async () => {
     const { call } = await prepare(newScene());
     await expect(call({ timeoutMs: 5 })).rejects.toMatchObject({ code: timesOut });
   });
 
-  it('counts an answer that came while the process was busy, if one can be given', async () => {
+  it('does not time out if the response arrived while the event loop was blocked', async () => {
     const { clock, fireTimers } = blockingClock();
     const { call, answer } = await prepare(newScene(clock));
     if (answer === undefined) return;
@@ -80,10 +80,13 @@ function testWaiting({ prepare, timesOut }: Wait): void {
   });
 }
 
-/** A time limit that nothing else has, and that is shorter than those of the library. */
+/** A timeout that no other timer uses, and that is shorter than the library's defaults. */
 const ODD_MS = 777.25;
 
-/** The real clock, except that the test fires the timers of {@link ODD_MS}: as if the process had been busy for that long. */
+/**
+ * The real clock, except that the test fires timers of {@link MARKER_TIMEOUT_MS} itself, to simulate a blocked event
+ * loop.
+ */
 function blockingClock(): { clock: Clock; fireTimers: () => void } {
   const held = new VirtualClock();
   const clock: Clock = {
@@ -98,7 +101,7 @@ for (const { name, title, make, protects = [], waits = {}, fails } of allRows) {
   if (typeof make === 'function') describe(title, () => testMaking(make, protects, REFUSING.test(name)));
   if (typeof fails === 'function')
     describe(title, () => {
-      it('reports a failure to onError alone', async () =>
+      it('sends a background error only to `onError` when `log` is also set', async () =>
         expect(await listen(fails, ['onError', 'log'])).toEqual(['onError']));
     });
   for (const [method, wait] of Object.entries(waits)) {

@@ -1,4 +1,5 @@
-// Something is removed, and comes back under the same name while its first life is still in use. The two must not be confused.
+// A server or job is removed and re-added under the same name while the old instance is still in use. The two must not
+// be confused.
 import { once } from 'node:events';
 import { expect, it } from 'vitest';
 import { PeakEwma } from 'quorate/balancer';
@@ -9,7 +10,7 @@ import { pause } from '../../src/base/waiting/index.js';
 import { drive } from '../services/jobs/drive.js';
 import { pass, refusing, tunnel } from '../traffic/tcp/loopback.js';
 
-it('draining a server waits for a connection from before it left the list', async () => {
+it('draining a re-added server waits for a connection opened before its removal', async () => {
   const { proxy, back, client, server } = await tunnel();
   proxy.setServers([await refusing()]);
   proxy.setServers([back.address]);
@@ -45,7 +46,7 @@ it('leases from before a node was removed do not change the load bound', () => {
   expect(acquire(used).map(({ node }) => node)).toEqual(acquire(fresh).map(({ node }) => node));
 });
 
-it('removing a running job spares a new job with its id', async () => {
+it('removing a running job leaves a new job with the same id intact', async () => {
   const clock = new VirtualClock(0, 1.8e12);
   await using jobs = memoryJobs({ clock });
   const { engine } = jobs;
@@ -54,7 +55,7 @@ it('removing a running job spares a new job with its id', async () => {
   await drive(clock, engine.claim('q', { id: 'c', isRepeat: false, maxJobs: 1, ttlMs: 60_000, limits: {} }));
   const removal = queue.remove('x');
   await drive(clock, pause(clock, 100), 10);
-  // Another process ends the job and adds its id again, before this one looks.
+  // Another process finishes the job and reuses its id before this process polls.
   const second = { queue: 'q', id: 'x', key: null, priority: 0, input: '"second"', meta: '', children: null };
   const get = engine.get.bind(engine);
   const replaced = engine

@@ -15,7 +15,7 @@ import { onEachServer } from '../services/transaction/databases.js';
 import { until } from '../support/until.js';
 import { catchWarnings } from '../support/warnings.js';
 
-// The house rule "How do I talk to a server?", for each part and each driver of SQL.
+// The conventions for using a database server (cancellation, renewals, tenants), for each SQL service and driver.
 
 type Call = (signal?: AbortSignal) => Promise<unknown>;
 type Open = (options: { database: Database; prefix: string }) => Call | Promise<Call>;
@@ -35,14 +35,14 @@ function ofStore(store: CoordinationStore): Call {
   return (signal) => store.put('key', 'value', { signal });
 }
 
-/** Each part, and a table that its call needs. */
+/** Each SQL service, with the suffix of a table that its call uses. */
 const PARTS: readonly (readonly [string, table: string, Open])[] = [
   ['sqlJobs', '_queues', (options) => ofJobs(sqlJobs(options))],
   ['sqlStreams', '_streams', (options) => ofStreams(sqlStreams(options))],
   ['sqlStore', '_head', (options) => ofStore(sqlStore(options))],
 ];
 
-onEachServer('talking to a server', (here) => {
+onEachServer('SQL server conventions', (here) => {
   const isPostgres = here.dialect === 'postgres';
   const run = (text: string) => here.database.connection((query) => query(text));
   let prefixes = 0;
@@ -80,7 +80,7 @@ onEachServer('talking to a server', (here) => {
     : "SELECT 1 FROM information_schema.processlist WHERE state LIKE 'Waiting for table%'";
 
   it.each([...PARTS, ...(isPostgres ? onlyPostgres : [])])(
-    '%s ends a call that is given up',
+    '%s cancels its blocked query on the server when the caller aborts',
     async (_, table, open) => {
       const prefix = `p${prefixes++}`;
       const call = await open({ database: poolOfOne(), prefix });
@@ -100,7 +100,7 @@ onEachServer('talking to a server', (here) => {
   );
 
   describe.each(PARTS)('%s', (_, table, open) => {
-    it('renews while the application holds the whole pool', async () => {
+    it('runs a maintenance call while the application holds every pooled connection', async () => {
       const database = poolOfOne();
       const call = await open({ database, prefix: `p${prefixes++}` });
       await call();
@@ -108,7 +108,7 @@ onEachServer('talking to a server', (here) => {
       await expect(renewal.then(() => 'answered')).resolves.toBe('answered');
     });
 
-    it('uses the tables of each tenant that the connection is switched to', async () => {
+    it("uses each tenant's tables when the connection switches schemas", async () => {
       catchWarnings();
       const options = { database: poolOfOne(), prefix: `p${prefixes++}` };
       const { database, prefix } = options;
@@ -123,7 +123,7 @@ onEachServer('talking to a server', (here) => {
       }
     });
 
-    it('creates no tables in the schema of a tenant', async () => {
+    it("creates no tables in a tenant's schema when the connection switches to it", async () => {
       catchWarnings();
       const options = { database: poolOfOne(), prefix: `p${prefixes++}` };
       const { database, prefix } = options;
@@ -140,7 +140,7 @@ onEachServer('talking to a server', (here) => {
     });
   });
 
-  it("sqlStore does not take another tenant's lower revision for lost data", async () => {
+  it("`sqlStore` does not mistake another tenant's lower revision for data loss", async () => {
     const [database, errors] = [poolOfOne(), [] as unknown[]];
     for (const tenant of ['older', 'newer']) {
       await run(`CREATE SCHEMA ${tenant}`);
@@ -154,7 +154,7 @@ onEachServer('talking to a server', (here) => {
     expect(errors).toEqual([]);
   });
 
-  it.runIf(isPostgres)('keeps the tables in the schema of the url', async () => {
+  it.runIf(isPostgres)('`connectPostgresJobs` creates its tables in the schema named in the URL', async () => {
     await run('CREATE SCHEMA "Shop"');
     for (let starts = 0; starts < 2; starts++)
       await ofJobs(await connectPostgresJobs({ url: `${here.address}?schema=Shop` }))();

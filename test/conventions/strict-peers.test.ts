@@ -65,7 +65,7 @@ const shop = implement(
 
 it.each([
   ['its length in bytes', 'POST', 'name', { 'content-length': '8', 'content-type': 'application/json' }],
-  ['a wait in whole seconds, rounded up', 'POST', 'busy', { 'retry-after': '2' }],
+  ['Retry-After in whole seconds, rounded up', 'POST', 'busy', { 'retry-after': '2' }],
   ['the allowed methods', 'DELETE', 'name', { allow: 'POST, PUT' }],
   [
     'that proxies must not buffer a stream',

@@ -1,7 +1,7 @@
 import { readdirSync } from 'node:fs';
 import type { Tables } from './table.js';
 
-/** The tables of all folders, or of those that `HOUSE=raft,paxos` names. */
+/** Loads all tables, or only the tables selected with `HOUSE=raft,paxos`. */
 export async function loadTables(): Promise<Tables> {
   const names = readdirSync(new URL('tables/', import.meta.url)).map((file) => file.replace(/\.ts$/, ''));
   const wanted = process.env['HOUSE']?.split(',') ?? names;

@@ -11,11 +11,11 @@ import { examineQueues } from '../../src/services/jobs/problems.js';
 import { SLOW_MS } from '../../src/services/stream/append-queue.js';
 import { drive } from '../services/jobs/drive.js';
 
-describe.each(['first', 'last'])('with the worse failure %s', (place) => {
+describe.each(['first', 'last'])('two simultaneous failures, with the worse one %s', (place) => {
   const inOrder = <const Value>(worse: Value, milder: Value): [Value, Value] =>
     place === 'first' ? [worse, milder] : [milder, worse];
 
-  it('an append that may have been written is not reported as failed because another partition refused', async () => {
+  it('an append keeps its `unknown` outcome when another partition fails definitively', async () => {
     const clock = new VirtualClock();
     await using streams = memoryStreams({ clock, onError() {} });
     const events = streams.stream('events', { versioned: true, partitions: 64 });
@@ -34,7 +34,7 @@ describe.each(['first', 'last'])('with the worse failure %s', (place) => {
     expect(results[keys.indexOf('unknown')]).toMatchObject({ reason: { code: 'internal', outcome: 'unknown' } });
   });
 
-  it('a final error is not postponed by a RetryLaterError in its chain of causes', () => {
+  it('a `FinalError` wins over a `RetryLaterError` in the same cause chain', () => {
     const [outer, cause] = inOrder<Error>(new FinalError('no such card'), new RetryLaterError({ delayMs: 5 }));
     const verdict = decideRetry(Object.assign(outer, { cause }), 1, { backoffMs: 1, maxBackoffMs: 1 });
     expect(verdict).toMatchObject({ isDead: true, putOffMs: undefined });
@@ -48,7 +48,7 @@ describe.each(['first', 'last'])('with the worse failure %s', (place) => {
     return { clock, engine: jobs.engine, queue: jobs.queue('q'), examine };
   }
 
-  it('a queue reports the longer wait of an expired lease and a job that nobody claims', async () => {
+  it('`oldestDueMs` reports the older of an expired lease and an unclaimed job', async () => {
     const { clock, engine, queue, examine } = queueWithoutWorker();
     const [ttlMs, delayMs] = inOrder(10_000, 40_000);
     await drive(clock, Promise.all([queue.add('claimed'), queue.add('unclaimed', { delayMs })]));

@@ -51,7 +51,7 @@ function placementMistakes(make: Make): Mistake[] {
   ];
 }
 
-/** A user's hash must get numbers as they are, or its keys would move. */
+/** A custom hash must receive numeric keys unconverted, or its keys would move. */
 function numbersKept(lookUp: (hash: KeyHash, key: KeyLike) => unknown): Mistake {
   const seenBy = (key: KeyLike): unknown => {
     let last: unknown;

@@ -11,7 +11,7 @@ function filled<Filled extends Balancer>(balancer: Filled): Filled {
   return balancer;
 }
 
-/** A function that returns nothing, and an async one. */
+/** Two mistakes for a callback: returning nothing, and being async. */
 const wrongResults = (use: (given: never) => unknown, outcome: Mistake[2]): Mistake[] => [
   ['returns undefined', () => use(untyped(() => {})), outcome],
   ['is async', () => use(no), outcome],

@@ -11,7 +11,7 @@ const noReturn = untyped(() => {});
 const stored = async () => 'stored';
 const http = (status: number) => async () => new Response(null, { status });
 
-/** How many members count as yes, no and unknown in the end. */
+/** The final numbers of yes, no and unknown members. */
 async function counts(call: Promise<quorum.Gathered<unknown>>): Promise<number[]> {
   const { settled } = await call.catch((error: quorum.QuorumNotReachedError) => error);
   const { yes, no, unknown } = await settled;

@@ -10,7 +10,7 @@ import { MemoryNetwork } from 'quorate/transport/memory';
 import { withStore } from '../../services/primary-backup/node-store.js';
 import { untyped, type Mistake, type Mistakes } from '../mistake.js';
 
-/* All logs share these checks. snapshot-contract.test.ts runs each of them. */
+/* All replicated logs share these checks, so only Raft is used here. snapshot-contract.test.ts covers each log. */
 
 const bytes = Uint8Array.of(1, 2, 3);
 const apply = (commands: readonly unknown[]) => commands.map(() => 'done');
@@ -62,7 +62,7 @@ const withJournal = (methods: object) => async () => {
 const replaying = (replay: () => unknown) => () =>
   RaftNode.open({ ...parts(), journal: Object.assign(new MemoryJournal(), { replay }), stateMachine: { apply } });
 
-/** Opens a session on a node that leads only after it has refused 12 attempts. */
+/** Opens a session on a node that rejects the first 12 attempts with `NotLeaderError`. */
 const openingOnFollower = () =>
   onLog(withSessions({ apply }), (node) => {
     let attempts = 0;

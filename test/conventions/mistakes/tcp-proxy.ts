@@ -3,7 +3,7 @@ import { tcpProxy, type TcpProxy } from 'quorate/balancer/node';
 import { dial, proxying, received } from '../../traffic/tcp/loopback.js';
 import { untyped, type Mistake, type Mistakes } from '../mistake.js';
 
-/** Nothing connects to it. */
+/** A placeholder address that no test connects to. */
 const SERVER = '127.0.0.1:1883';
 const NUMBERS = 'maxAttempts maxConnections timeoutMs connectTimeoutMs idleTimeoutMs silenceTimeoutMs closeTimeoutMs';
 

@@ -11,7 +11,7 @@ async function sendBy(send: (packet: Uint8Array) => unknown, options: object = {
   return transport.status().peers[0]!.dropped;
 }
 
-/** The messages that arrive if the packet is changed on its way. */
+/** Returns the messages delivered when `change` alters the packet in transit. */
 const carried = (change: (packet: Uint8Array) => unknown) => async (): Promise<unknown[]> => {
   const messages: unknown[] = [];
   const transport = open();

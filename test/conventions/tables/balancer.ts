@@ -9,7 +9,7 @@ const { RoundRobin } = strategies;
 const make = (): strategies.RoundRobin => new RoundRobin();
 const key = (): string => 'a';
 
-/** A class that takes something before its options. */
+/** A row for a class whose options are its second constructor argument. */
 const second = (Class: new (first: never, options: never) => unknown, first: () => unknown, options = {}): Row => ({
   make: (more) => new Class(first() as never, { ...options, ...more } as never),
 });
@@ -19,7 +19,7 @@ const grouped = (Class: new (options: never) => unknown, options: () => object):
   make: (more) => new Class({ make, ...options(), ...more } as never),
 });
 
-/** One server, which is full. */
+/** Connection limits with one server that is at capacity. */
 function full({ clock, keep }: Scene): { limits: layers.ConnectionLimits; answer: () => void } {
   const limits = keep(new layers.ConnectionLimits(make(), { maxPerNode: 1, clock }));
   limits.add('a');

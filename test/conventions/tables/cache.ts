@@ -17,7 +17,7 @@ const fetching = (make: Make): Wait => ({
   },
 });
 
-/** The second load fails, in the background. */
+/** Triggers a background refresh whose load fails. */
 async function refresh(make: Make, options: object, scene: Scene): Promise<void> {
   const once = (_key: string, _context: unknown, previous?: string) =>
     previous === undefined ? 'value' : Promise.reject(new Error('away'));

@@ -7,7 +7,7 @@ import type { Tables } from '../table.js';
 
 const MACHINE = { make: 'a machine is given the options of its host, which has checked them' };
 
-/** A member is cut off while another one sends more values than it keeps. */
+/** Disconnects a member while its peer sends more values than `maxKept`. */
 async function loseValues(options: ReportOptions): Promise<void> {
   const [clock, network] = [new VirtualClock(), new MemoryNetwork()];
   const common = { members: ['a', 'b'], clock, maxKept: 1 };

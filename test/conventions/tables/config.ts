@@ -4,7 +4,7 @@ import type { Tables } from '../table.js';
 
 const schema = { '~standard': { version: 1, vendor: 'test', validate: (value: unknown) => ({ value }) } } as const;
 
-/** Settings of a source that answers so many times, and then hangs. */
+/** Opens a config whose source responds `answers` times and then hangs. */
 function open(more: object, answers = Infinity) {
   const read: ConfigSource['read'] = () => (answers-- > 0 ? { values: {} } : new Promise(() => {}));
   return openConfig({ schema, sources: [{ name: 'source', read }], ...more });

@@ -31,7 +31,7 @@ const never = (signal?: AbortSignal | null): Promise<never> =>
 
 const freeAddress = async (): Promise<string> => `127.0.0.1:${(await freePorts(1))[0]!}`;
 
-/** Answers requests until it falls silent. */
+/** A fake HTTP server that responds until `isSilent` returns true. */
 function server(answer: () => Response, isSilent?: () => boolean): { endpoints: string; fetch: Fetch } {
   return {
     endpoints: 'store.invalid',
@@ -81,17 +81,20 @@ function unanswered(call: Call, open = onEtcd): Wait {
   };
 }
 
-/** As {@link unanswered}. The session or block that it asks for is for other calls too, so only closing ends that request. */
+/**
+ * Like {@link unanswered}, but closes the store afterwards. The requested session or block is shared between calls, so
+ * an abort does not cancel that request.
+ */
 const sharing = (call: Call): Wait => unanswered((store, options) => call(store, options).finally(() => store.close()));
 
-/** A call that waits for another process, which `hold` plays. */
+/** A call that is blocked by another process, which `hold` simulates. */
 function behind(hold: (store: Store) => Promise<() => unknown>, call: Call): Wait {
   return {
     timesOut: 'timeout',
     async prepare({ clock, keep }) {
       const store = keep(c.memoryStore({ clock }));
       const answer = await hold(store);
-      await new Promise(setImmediate); // what it releases in the background
+      await new Promise(setImmediate); // lets background releases finish
       return { answer, call: (options) => call(store, options) };
     },
   };
@@ -122,7 +125,7 @@ const AS_CREATED = 'passes onError and log to createStore';
 const OF_OPERATORS = ['clusterStatus', 'changeMembers', 'transferLeadership'];
 const SAME_MEMBER = [...Object.keys(storeCalls), ...OF_OPERATORS, 'ready'];
 
-/** Lets what `hold` takes outlive its session: the engine's time runs, and its answer to a renewal is that it is over. */
+/** Closes the engine and advances time, so that the session behind the resource acquired by `hold` is lost. */
 function losing(
   hold: (store: Store, options: ReportOptions) => Promise<unknown>,
   isOfStore = false,
@@ -144,7 +147,7 @@ const settings = (store: Store, more?: object): c.Settings<number> =>
 const tasks = (store: Store, more?: object): c.Tasks => new c.Tasks(store, 'a', more);
 const instance = { address: 'a:1' };
 
-/** Connects with a port of the test at which nothing listens: the options are checked before. */
+/** Connects to an unused local port. That is enough, because options are validated before connecting. */
 const withoutServer = (connect: (address: string, more: object) => Promise<Store>): Row => ({
   async make(more) {
     try {
@@ -277,7 +280,7 @@ export default {
         async fails(options, scene) {
           const queue = tasks(inMemory(scene), options);
           await queue.add('a', 1);
-          queue.work(() => Promise.reject(new Error('a bug'))).catch(() => {}); // it ends with the store
+          queue.work(() => Promise.reject(new Error('a bug'))).catch(() => {}); // rejects when the store closes
         },
       },
     },

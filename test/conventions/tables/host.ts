@@ -6,7 +6,7 @@ import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
 import { forgetful, PART } from '../../replication/log/house-scenes.js';
 import type { Scene, Tables } from '../table.js';
 
-/** A client, and a server `a` that answers only who the members are, until it is told to. */
+/** A client and a server `a`. The server answers `members` requests at once, and all others only after `answer()`. */
 function connected({ keep, clock }: Scene, server: RequestsOptions = {}) {
   const [network, answer] = [new MemoryNetwork(), deferred()];
   const handler = (body: unknown): unknown => (body === 'members' ? {} : answer.promise);
@@ -15,7 +15,7 @@ function connected({ keep, clock }: Scene, server: RequestsOptions = {}) {
   return { transport, requests: keep(openRequests(transport.channel('c'), { clock })), answer: answer.resolve };
 }
 
-/** A log that opens a session, and then does something else. */
+/** A fake log that applies the first command, which opens a session, and passes later commands to `then`. */
 function opening(then: Proposer['propose']): Proposer {
   const machine = withSessions(forgetful);
   let index = 0;

@@ -9,7 +9,7 @@ async function* invalid(): AsyncGenerator<string[]> {
   yield ['ftp://a'];
 }
 
-/** Has a listener answer one request. */
+/** Serves one HTTP request with `listener`. */
 async function ask(listener: RequestListener, { keep }: Scene): Promise<void> {
   const server = keep(createServer(listener).listen(0, '127.0.0.1'));
   await once(server, 'listening');

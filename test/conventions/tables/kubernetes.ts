@@ -9,7 +9,7 @@ import type { Scene, Tables } from '../table.js';
 
 const { ca } = await (await Authority.create('kubernetes')).issue('apiserver');
 
-/** Options for a client with the files of a pod. No row lets it send anything. */
+/** Client options with a pod's service account files. No row sends a request with them. */
 function ofPod({ folder }: Scene) {
   const serviceAccountFolder = folder();
   writeFileSync(join(serviceAccountFolder, 'token'), 'first');
@@ -31,7 +31,7 @@ export default {
           clock.advance(60_000);
           const resource = { group: 'coordination.k8s.io', version: 'v1', plural: 'leases' };
           client.request({ verb: 'list', resource, namespace: 'default' }).catch(() => {});
-          await client.close(); // while it reads the file
+          await client.close(); // while the token file is being read
         },
       },
       kubernetesEndpoints: {

@@ -8,7 +8,7 @@ import type { Tables } from '../table.js';
 
 const shape = { visits: counter() };
 
-/** A new replica has no room for the values of the other one. */
+/** Opens a new replica whose `maxIncomingBytes` is too small for its peer's state. */
 async function dropTransfer(options: ReportOptions): Promise<void> {
   const group = new Group();
   group.maxMessageBytes = 20_000;

@@ -9,7 +9,7 @@ import type { Row, Tables } from '../table.js';
 
 type Open = (options: PrimaryBackupNodeOptions) => Promise<Pick<AsyncPrimaryBackupNode, 'promote' | 'close'>>;
 
-/** The store does not answer. */
+/** A `promote` call that blocks because the store does not respond. */
 function promoteOn(open: Open): Row['waits'] {
   return {
     promote: {

@@ -10,7 +10,7 @@ const withoutPrimary = (call: (router: ReplicaRouter, options: RouteOptions) => 
     const router = keep(await openReplicaRouter({ servers, clock, pollMs: 60_000, waitMs: 0, onError: () => {} }));
     a.state = 'refusing';
     await router.noteWrite(router.session());
-    a.state = 'frozen'; // the poll that the call asks for hangs
+    a.state = 'frozen'; // the poll triggered by the call hangs
     return { call: (options) => call(router, options), answer: () => a.thaw() };
   },
 });

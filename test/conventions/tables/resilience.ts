@@ -10,7 +10,7 @@ const RATE = { limit: 1, windowMs: 600_000 };
 const NO_REDIS = { eval: () => Promise.reject(new Error('away')) };
 const NO_DATABASE = new Database({ dialect: 'postgres', connect: NO_REDIS.eval });
 
-/** A call in which only the policy waits. */
+/** A call that blocks in the policy, with a task that ignores the signal. */
 const waitingIn = (make: (scene: Scene) => Runs, task: () => unknown = never): Wait => ({
   prepare(scene) {
     const policy = make(scene);
@@ -18,7 +18,7 @@ const waitingIn = (make: (scene: Scene) => Runs, task: () => unknown = never): W
   },
 });
 
-/** A policy that never waits itself: its task does, with the signal that it gets. */
+/** A row for a policy that never blocks itself, and passes the signal on to a blocking task. */
 const passing = (make: (more: object) => Runs): Row => ({
   make,
   waits: {

@@ -24,7 +24,7 @@ async function* invalid(): AsyncGenerator<string[]> {
   yield ['a b'];
 }
 
-/** A call of a method whose handler waits. */
+/** An RPC whose handler blocks. */
 const calling = (connect: (server: rpc.RpcServer, scene: Scene) => Pick<rpc.RpcClient, 'service'>): Wait => ({
   timesOut: 'timeout',
   prepare(scene) {
@@ -88,7 +88,7 @@ export default {
               );
               const { run } = keep(grpcClient({ servers: [server.address], clock })).service(service);
               keep({ close: resolve });
-              return { call: (options) => run(undefined, options) }; // an answer needs several turns
+              return { call: (options) => run(undefined, options) }; // a response takes several event loop turns
             },
           },
         },

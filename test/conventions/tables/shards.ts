@@ -10,7 +10,7 @@ const LAYOUT = { name: 'rooms', count: 2 };
 
 const service = defineService('rooms', { say: method() });
 
-/** Shards that no process takes. */
+/** Opens shards that no process owns. */
 const ownerless = async ({ clock, keep }: Scene) =>
   keep(await openShards(keep(memoryStore({ clock })), { ...LAYOUT, owns: false }));
 
@@ -46,7 +46,7 @@ export default {
       shardClient: {
         async make(more, scene) {
           const shards = await ownerless(scene);
-          await shards.close(); // open ones keep the process alive
+          await shards.close(); // open shards keep the process alive
           return clientOf(shards, more);
         },
         waits: {

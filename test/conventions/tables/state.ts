@@ -16,14 +16,14 @@ const operator = { clusterStatus: OPERATOR, changeMembers: OPERATOR, transferLea
 const same = { ask: SAME, ready: SAME, ...operator };
 const onRequest = (): never => JSON.parse('a mistake') as never;
 
-/** A replica whose cluster has no majority, and a client of it. */
+/** Opens a replica whose cluster has no majority, and a client connected to it. */
 async function pair({ keep, clock }: Scene, more: object) {
   const network = new MemoryNetwork();
   const replica = keep(
     await openReplica({ ...partsOf('a', ['a', 'b'], network), state, clock, electionTimeoutMs: 60_000, ...more }),
   );
   const client = keep(openClient({ transport: network.transport('client'), members: ['a'], state, clock }));
-  await replica.node.read().catch(() => {}); // its first announcement is refused as well
+  await replica.node.read().catch(() => {}); // waits until the replica's first announcement has been rejected too
   return { replica, client };
 }
 
@@ -36,7 +36,7 @@ const asking = (who: 'replica' | 'client'): Wait => ({
   },
 });
 
-/** A call of an operator who finds no leader. */
+/** An admin call that blocks because there is no leader. */
 const leaderless = (call: (client: ClusterCalls, options: { signal?: AbortSignal }) => Promise<unknown>): Wait => ({
   async prepare(scene) {
     const { client } = await pair(scene, {});
@@ -50,7 +50,7 @@ function memberOf({ folder }: Scene, more: object) {
   return { id: 'a', members: { a: '127.0.0.1:1' }, listen, directory: join(folder(), 'a'), state, ...more };
 }
 
-/** Connects a client over TCP with a member. One of the same cluster asks it. */
+/** Connects a client to a member over TCP, and sends a request unless the client names another cluster. */
 async function ask(scene: Scene, ofMember: object, ofClient: object): Promise<void> {
   const member = scene.keep(await openMember(memberOf(scene, ofMember)));
   const client = scene.keep(await connect({ members: { a: member.transport.address! }, state, ...ofClient }));

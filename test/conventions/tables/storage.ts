@@ -12,12 +12,12 @@ import type { Scene, Tables } from '../table.js';
 const waits = {
   read: 'it waits only for the disk, which keeps the process alive; the conformance kit tries its signal',
 };
-/** A near miss is named only while the right option is missing. */
+/** Omits `keys` when its misspelling is tested, because a correction is suggested only for a missing option. */
 const keys = (more: object) => ({ ...(!('keysx' in more) && { keys: [new Uint8Array(32)] }), ...more }) as never;
 const file = (more: object, { folder }: Scene) =>
   openFileJournal({ directory: folder(), cluster: 'test', node: 'a', ...more });
 
-/** Backups of a journal that is not there. */
+/** Starts regular backups of a journal that does not exist. */
 function backUpNothing(more: object, { folder, keep }: Scene): void {
   const controller = new AbortController();
   const places = { directory: join(folder(), 'missing'), target: folder() };

@@ -79,7 +79,7 @@ async function fail(streams: Streams): Promise<void> {
 const COUNTING = { initial: () => 0, evolve: (count: number) => count + 1 };
 const counter = (stream: Stream, more = {}) => new Aggregate(stream, { ...COUNTING, decide: () => 1, ...more });
 
-/** A wait of a projection whose engine has stopped answering. */
+/** A projection call that blocks because the engine has stopped responding. */
 function stalled(
   call: (projection: MemoryProjection<number>, options: Options, end: string) => Promise<unknown>,
 ): Wait {

@@ -4,7 +4,7 @@ import { memoryStore } from '../../../src/entries/coordination.js';
 import { AgentClient, Fleet, openAgent, type Agent } from '../../../src/entries/supervisor.js';
 import type { Scene, Tables } from '../table.js';
 
-/** No process starts for it. */
+/** A program whose executable does not exist, so no process starts. */
 const programs = { missing: { command: ['./not-there'] } };
 const BY_STORE = 'waits only in calls of its store, which get its signal';
 
@@ -35,7 +35,7 @@ export default {
               const own = folder();
               await using agent = await openAgent({ directory: own });
               agent.setPrograms({});
-              const directory = folder(); // it shows a running agent, and nothing answers there
+              const directory = folder(); // has a running agent's status file, but no agent to respond
               copyFileSync(join(own, 'status.json'), join(directory, 'status.json'));
               return { call: (options) => new AgentClient(directory).deploy('2', options) };
             },

@@ -32,7 +32,7 @@ const connected = (open: Open<Connecting>): NonNullable<Row['waits']> => ({
   },
 });
 
-/** It fails by dialing a node of another cluster. */
+/** A row for a stream transport. Dialing a node of another cluster triggers the background failure. */
 const stream = (open: Open<StreamTransport>, openPeer: Open<StreamTransport>, ...protects: string[]): Row => ({
   make: open,
   protects,
@@ -43,7 +43,7 @@ const stream = (open: Open<StreamTransport>, openPeer: Open<StreamTransport>, ..
   },
 });
 
-/** It fails by an address that its socket cannot reach. */
+/** A row for a datagram transport. An address that the socket cannot reach triggers the background failure. */
 const datagram = (open: typeof udp): Row => ({
   make: open,
   protects: ['secret'],

@@ -6,7 +6,7 @@ import { away, never, range } from '../jobs/world.js';
 import { recordOf } from './samples.js';
 import { World } from './world.js';
 
-it('gives a shared request up only when its last caller has left', async () => {
+it('aborts a batched append request only after all its callers have aborted', async () => {
   const world = new World();
   const append = vi.fn<StreamEngine['append']>(never);
   const stream = world.open({ append }).stream('s');
@@ -22,7 +22,7 @@ it('gives a shared request up only when its last caller has left', async () => {
   expect(aborted).toEqual([false, false, true]);
 });
 
-it('gives the error of a shared request to each caller', async () => {
+it('rejects every caller with the error of their batched append request', async () => {
   const world = new World();
   const reason = new Error('broken');
   const stream = world.open({ append: () => Promise.reject(reason) }).stream('s');
@@ -30,7 +30,7 @@ it('gives the error of a shared request to each caller', async () => {
   expect(await world.end(calls)).toEqual(Array(3).fill({ status: 'rejected', reason }));
 });
 
-it('says unknown when the repeat of an append to several partitions is refused', async () => {
+it('reports outcome `unknown` when the retry of a multi-partition append is refused', async () => {
   const world = new World();
   const refused = new QuorateError('stream-full', 'full');
   const append = vi
@@ -42,7 +42,7 @@ it('says unknown when the repeat of an append to several partitions is refused',
     await expect(world.end(stream.append(records))).rejects.toMatchObject({ code: 'stream-full', outcome });
 });
 
-it('lets 100,000 records wait, and has room again when they are gone', async () => {
+it('queues at most 100,000 unsent records, and accepts more once they settle', async () => {
   const world = new World();
   const { appender } = world.open().stream('s').parts;
   const records = range(1000).map(() => recordOf('1'));
@@ -53,7 +53,10 @@ it('lets 100,000 records wait, and has room again when they are gone', async () 
   await expect(appender.append(request)).rejects.toThrow('not sent');
 });
 
-/** A stream whose keys begin with their partition. The engine refuses `held` keys, and fails for `down` partitions. */
+/**
+ * A stream whose keys start with their partition number. The engine treats keys in `held` as locked, and fails for
+ * partitions in `down`.
+ */
 function troubled() {
   const world = new World();
   const held = new Map<string | null, Deferred<void>>();
@@ -70,7 +73,7 @@ function troubled() {
   });
   const streams = world.open({ append, partitionOf: (key) => Number(key[0]) });
   const stream = streams.stream('s', { partitions: 3, versioned: true });
-  /** The first two letters of an id are its key. */
+  /** The first two characters of an id are its key. */
   const add = (...ids: string[]) =>
     stream.append(ids.map((id) => ({ id, key: id.slice(0, 2), data: 1 }))).catch((error: unknown) => error);
   const command = (id: string) => stream.write({ id, key: id.slice(0, 2), data: 1 }, { expected: 0 }, true);
@@ -81,7 +84,7 @@ function troubled() {
   return { world, streams, held, down, written, append, add, command, free };
 }
 
-it('sends a held call again, and lets other keys pass meanwhile', async () => {
+it('resends an append once its key is unlocked, without blocking other keys', async () => {
   const { world, streams, held, written, append, add, free } = troubled();
   held.set('0a', deferred());
   const first = add('0a1');
@@ -97,7 +100,7 @@ it('sends a held call again, and lets other keys pass meanwhile', async () => {
   expect(append).toHaveBeenCalledTimes(3);
 });
 
-it('refuses a held key after a second in all, also if it was free in between', async () => {
+it('rejects with `conflict` once a key has been locked for one second in total', async () => {
   const { world, held, add, free } = troubled();
   held.set('0a', deferred());
   const ends = add('0a1');
@@ -110,7 +113,7 @@ it('refuses a held key after a second in all, also if it was free in between', a
   expect(await world.end(add('0a3'))).toMatchObject({ added: 1 });
 });
 
-it.each([0, 5])('lets nothing pass a slow append, also if it comes %i ms later', async (ms) => {
+it.each([0, 5])('does not let writes issued %i ms later overtake a slow append', async (ms) => {
   const { world, down, written, add, command } = troubled();
   down.add(0);
   void add('0a');
@@ -123,7 +126,7 @@ it.each([0, 5])('lets nothing pass a slow append, also if it comes %i ms later',
   expect(written.join()).toBe('0a,1a,2a');
 });
 
-it('lets other partitions pass a command after a second, until an append waits behind it', async () => {
+it('lets other partitions overtake a slow command after 1 s, until an append queues behind it', async () => {
   const { world, down, written, add, command } = troubled();
   down.add(0);
   void command('0a');
@@ -138,7 +141,7 @@ it('lets other partitions pass a command after a second, until an append waits b
   expect(written.join()).toBe('2a,0a,0b,0c,1a');
 });
 
-it('does not split a slow request in which a call has several partitions', async () => {
+it('does not split a slow request that contains a multi-partition append', async () => {
   const { world, down, written, add } = troubled();
   down.add(0);
   const ends = Promise.all([add('0a', '1a'), add('1b')]);

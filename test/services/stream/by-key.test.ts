@@ -46,13 +46,13 @@ it('reads no more than 10,000 records ahead', async () => {
   expect((await lostDuringHandler(12, 1000)).read).toHaveBeenCalledTimes(10);
 });
 
-it('does not pass a record whose handler returns because the partition is lost', async () => {
+it('does not advance past a record whose handler returns after the partition is lost', async () => {
   const { advance, handling } = await lostDuringHandler(1, 3);
   expect(advance).toHaveBeenLastCalledWith(0);
   expect(handling.counts.handled).toBe(0);
 });
 
-it('does not blame a record whose handler throws because the partition is lost', async () => {
+it('does not count a failure when a handler throws after the partition is lost', async () => {
   const { handling } = await lostDuringHandler(1, 3, () => {
     throw new Error('aborted');
   });

@@ -39,8 +39,8 @@ function fail(): never {
   throw new Error('no');
 }
 
-describe('a stream of bytes', () => {
-  it('keeps each record in a read, a dead letter and its replay', async () => {
+describe("a stream with `format: 'bytes'`", () => {
+  it('preserves keys, data and headers through reads, dead letters and replay', async () => {
     const world = new World();
     const stream = world.open().stream('s', { format });
     await world.end(stream.append(DRAFTS));
@@ -54,7 +54,7 @@ describe('a stream of bytes', () => {
     expect(handler.mock.calls.flat()).toEqual(DRAFTS);
   });
 
-  it('reads and erases each key by itself', async () => {
+  it('reads and erases each binary key independently', async () => {
     const world = new World();
     const stream = world.open().stream('s', { format, versioned: true, partitions: 3 });
     await world.end(stream.append(DRAFTS.slice(1)));
@@ -65,7 +65,7 @@ describe('a stream of bytes', () => {
     expect(await toArray(stream.read())).toEqual([]);
   });
 
-  it('gives a schema the bytes', async () => {
+  it('passes the raw bytes to the schema', async () => {
     const world = new World();
     const validate = (data: unknown) => ({ value: (data as Uint8Array).length });
     const schema = { '~standard': { version: 1, vendor: 'test', validate } } as const;
@@ -74,7 +74,7 @@ describe('a stream of bytes', () => {
     expect(await dataIn(stream.read())).toEqual([3]);
   });
 
-  it('can be read as JSON, without the header of the exact key', async () => {
+  it('can be read as JSON without exposing the internal exact-key header', async () => {
     const world = new World();
     const streams = world.open();
     const drafts = [null, bytes('null'), bytes('"\xff"')].map((data) => ({ key: '', data, headers: { h: '1' } }));
@@ -83,7 +83,7 @@ describe('a stream of bytes', () => {
     expect(read).toEqual([null, null, '\ufffd'].map((data) => ({ key: 'base64:', data, headers: { h: '1' } })));
   });
 
-  it.each(['base64:?', 'base64:YQ==,Yg=='])('takes the key %s as text', (key) => {
+  it.each(['base64:?', 'base64:YQ==,Yg=='])('treats the malformed Base64 key %s as plain text', (key) => {
     expect(BYTES_FORMAT.keyOf(key)).toBe(key);
   });
 
@@ -94,11 +94,11 @@ describe('a stream of bytes', () => {
     [{ headers: { 'quorate-id': '1' } }, 'as id'],
     [{ key: 'k'.repeat(8192) }, '8192 bytes'],
     [{ data: new Uint8Array(384 * 1024) }, 'the limit is 524288'],
-  ])('refuses wrong record %#', (draft, message) => {
+  ])('rejects an invalid binary record (case %#)', (draft, message) => {
     expect(() => toNewRecord({ data: null, ...draft }, () => 'id', BYTES_FORMAT)).toThrow(message);
   });
 
-  it('is refused where only JSON works', () => {
+  it('throws on an unknown format, and on bytes with `toStream` or a JSON-only engine', () => {
     const world = new World();
     expect(() => world.open().stream('s', { format: 'raw' as never })).toThrow("'json' or 'bytes'");
     expect(() => toStream(world.open().stream('s', { format }))).toThrow('format');
@@ -107,10 +107,10 @@ describe('a stream of bytes', () => {
   });
 });
 
-describe('a long number in JSON', () => {
+describe('large numbers in JSON records', () => {
   const decode = (data: string) => JSON_FORMAT.decode({ id: 'i', key: null, headers: {}, data });
 
-  it('comes with the exact text and a warning if it is rounded', async () => {
+  it('warns and exposes the original text as `record.json` when a number loses precision', async () => {
     const log = vi.fn();
     const all = ['9007199254740993', '{"id":-1234567890123456789}', '[1, 12345678901234567.89]'];
     const world = new World();
@@ -123,15 +123,15 @@ describe('a long number in JSON', () => {
   });
 
   it.each(['[1.0,9007199254740992]', `${2 ** 62}`, '"a 9007199254740993"', '0.30000000000000004'])(
-    'is exact in %s',
+    'omits `record.json` when %s parses without losing precision',
     (text) => {
       expect(decode(text)).not.toHaveProperty('json');
     },
   );
 });
 
-describe('on Kafka', () => {
-  onKafka('bytes are written as they are, also to dead letters of JSON', async ({ streams, kafka, orders }) => {
+describe('binary records on Kafka', () => {
+  onKafka('writes bytes unchanged, even to the dead letters of a JSON consumer', async ({ streams, kafka, orders }) => {
     const raw = streams.stream('orders', { format });
     await raw.append(DRAFTS);
     const { messages } = kafka.partitionsOf('orders')[0]!;
@@ -145,7 +145,7 @@ describe('on Kafka', () => {
     expect(letters.map(contentOf)).toEqual(DRAFTS);
   });
 
-  onKafka('a key goes to the partition of its bytes', async ({ streams, kafka }) => {
+  onKafka('partitions a binary key by the murmur2 hash of its bytes', async ({ streams, kafka }) => {
     await streams.stream('s', { format, partitions: 7 }).append(DRAFTS.slice(1));
     for (const [partition, { messages }] of kafka.partitionsOf('s').entries())
       for (const { key } of messages) expect((murmur2(key!) & 0x7fff_ffff) % 7).toBe(partition);
@@ -160,21 +160,24 @@ describe('on Kafka', () => {
     ['may not be described', denied, 'null'],
     ['has a client that cannot ask', undefined, 'null'],
   ] as const)
-    onKafka(`the null of JSON in a topic that ${how}`, async ({ streams, kafka, warnings }) => {
-      const admin = kafka.admin.bind(kafka);
-      kafka.admin = () => Object.assign(admin(), describeConfigs && { describeConfigs });
-      const stream = streams.stream('s', { partitions: 1 });
-      for (const key of ['a', null, 'b']) await stream.append({ key, data: null });
-      expect(kafka.partitionsOf('s')[0]!.messages.map(({ value }) => value?.toString())).toEqual([
-        keyed,
-        'null',
-        keyed,
-      ]);
-      expect(warnings.join().includes('DescribeConfigs')).toBe(describeConfigs === denied);
-    });
+    onKafka(
+      `writes JSON null as a tombstone only if compaction is confirmed (topic ${how})`,
+      async ({ streams, kafka, warnings }) => {
+        const admin = kafka.admin.bind(kafka);
+        kafka.admin = () => Object.assign(admin(), describeConfigs && { describeConfigs });
+        const stream = streams.stream('s', { partitions: 1 });
+        for (const key of ['a', null, 'b']) await stream.append({ key, data: null });
+        expect(kafka.partitionsOf('s')[0]!.messages.map(({ value }) => value?.toString())).toEqual([
+          keyed,
+          'null',
+          keyed,
+        ]);
+        expect(warnings.join().includes('DescribeConfigs')).toBe(describeConfigs === denied);
+      },
+    );
 
   onKafka(
-    'on brokers that describe no topic, null stays JSON until a tombstone was read',
+    'without DescribeConfigs, writes null as JSON until a tombstone has been read',
     async ({ streams, kafka, warnings }) => {
       const admin = kafka.admin.bind(kafka);
       const missing = Object.assign(new Error('too old'), { name: 'KafkaJSServerDoesNotSupportApiKey' });
@@ -191,22 +194,22 @@ describe('on Kafka', () => {
     },
   );
 
-  onKafka('JSON warns of a key that stands for bytes', async ({ orders, warnings }) => {
+  onKafka('warns when a JSON stream gets a Base64-encoded binary key', async ({ orders, warnings }) => {
     await orders.append({ key: 'base64:/w==', data: 1 });
     expect(warnings.join()).toMatch(/topic orders.*format: 'bytes'/);
   });
 });
 
-describe('on NATS', () => {
+describe('binary records on NATS', () => {
   const message = { subject: 's', sequence: 1, time: 0, payload: bytes('1') };
 
-  it.each(DRAFTS)('record %# has its bytes as the payload', (draft) => {
+  it.each(DRAFTS)("uses a record's bytes as the message payload (case %#)", (draft) => {
     const { headers, payload } = plainDraft('s', BYTES_FORMAT.encode(draft, 'i'));
     expect(payload).toEqual(draft.data ?? bytes('null'));
     expect(BYTES_FORMAT.decode(plainRecord({ ...message, payload, headers: new Map(headers) }))).toEqual(draft);
   });
 
-  it('the headers of another program are read exactly', () => {
+  it("preserves a third-party producer's headers in the bytes format", () => {
     const headers = toMap(Object.entries({ etag: ['"a"'], 'a/b': ['c'], twice: ['1', '2'] }) as never);
     const record = plainRecord({ ...message, headers });
     expect(BYTES_FORMAT.decode(record).headers).toEqual({ etag: '"a"', 'a/b': 'c', twice: HEADERS.twice });
@@ -214,19 +217,19 @@ describe('on NATS', () => {
   });
 });
 
-describe('records one by one', () => {
+describe('eachOf', () => {
   async function* batches(): AsyncGenerator<number[]> {
     yield* [[1, 2], [3], [4, 5]];
     fail();
   }
 
-  it('go in order to calls that wait together, and one gets the error', async () => {
+  it("serves concurrent `next` calls in order, and throws the source's error once", async () => {
     const items = eachOf(batches());
     const calls = Array.from({ length: 7 }, () => items.next().then(({ value }) => value as unknown, String));
     expect(await Promise.all(calls)).toEqual([1, 2, 3, 4, 5, 'Error: no', undefined]);
   });
 
-  it('end within a batch, and so does their source', async () => {
+  it('closes its source when `return` is called in the middle of a batch', async () => {
     const source = batches();
     const items = eachOf(source);
     await items.next();

@@ -11,7 +11,7 @@ describe('appending', () => {
   it.each([
     [0, 63_000],
     [500_000, 134],
-  ])('refuses calls with %i bytes before they fill a small heap', async (bytes, fitting) => {
+  ])('rejects pending %i-byte appends with `overloaded` before they fill a small heap', async (bytes, fitting) => {
     const world = new World();
     const stream = world.open({ append: never }, { timeoutMs: 10 }).stream('s');
     const record = { id: 'a', data: 'x'.repeat(bytes) };
@@ -24,8 +24,8 @@ describe('appending', () => {
   });
 });
 
-describe('commands for one key', () => {
-  it('wait in a line with a limit, which they can leave, and hold up no other key', async () => {
+describe('aggregate commands for one key', () => {
+  it('queues a limited number of abortable commands without blocking other keys', async () => {
     const world = new World();
     const gate = deferred();
     const decide = async ([by]: readonly number[]) => (by === 0 && (await gate.promise), { by: by! });
@@ -47,7 +47,7 @@ describe('commands for one key', () => {
 });
 
 describe('a consumer', () => {
-  it('reads no further than its window past a record that hangs', async () => {
+  it('reads at most 10,000 records ahead of a record whose handler hangs', async () => {
     const { world, seen, consume } = await filled(12_000, 1000);
     consume((n, signal) => n === 0 && world.sleep(Infinity, signal));
     await world.run(100);
@@ -68,8 +68,8 @@ async function large() {
   return counts;
 }
 
-describe('a backlog', () => {
-  it('is not read into memory by a slow consumer of many partitions', async () => {
+describe('consuming a large backlog', () => {
+  it('limits read-ahead when a slow consumer owns many partitions', async () => {
     const { world, stream, read } = await large();
     const { group } = stream.consume('g', () => world.sleep(2000), { concurrency: 4 });
     await world.run(1000);
@@ -77,7 +77,7 @@ describe('a backlog', () => {
     await world.end(group.untilCaughtUp(), 500);
   });
 
-  it('is read no faster than dead letters are written', async () => {
+  it('limits read-ahead while dead-letter writes are stalled', async () => {
     const { world, read } = await large();
     const stream = world.open({ read, append: never }, { timeoutMs: 2000 }).stream('s');
     stream.consume('g', () => Promise.reject(new FinalError('refused')));
@@ -85,7 +85,7 @@ describe('a backlog', () => {
     expect(read.mock.calls.length).toBeLessThanOrEqual(32);
   });
 
-  it('holds up no partition because others retry', async () => {
+  it('starts on every partition while other partitions are retrying', async () => {
     const { world, stream } = await large();
     const tried = new Set<number>();
     stream.consume('g', ({ partition }) => (tried.add(partition), Promise.reject(new Error('a bug'))));

@@ -19,11 +19,11 @@ function casesOf(flaw: Flaw = () => ({})) {
   return streamEngineCases({ place, clock }).map(({ name, run }) => ({ name, run: () => drive(clock, run(), 20) }));
 }
 
-describe('the engine in memory', () => runCases(casesOf()));
+describe('MemoryStreamEngine', () => runCases(casesOf()));
 
 const FLAWS: readonly (readonly [string, RegExp, Flaw])[] = [
   [
-    'jumps over the trim',
+    'silently skips trimmed records',
     /behind the trim/,
     (m) => ({ read: async (s, p, from) => m.read(s, p, Math.max(from, (await m.bounds(s))[p]!.start)) }),
   ],
@@ -39,7 +39,7 @@ const FLAWS: readonly (readonly [string, RegExp, Flaw])[] = [
     }),
   ],
   [
-    'compares the version before it appends',
+    'checks the version non-atomically',
     /race for one version/,
     (m) => ({
       async append(s, [one]) {
@@ -50,18 +50,22 @@ const FLAWS: readonly (readonly [string, RegExp, Flaw])[] = [
     }),
   ],
   [
-    'uses the name as the id',
+    'uses the stream name as its id',
     /made again/,
     (m) => ({ open: (definition) => m.open({ ...definition, id: definition.name }) }),
   ],
-  ['ignores case', /like names/, (m) => ({ open: (given) => m.open({ ...given, name: given.name.toLowerCase() }) })],
+  [
+    'ignores case in stream names',
+    /like names/,
+    (m) => ({ open: (given) => m.open({ ...given, name: given.name.toLowerCase() }) }),
+  ],
   ['erases nothing', /erased key/, () => ({ erase: async () => {} })],
   ['never sweeps', /maxAgeMs drops/, () => ({ sweep: async () => false })],
-  ['wakes only at first', /wakes the readers/, () => ({ watch: (_, wake) => (wake(null), () => {}) })],
+  ['wakes watchers only once', /wakes the readers/, () => ({ watch: (_, wake) => (wake(null), () => {}) })],
   ['ignores seeks', /a seek begins/, (m) => ({ groups: { ...m.groups, seek: async () => {} } })],
 ];
 
-it.each(FLAWS)('catches an engine that %s', async (_, pattern, flaw) => {
+it.each(FLAWS)('the conformance suite catches an engine that %s', async (_, pattern, flaw) => {
   const cases = casesOf(flaw);
   const { name } = cases.find(({ name }) => pattern.test(name))!;
   expect(await failureOf(cases, name)).not.toMatch(/never settled/);

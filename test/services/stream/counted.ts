@@ -1,7 +1,7 @@
 import { vi } from 'vitest';
 import { overlay, World } from './world.js';
 
-/** A process whose requests are counted, and whose answers take 5 ms. */
+/** Opens a stream whose engine reads are spied on and take 5 ms each. */
 export function counted(partitions: number) {
   const world = new World();
   const { engine } = world;

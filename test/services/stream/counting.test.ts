@@ -11,7 +11,7 @@ it.each([
   [22, 27, 1, 5],
   [45, 42, 1, 0],
   [0, 50, 7, 5],
-])('from %i to %i with two gaps and a stride of %i are %i records', (from, end, stride, count) => {
+])('counts offsets %i to %i, with two gaps and stride %i, as %i records', (from, end, stride, count) => {
   const gaps = [
     { partition: 1, from: 10, to: 20 },
     { partition: 2, from: 0, to: 20 },
@@ -20,7 +20,7 @@ it.each([
   expect(countBetween({ strideOf: () => stride } as never, { ...infoOf(), gaps }, 1, from, end)).toBe(count);
 });
 
-describe('counting streams', () => {
+describe('countStreams', () => {
   async function threeStreams() {
     const { engine } = new World();
     for (const name of 'abc') await engine.open({ ...infoOf(), name });
@@ -33,13 +33,13 @@ describe('counting streams', () => {
   it.each([
     [7, 23],
     [null, null],
-  ])('adds up the partitions of the named one, if one has %s bytes', async (size, bytes) => {
+  ])('sums the partitions of the named stream when one reports %s bytes', async (size, bytes) => {
     const { bounds, count } = await threeStreams();
     bounds.mockResolvedValue([5, size, 11].map((bytes, start) => ({ start, end: 9, bytes })));
     expect(await count('b')).toMatchObject([{ name: 'b', records: 24, bytes }]);
   });
 
-  it('does not take an outage for a deleted stream', async () => {
+  it('does not mistake an outage for a deleted stream', async () => {
     const { bounds, count } = await threeStreams();
     bounds.mockRejectedValueOnce(away());
     await expect(count()).rejects.toMatchObject({ code: 'unavailable' });

@@ -40,11 +40,11 @@ function change(path: string, text: string): void {
 }
 
 it.each([
-  ['a lost file', 'record 3', 'journal-missing-file', (path: string) => rmSync(path)],
-  ['a short file', 'record 3', 'journal-corrupt', (path: string) => truncateSync(path, 1500)],
-  ['a changed record', 'record 5', 'journal-corrupt', change],
-  ['a changed manifest', 'headBytes', 'journal-corrupt', change],
-])('check and backup refuse %s', async (_, text, code, harm) => {
+  ['a missing segment file', 'record 3', 'journal-missing-file', (path: string) => rmSync(path)],
+  ['a truncated segment file', 'record 3', 'journal-corrupt', (path: string) => truncateSync(path, 1500)],
+  ['a corrupted record', 'record 5', 'journal-corrupt', change],
+  ['a corrupted manifest', 'headBytes', 'journal-corrupt', change],
+])('journal inspection and backup reject %s', async (_, text, code, harm) => {
   const directory = copy();
   const path = fileWith(directory, text);
   harm(path, text);
@@ -52,7 +52,7 @@ it.each([
   await expect(backupFileJournal(directory, empty())).rejects.toMatchObject({ code, path });
 });
 
-it('check accepts damage to a trimmed record and an unfinished manifest, and counts the records', async () => {
+it('journal inspection tolerates a corrupted trimmed record and an unfinished manifest', async () => {
   const directory = copy();
   change(fileWith(directory, 'record 0'), 'record 0');
   writeFileSync(join(directory, 'synced-99.records'), '');
@@ -61,12 +61,12 @@ it('check accepts damage to a trimmed record and an unfinished manifest, and cou
   expect(records!.bytes).toBeGreaterThan(6000);
 });
 
-it('finds the newest manifest first', () => {
+it('`manifestsIn` sorts manifests from newest to oldest', () => {
   const names = ['synced-9.records', 'synced.records', 'synced-0.records', 'synced-10.records'];
   expect(manifestsIn(names)).toEqual([names[3], names[0], names[2]]);
 });
 
-it('restores a backup that lacks a file only after the loss was accepted', async () => {
+it('restores a backup with a missing file only after the data loss is accepted', async () => {
   const command = { type: 'restore', cluster: 'new', members: { a: null }, keys: null, json: true } as const;
   const restore = (backup: string) =>
     runJournalCommand({ ...command, backup, target: empty() }, { out() {}, error() {} });
@@ -78,7 +78,7 @@ it('restores a backup that lacks a file only after the loss was accepted', async
   await restore(rest.directory);
 });
 
-it('removes a verified backup only for another verified one', async () => {
+it('keeps the last verified backup when newer backups are unverified', async () => {
   const directory = copy();
   const target = empty();
   const stop = new AbortController();
@@ -91,7 +91,7 @@ it('removes a verified backup only for another verified one', async () => {
   expect(readdirSync(target).map((name) => join(target, name))).toEqual([made[1], made[3]]);
 });
 
-it('a listing of the files ends the use of one that was deleted while it was open', async () => {
+it('`DirectoryFiles.list` drops the open handle of a file that was deleted externally', async () => {
   const directory = empty();
   const files = new DirectoryFiles(directory);
   await files.truncate('a', 1);

@@ -12,7 +12,7 @@ import { nodeCryptography } from '../../../../src/services/stream/node/cryptogra
 
 export const LAYOUT = { name: 's', id: 'i', hash: 'murmur3', partitions: 3, versioned: false };
 
-/** A leader without consensus, which applies each command at once, with one stream and the engine of a client. */
+/** Creates a leader that applies commands immediately, without consensus, plus one stream and a client engine. */
 export async function bareMember(definition: Partial<StreamDefinition> = {}) {
   const clock = new VirtualClock();
   const files = memorySegmentFiles();

@@ -18,7 +18,7 @@ it.each([
   { size: 100, trusted: 1020, gaps: [1020], cuts: [] },
   { size: 50, trusted: 1100, gaps: [1000], cuts: [] },
   { size: 0, trusted: 1100, gaps: [1000], cuts: [] },
-])('fits a file to a snapshot: %j', async ({ size, trusted, gaps, cuts }) => {
+])('`findGaps` reconciles a segment file with the snapshot: %j', async ({ size, trusted, gaps, cuts }) => {
   const disk = {
     list: async () => new Map(Object.entries({ old: 5, f: size })),
     remove: vi.fn(),
@@ -32,8 +32,8 @@ it.each([
   expect(disk.remove.mock.calls).toEqual([['old']]);
 });
 
-describe('a round', () => {
-  /** Fetches a file, whose second record is larger than a piece, from a and b. */
+describe('FetchRound', () => {
+  /** Fetches a file from members a and b. Its second record is larger than one chunk. */
   async function fetched(
     answer: (member: string, piece: Uint8Array, position: number) => unknown,
     maxBytes = Infinity,
@@ -49,40 +49,48 @@ describe('a round', () => {
     return { left: await fetch(), round, ask, fetch };
   }
 
-  it.each(['fails', 'sends too little'])('fetches the rest from the next member when one %s', async (how) => {
-    const { left, round, ask } = await fetched((member, piece, position) => {
-      if (member === 'b' || position === 0) return piece;
-      return how === 'fails' ? Promise.reject(away()) : piece.subarray(0, 1);
-    });
-    expect([left, round.hasFetched, round.someAnswered, round.allAnswered]).toEqual([[], true, true, how !== 'fails']);
-    expect(ask.mock.calls.find(([member]) => member === 'b')![1].position).toBeGreaterThan(100);
-  });
+  it.each(['fails', 'sends too little'])(
+    'fetches the rest of a file from the next member when the first %s',
+    async (how) => {
+      const { left, round, ask } = await fetched((member, piece, position) => {
+        if (member === 'b' || position === 0) return piece;
+        return how === 'fails' ? Promise.reject(away()) : piece.subarray(0, 1);
+      });
+      expect([left, round.hasFetched, round.someAnswered, round.allAnswered]).toEqual([
+        [],
+        true,
+        true,
+        how !== 'fails',
+      ]);
+      expect(ask.mock.calls.find(([member]) => member === 'b')![1].position).toBeGreaterThan(100);
+    },
+  );
 
-  it('asks a member that has failed only once', async () => {
+  it('does not ask a failed member again in the same round', async () => {
     const { round, ask, fetch } = await fetched(() => Promise.reject(away()));
     expect(await fetch()).toHaveLength(1);
     expect([ask.mock.calls.length, round.hasFetched, round.someAnswered]).toEqual([2, false, false]);
   });
 
-  it('needs nothing of a file that another member has dropped', async () => {
+  it('skips a file that another member has already dropped', async () => {
     expect((await fetched(() => null)).left).toEqual([]);
   });
 
-  it('asks for pieces that fit into a message', async () => {
+  it('requests chunks no larger than the message size limit', async () => {
     const { left, ask } = await fetched((_, piece) => piece, 50_000);
     expect([left, Math.max(...ask.mock.calls.map(([, { length }]) => length))]).toEqual([[], 50_000]);
   });
 });
 
-describe('a request for a piece', () => {
+describe('parseChunkRequest', () => {
   const request = { index: 1, name: '1-0-0.records', position: 0, length: PIECE + 1, relay: 0 };
 
-  it('gets one piece at most', () => {
+  it('caps the requested length at one chunk', () => {
     expect(parseChunkRequest(request)).toEqual({ ...request, length: PIECE });
   });
 
   it.each([{ name: '../1-0-0.records' }, { name: '1-0-0.records.old' }, { position: -1 }, { length: 0.5 }])(
-    'is refused with %j',
+    'rejects a request with %j',
     (wrong) => {
       expect(() => parseChunkRequest({ ...request, ...wrong })).toThrow('invalid');
     },

@@ -2,6 +2,6 @@ import { describe } from 'vitest';
 import { runCases } from '../../../tools/testing/conformance/run-cases.js';
 import { casesOnMembers } from './conformance.js';
 
-describe('two of three members', () => {
+describe('the embedded stream engine, through two of three members', () => {
   runCases(casesOnMembers(['a', 'b', 'c'], (world) => [world.running.get('b')!, world.running.get('c')!]));
 });

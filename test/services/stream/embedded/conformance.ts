@@ -2,7 +2,10 @@ import type { Streams } from '../../../../src/entries/stream.js';
 import { streamEngineCases, type ConformanceCase } from '../../../../src/entries/testing.js';
 import { World } from './world.js';
 
-/** The cases of the kit, each on a new cluster. @param streamsOf - gives the two that the kit calls */
+/**
+ * The conformance cases, each on a new cluster.
+ * @param streamsOf - returns the two instances that the cases use
+ */
 export function casesOnMembers(ids: readonly string[], streamsOf: (world: World) => Streams[]): ConformanceCase[] {
   const casesOn = (world: World) => {
     const place = () => {

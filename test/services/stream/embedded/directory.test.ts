@@ -11,7 +11,7 @@ import { freePorts } from '../../../e2e/process/free-ports.js';
 const folder = mkdtempSync(join(tmpdir(), 'quorate-streams-'));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-it('gives no offset out again after a restore, so that positions from before skip nothing', async () => {
+it('never reuses an offset after a restore, so that old positions skip no records', async () => {
   const [port] = await freePorts(1);
   const members = { a: `127.0.0.1:${port}` };
   const backup = join(folder, 'early');
@@ -41,7 +41,7 @@ it('gives no offset out again after a restore, so that positions from before ski
   expect(await stream.group('g').status()).toMatchObject({ lag: 2, partitions: [{ isTrimmed: false }] });
 });
 
-it('writes at positions, cuts and removes files, which keep their bytes when they are opened again', async () => {
+it('`DirectoryFiles` overwrites, truncates and removes files after reopening them', async () => {
   const files = new DirectoryFiles(mkdtempSync(join(folder, 'files-')));
   const names = ['a.records', 'b.records', 'c.records'] as const;
   for (const name of names) await files.write(name, 0, Uint8Array.of(1, 2, 3, 4, 5));
@@ -66,13 +66,13 @@ function openFiles() {
   return { directory, files };
 }
 
-it('does not take a file that cannot be opened for an empty one', async () => {
+it('throws on a file that cannot be opened instead of treating it as empty', async () => {
   const { directory, files } = openFiles();
   mkdirSync(join(directory, 'a'));
   await expect(files.read('a', 0, 1)).rejects.toMatchObject({ code: 'EISDIR' });
 });
 
-it('fails a sync if any of its files is gone', async () => {
+it('fails a sync if any of the files is missing', async () => {
   const { files } = openFiles();
   await files.truncate('a', 0);
   await expect(files.sync(['a', 'gone', 'a'])).rejects.toMatchObject({ code: 'ENOENT' });

@@ -2,7 +2,7 @@ import { expect, it, vi } from 'vitest';
 import { Disk } from '../../../../src/services/stream/embedded/disk.js';
 import { memorySegmentFiles } from '../../../../src/services/stream/embedded/files.js';
 
-it('believes no note of a sync that is missing or damaged', async () => {
+it('reads the synced index as 0 when the sync marker is missing or corrupt', async () => {
   const files = memorySegmentFiles();
   const disk = new Disk(files);
   expect(await disk.readSyncedIndex()).toBe(0);
@@ -12,13 +12,13 @@ it('believes no note of a sync that is missing or damaged', async () => {
   expect(await disk.readSyncedIndex()).toBe(0);
 });
 
-it('lists only files of records, since what it lists may be removed', async () => {
+it('lists only segment files, because listed files may be deleted', async () => {
   const disk = new Disk(memorySegmentFiles());
   for (const name of ['journal', '1-0-0.records', 'synced.records']) await disk.truncate(name, 5);
   expect([...(await disk.list())]).toEqual([['1-0-0.records', 5]]);
 });
 
-it('syncs each changed file once, before the note', async () => {
+it('syncs each changed file once, before the sync marker', async () => {
   const files = memorySegmentFiles();
   const sync = vi.spyOn(files, 'sync');
   const disk = new Disk(files);
@@ -30,7 +30,7 @@ it('syncs each changed file once, before the note', async () => {
   expect(sync.mock.calls.flat()).toEqual([['adopted', 'cut', 'extended'], ['synced.records'], [], ['synced.records']]);
 });
 
-it('notes no sync after one has failed', async () => {
+it('writes no sync marker after a sync has failed', async () => {
   const files = memorySegmentFiles();
   vi.spyOn(files, 'sync').mockRejectedValueOnce(new Error('a bad disk'));
   const disk = new Disk(files);

@@ -13,7 +13,7 @@ async function open(versioned = false) {
   const { service, machine, files, engine, info } = member;
   const rekey = (madeFor: string) => service.answer({ $stream: 'rekey', madeFor }, undefined);
   const file = async (partition = 0) => {
-    await toArray(machine.snapshot()); // writes all records
+    await toArray(machine.snapshot()); // flushes all records to the files
     return Buffer.from(await files.read(`1-${partition}-0.records`, 0, Infinity));
   };
   const frames = async (partition = 0) => {
@@ -29,7 +29,7 @@ async function open(versioned = false) {
 const bodyOf = ({ bytes, headBytes, end }: Frame) => bytes.subarray(headBytes, end);
 const hex = (frame: Frame, bytes: number) => Buffer.from(frame.ciphertext!).toString('hex', 0, bytes);
 
-it('hides ids, keys, data and headers, and reads and erases by key', async () => {
+it('encrypts ids, keys, data and headers, and still reads and erases by key', async () => {
   const { engine, info, rekey, file } = await open(true);
   await rekey('a 1');
   const records = [0, 1, 2].map((n) => ({ ...record(`secret${n}`, `secret${n % 2}`), headers: { secret: 'secret' } }));
@@ -70,10 +70,10 @@ it('uses each nonce once, and writes the same bytes on each member', async () =>
 });
 
 it.each(['changed', 'of another offset', 'of another partition', 'plain', 'erased'] as const)(
-  'takes a record for damaged that is %s, though its checksum holds',
+  'detects a tampered encrypted record despite a valid checksum (body: %s)',
   async (how) => {
     const { append, rekey, frames, files, machine, data } = await open();
-    await append(2, 'k', '1'.repeat(46)); // as long as the encrypted ones
+    await append(2, 'k', '1'.repeat(46)); // same length as the encrypted records
     await rekey('a 1');
     for (const partition of [0, 0, 1]) await append(partition);
     await machine.restore(Readable.from(await toArray(machine.snapshot())));
@@ -94,7 +94,7 @@ it.each(['changed', 'of another offset', 'of another partition', 'plain', 'erase
 it.each([
   ['time', 20],
   ['version', 28],
-  ['previous record', 36],
+  ['link to the previous record', 36],
   ['leap', 44],
 ])('does not decrypt a record with a changed %s', async (_, at) => {
   const { append, rekey, frames, machine, info } = await open(true);
@@ -118,7 +118,7 @@ it.each([5, 70, 100])('repairs damage at byte %d from the encrypted copy of anot
   expect(await file()).toEqual(good);
 });
 
-it('has a leader with a new journal key add one data key before its appends, in format 2', async () => {
+it('the leader adds one data key and switches to format 2 when it has a new journal key', async () => {
   const { append, missingKeyLabel: keyWanted, node, machine, data } = await open();
   const snapshotFormat = async () => (await toArray(machine.snapshot()))[2]![1];
   await append(0, 'k', '0');
@@ -130,7 +130,7 @@ it('has a leader with a new journal key add one data key before its appends, in 
   expect(await data()).toEqual([...'0123']);
 });
 
-it('refuses appends that it must encrypt until all members can', async () => {
+it('rejects appends that need encryption until all members support it', async () => {
   const { append, missingKeyLabel: keyWanted, outdatedMembers: outdated, data } = await open();
   keyWanted.mockReturnValue('a 1');
   outdated.mockReturnValueOnce(['b']);
@@ -139,7 +139,7 @@ it('refuses appends that it must encrypt until all members can', async () => {
   expect(await data()).toEqual(['2']);
 });
 
-it('stops a member without a cipher at the first key', async () => {
+it('throws on `addKey` if the member has no cipher', async () => {
   const { files, stamp } = await open();
   const command = { $stream: 'addKey', madeFor: 'a 1', key: new Uint8Array(32), ...stamp } as const;
   expect(() => new StreamsState(new Disk(files)).apply(command, 1)).toThrow('open all members with openStreams');

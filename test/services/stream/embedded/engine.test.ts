@@ -3,7 +3,7 @@ import { NotLeaderError } from '../../../../src/replication/log/log-errors.js';
 import { drive } from '../../jobs/drive.js';
 import { bareMember } from './bare-member.js';
 
-describe('the watch of a client', () => {
+describe('EmbeddedEngine.watch', () => {
   async function watching() {
     const member = await bareMember();
     const woken: (number | null)[] = [];
@@ -12,7 +12,7 @@ describe('the watch of a client', () => {
     return { ...member, woken, stop, atStart: woken.splice(0) };
   }
 
-  it('wakes for all partitions at its start and at the first answer, and then once for each append', async () => {
+  it('wakes all partitions on start and on the first response, then once per append', async () => {
     const { clock, append, woken, atStart } = await watching();
     for (const partition of [2, 0, 2]) {
       await append(partition);
@@ -22,7 +22,7 @@ describe('the watch of a client', () => {
     expect(woken).toEqual([2, 0, 2]);
   });
 
-  it('learns what was appended while it had no leader', async () => {
+  it('reports appends that happened while there was no leader', async () => {
     const { clock, service, ask, append, woken } = await watching();
     ask.mockRejectedValueOnce(new NotLeaderError(null));
     service.releaseWatches();
@@ -32,7 +32,7 @@ describe('the watch of a client', () => {
     expect(woken).toEqual([0, 1, 2]);
   });
 
-  it.each(['stop', 'close'])('asks no more after %s', async (end) => {
+  it.each(['stop', 'close'])('sends no more requests after %s', async (end) => {
     const { clock, engine, info, ask, stop } = await watching();
     ask.mockClear();
     if (end === 'stop') stop();
@@ -48,7 +48,7 @@ it.each([
   ['delete', 'unknown'],
   ['open', 'unknown'],
   ['append', 'unknown'],
-] as const)('%s gives up without a leader, with the outcome %s', async (call, outcome) => {
+] as const)('%s rejects with outcome %s when there is no leader', async (call, outcome) => {
   const { clock, engine, info, ask, append } = await bareMember();
   ask.mockRejectedValue(new NotLeaderError(null));
   const calling = call === 'append' ? append(0) : engine[call](info);
