@@ -3,12 +3,12 @@ import type { Branch, BranchWork, Database } from '../../../src/entries/transact
 
 const ACCOUNTS = 8;
 
-/** Makes a branch of some kind. */
+/** Creates a branch of the kind under test. */
 export type MakeBranch = (work: BranchWork<unknown>) => Branch<unknown>;
 
-/** The accounts of Jepsen's bank: their sum never changes, and none is below zero. */
+/** Jepsen's bank workload: the total balance never changes, and no account goes below zero. */
 export class Bank {
-  /** The sum. */
+  /** The sum of all balances. */
   static readonly total = 100;
   readonly #database: Database;
   readonly #random: () => number;
@@ -23,7 +23,7 @@ export class Bank {
     await this.#database.connection((query) => query(`CREATE TABLE accounts (${columns})`));
   }
 
-  /** Fills the accounts. */
+  /** Resets the accounts to their initial balances. */
   async open(): Promise<void> {
     const rows = Array.from({ length: ACCOUNTS }, (_, id) => `(${id}, ${id === 0 ? 30 : 10})`);
     await this.#database.transaction(async (query) => {
@@ -32,7 +32,7 @@ export class Bank {
     });
   }
 
-  /** Two branches that take 1 to 5 from one account, and give it to another one. */
+  /** Returns a debit and a credit branch that move a random amount from 1 to 5 between two accounts. */
   transfer(make: MakeBranch): Record<'debit' | 'credit', Branch<unknown>> {
     const below = (limit: number): number => Math.floor(this.#random() * limit);
     const add = (id: number, sum: number): Branch<unknown> =>
@@ -41,7 +41,7 @@ export class Bank {
     return { debit: add(from, -amount), credit: add((from + 1 + below(ACCOUNTS - 1)) % ACCOUNTS, amount) };
   }
 
-  /** @param lock - a statement that waits for those who have changed accounts, if any */
+  /** @param lock - an optional statement that waits for transactions that have changed accounts */
   async sum(lock?: string): Promise<number> {
     return this.#database.transaction(async (query) => {
       if (lock !== undefined) await query(lock);

@@ -5,7 +5,7 @@ const logic = 'test/services/transaction/at/on-sqlite.system.test.ts';
 const held = 'test/services/transaction/held/branches.test.ts';
 const xa = 'test/services/transaction/xa/branches.test.ts';
 
-/** Bugs that branches over databases have had: by XA, by undo images (AT), and by transactions that are held open (LCN). */
+/** Mutants for database branches: XA, undo images (AT), and transactions that are held open (LCN). */
 export const branchesMutants: readonly Mutant[] = [
   {
     name: 'XA: a branch that was rolled back can be prepared again',
@@ -22,7 +22,7 @@ export const branchesMutants: readonly Mutant[] = [
     replace: '',
   },
   {
-    name: 'XA: recovery rolls back what is not decided',
+    name: 'XA: recovery rolls back undecided branches',
     suite: xa,
     file: 'services/transaction/xa/branches.ts',
     find: "if (decision === 'open') return { ...found, state: 'open' };",
@@ -50,35 +50,35 @@ export const branchesMutants: readonly Mutant[] = [
     replace: 'return;',
   },
   {
-    name: 'XA: a yes of MariaDB to XA COMMIT from another connection is trusted',
+    name: "XA: MariaDB's OK to an XA COMMIT from another connection is trusted",
     suite: 'test/services/transaction/xa/kept-connections.system.test.ts',
     file: 'services/transaction/xa/mysql.ts',
     find: "return isOwn || decision === 'abort' ||",
     replace: 'return true ||',
   },
   {
-    name: 'a branch that was cancelled early works late',
+    name: 'a branch runs even though its cancel arrived first',
     suite: xa,
     file: 'services/transaction/finish.ts',
     find: "tryEnterFence(fence, cancel, ['empty'])",
     replace: 'tryEnterFence(fence, cancel, [])',
   },
   {
-    name: 'what triggers do during an undo stays',
+    name: 'changes that triggers make during an undo are not reverted',
     suite: logic,
     file: 'services/transaction/at/undo.ts',
     find: 'if (repairs.length === 0) return;',
     replace: 'return;',
   },
   {
-    name: 'an undo overwrites what others have changed since',
+    name: 'an undo overwrites later changes by other writers',
     suite: at,
     file: 'services/transaction/at/changes.ts',
     find: 'if (changed === undefined) return [];',
     replace: 'return [];',
   },
   {
-    name: 'others change rows that may still be undone',
+    name: 'other writers can change rows that may still be undone',
     suite: 'test/services/transaction/at/on-servers.system.test.ts',
     file: 'services/transaction/at/dialects/postgres.ts',
     find: 'IF holder <> tx THEN RAISE',
@@ -92,14 +92,14 @@ export const branchesMutants: readonly Mutant[] = [
     replace: 'return result as Result;',
   },
   {
-    name: 'an undo takes a hidden row for one that is gone',
+    name: 'an undo mistakes a hidden row for a deleted row',
     suite: 'test/services/transaction/at/on-servers.system.test.ts',
     file: 'services/transaction/at/changes.ts',
     find: 'mayBeHidden || takenKeys.has(key)',
     replace: 'takenKeys.has(key)',
   },
   {
-    name: 'a held branch rolls back after the decision to commit when it is not told',
+    name: 'a held branch that misses the commit decision rolls back',
     suite: held,
     file: 'services/transaction/held/branches.ts',
     find: "held.end(decision === 'open' ? 'abort' : decision)",
@@ -120,7 +120,7 @@ export const branchesMutants: readonly Mutant[] = [
     replace: "columns.map(format).join(' OR ')",
   },
   {
-    name: 'the end of a branch frees the rows of other transactions',
+    name: 'ending a branch unlocks the rows of other transactions',
     suite: at,
     file: 'services/transaction/at/log.ts',
     find: '(name)} WHERE transaction_id = $1 AND branch = $2',

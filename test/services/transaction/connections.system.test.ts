@@ -16,7 +16,7 @@ import {
 import { onEachServer } from './databases.js';
 
 onEachServer('connections', (here) => {
-  it('leaves a server that takes no writes, as after a failover', async () => {
+  it('drops a connection to a server that has become read-only, as after a failover', async () => {
     const { database } = here;
     const run = (text: string) => database.connection((query) => query(text));
     await run('CREATE TABLE writes (number integer)');
@@ -32,8 +32,8 @@ onEachServer('connections', (here) => {
     await write();
   });
 
-  // The pools of others say nothing of it.
-  it.runIf(here.dialect === 'postgres')('survives the end of a connection that does nothing', async () => {
+  // Only the `pg` pool emits an error when an idle connection dies.
+  it.runIf(here.dialect === 'postgres')('survives the termination of an idle connection', async () => {
     const pool = new pg.Pool({ host: '127.0.0.1', port: here.server!.port, user: 'postgres', max: 1 });
     const database = postgresDatabase(pool);
     const idOf = async () => {
@@ -49,7 +49,7 @@ onEachServer('connections', (here) => {
   });
 
   it.runIf(here.dialect === 'postgres')(
-    'understands pools that rename columns, and passes those of your own statements on as they are',
+    'supports pools that transform column names, and keeps the transform for user queries',
     async () => {
       for (const transform of [postgres.camel, postgres.pascal, postgres.kebab]) {
         const sql = postgres({
@@ -72,26 +72,29 @@ onEachServer('connections', (here) => {
     },
   );
 
-  it.runIf(here.dialect === 'postgres')('needs no more than one connection', async () => {
-    const pool = new pg.Pool({ host: '127.0.0.1', port: here.server!.port, user: 'postgres', max: 1 });
-    const database = postgresDatabase(pool);
-    const [store, fence] = [new TransactionTable(database), new BranchFence(database)];
-    const outbox = new Outbox(database);
-    await Promise.all([store.createTables(), fence.createTable(), outbox.createTable()]);
-    const tell = (body: string) => (query: Query) => outbox.add(query, { key: 'all', body });
-    const kind = saga('parallel', async (step: Step, isRefused: boolean) => {
-      const branch = inDatabase(fence, { run: tell('done'), cancel: tell('undone') });
-      await Promise.all(['a', 'b', 'c'].map((name) => step(name, branch)));
-      if (isRefused) throw new FinalError('no');
-    });
-    const sent: string[] = [];
-    const relay = outbox.relay<string>(({ body }) => void sent.push(body));
-    const coordinator = openCoordinator({ store, transactions: [kind] });
-    await Promise.allSettled([false, true, false, true].map((no, i) => coordinator.run(kind, `t${i}`, no)));
-    await relay.idle();
-    expect([sent.length, sent.filter((body) => body === 'undone').length]).toEqual([18, 6]);
-    await coordinator.close();
-    await relay.close();
-    await pool.end();
-  });
+  it.runIf(here.dialect === 'postgres')(
+    'runs parallel sagas and an outbox relay on a pool of one connection',
+    async () => {
+      const pool = new pg.Pool({ host: '127.0.0.1', port: here.server!.port, user: 'postgres', max: 1 });
+      const database = postgresDatabase(pool);
+      const [store, fence] = [new TransactionTable(database), new BranchFence(database)];
+      const outbox = new Outbox(database);
+      await Promise.all([store.createTables(), fence.createTable(), outbox.createTable()]);
+      const tell = (body: string) => (query: Query) => outbox.add(query, { key: 'all', body });
+      const kind = saga('parallel', async (step: Step, isRefused: boolean) => {
+        const branch = inDatabase(fence, { run: tell('done'), cancel: tell('undone') });
+        await Promise.all(['a', 'b', 'c'].map((name) => step(name, branch)));
+        if (isRefused) throw new FinalError('no');
+      });
+      const sent: string[] = [];
+      const relay = outbox.relay<string>(({ body }) => void sent.push(body));
+      const coordinator = openCoordinator({ store, transactions: [kind] });
+      await Promise.allSettled([false, true, false, true].map((no, i) => coordinator.run(kind, `t${i}`, no)));
+      await relay.idle();
+      expect([sent.length, sent.filter((body) => body === 'undone').length]).toEqual([18, 6]);
+      await coordinator.close();
+      await relay.close();
+      await pool.end();
+    },
+  );
 });

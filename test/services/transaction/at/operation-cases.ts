@@ -12,7 +12,7 @@ export function operationCases(here: DatabasesHere): void {
   const clock = Object.create(systemClock, {
     now: { value: () => systemClock.now() + skippedMs },
   }) as typeof systemClock;
-  /** The table of the running test. */
+  /** The name of the current test's table. */
   let t: string;
   let at: AtBranches;
   let warnings: string[];
@@ -25,7 +25,10 @@ export function operationCases(here: DatabasesHere): void {
   const rows = (table = t) => here.database.connection((query) => query(`SELECT * FROM ${table} ORDER BY 1`));
   const create = (table: string) =>
     run(`CREATE TABLE ${table} (id int PRIMARY KEY, v int)`, `INSERT INTO ${table} VALUES (1, 1), (2, 2)`);
-  /** Runs a branch. @returns what cancels it */
+  /**
+   * Runs a branch and leaves it open.
+   * @returns a function that cancels the branch
+   */
   const open = async (by = at, table = t) => {
     const context = { transaction: `t${++count}`, branch: 'b', signal: new AbortController().signal };
     const branch = by.branch(async (query) => {
@@ -43,7 +46,7 @@ export function operationCases(here: DatabasesHere): void {
     await cancel();
     expect(await rows(table)).toEqual(before);
   };
-  /** A pool whose connections each begin with a statement. */
+  /** Creates a pool that runs `setting` on each new connection. */
   const connectWith = (setting: string, options: PoolOptions = {}): Database => {
     const pool =
       dialect === 'mysql'
@@ -54,7 +57,7 @@ export function operationCases(here: DatabasesHere): void {
     pool.pool.on('connection', (connection) => void connection.query(setting));
     return mysqlDatabase(pool, { clock });
   };
-  /** MariaDB and MySQL do not show each migration to a running program at once. */
+  /** Skips a minute, because on MariaDB and MySQL a running program does not detect every migration immediately. */
   const afterMigration = (): AtBranches => {
     skippedMs += 60_000;
     return at;
@@ -66,7 +69,7 @@ export function operationCases(here: DatabasesHere): void {
     await at.install(t);
   });
 
-  it('installs a table again after a migration has dropped its triggers', async () => {
+  it('reinstalls a table after a migration has dropped its triggers', async () => {
     const table = dialect === 'mysql' ? '`Order lines`' : '"Order lines"';
     await create(table);
     await at.install(table);
@@ -76,7 +79,7 @@ export function operationCases(here: DatabasesHere): void {
     await expectUndone(afterMigration(), table);
   });
 
-  it('takes the triggers from a table that was swapped out', async () => {
+  it('removes the triggers from a table that was renamed and replaced', async () => {
     await run(`ALTER TABLE ${t} RENAME TO swapped`);
     await create(t);
     await at.install(t);
@@ -90,7 +93,7 @@ export function operationCases(here: DatabasesHere): void {
     await expectUndone(at, 'renamed');
   });
 
-  it('refuses, or warns of, a later cascade that it cannot record', async () => {
+  it('rejects, or warns of, a cascade added after install that it cannot record', async () => {
     await expectUndone();
     await run(`CREATE TABLE keyless (item int, FOREIGN KEY (item) REFERENCES ${t} (id) ON DELETE CASCADE)`);
     await expect(open(afterMigration())).rejects.toThrow(/keyless/);
@@ -98,10 +101,10 @@ export function operationCases(here: DatabasesHere): void {
     expect(warnings.join()).toMatch(/keyless/);
   });
 
-  it('undoes a branch, without new triggers, after its table was installed under another spelling', async () => {
+  it('undoes a branch after its table is installed under an alias, without recreating triggers', async () => {
     const spelling = { postgres: `public.${t}`, mysql: `test.${t}`, sqlite: t.toUpperCase() }[dialect];
     await expectUndone(at, t, () => at.install(spelling));
-    if (dialect === 'sqlite') return; // its next branch goes back to the first spelling
+    if (dialect === 'sqlite') return; // on SQLite, the next branch reverts to the first spelling
     const cancel = await open();
     expect(await rows('quorate_undo')).toContainEqual(expect.objectContaining({ table_name: spelling }));
     await cancel();
@@ -110,18 +113,21 @@ export function operationCases(here: DatabasesHere): void {
   if (dialect === 'sqlite') return;
 
   if (dialect === 'mysql') {
-    it.each(['i', 'u', 'd'])('names the undone branch that ran without the trigger quorate_%s', async (letter) => {
-      await expectUndone();
-      expect(warnings).toEqual([]);
-      await run(`DROP TRIGGER quorate_${letter}_${t}`);
-      const cancel = await open();
-      await cancel();
-      expect(warnings.join()).toMatch(new RegExp(`t${count}.* ${t} has lost triggers`));
-      await at.install(t);
-      expect(warnings.at(-1)).toContain(`${t} had lost triggers`);
-    });
+    it.each(['i', 'u', 'd'])(
+      'warns, naming the branch, when an undone branch ran without the trigger quorate_%s',
+      async (letter) => {
+        await expectUndone();
+        expect(warnings).toEqual([]);
+        await run(`DROP TRIGGER quorate_${letter}_${t}`);
+        const cancel = await open();
+        await cancel();
+        expect(warnings.join()).toMatch(new RegExp(`t${count}.* ${t} has lost triggers`));
+        await at.install(t);
+        expect(warnings.at(-1)).toContain(`${t} had lost triggers`);
+      },
+    );
 
-    it('reports at the undo a rebuilt table of another database', async () => {
+    it('warns during undo that a recreated table in another database has lost its triggers', async () => {
       await run('CREATE SCHEMA far');
       await create('far.items');
       await at.install('far.items');
@@ -132,7 +138,7 @@ export function operationCases(here: DatabasesHere): void {
       expect(warnings.join()).toContain('far.items has lost triggers');
     });
 
-    it('refuses an undo that a new cascade would carry to the rows of others', async () => {
+    it("refuses an undo if a new cascade would delete other writers' rows", async () => {
       const cancel = await open();
       await run(`CREATE TABLE notes (item int, FOREIGN KEY (item) REFERENCES ${t} (id) ON DELETE CASCADE)`);
       await run('INSERT INTO notes VALUES (3)');
@@ -145,7 +151,7 @@ export function operationCases(here: DatabasesHere): void {
     });
   }
 
-  it('loses no changes to a program that has another quorate_undo', async () => {
+  it('loses no changes when another program uses a different quorate_undo table', async () => {
     await expectUndone();
     await run('CREATE SCHEMA other');
     const other = branchesOf(connectWith(dialect === 'mysql' ? 'USE other' : 'SET search_path = other, public'));
@@ -162,13 +168,13 @@ export function operationCases(here: DatabasesHere): void {
   });
 
   if (dialect === 'postgres') {
-    it('ends branches in a database that publishes all tables', async () => {
+    it('undoes a branch in a database that publishes all tables', async () => {
       await run('CREATE PUBLICATION everything FOR ALL TABLES');
       onTestFinished(() => run('DROP PUBLICATION everything'));
       await expectUndone();
     });
 
-    it('notices triggers that are off', async () => {
+    it('detects disabled triggers', async () => {
       await expectUndone();
       await run(`ALTER TABLE ${t} DISABLE TRIGGER USER`);
       await expectUndone();
@@ -189,7 +195,7 @@ export function operationCases(here: DatabasesHere): void {
       expect(await rows('parted')).toHaveLength(2);
     });
 
-    it('follows a column to a type that has no cast', async () => {
+    it('migrates row images when a column changes to a type that has no cast', async () => {
       await run("CREATE TYPE one AS ENUM ('a', 'b')", "CREATE TYPE two AS ENUM ('a')");
       await run(`ALTER TABLE ${t} ADD state one DEFAULT 'a'`, `ALTER TABLE ${t} ALTER state DROP DEFAULT`);
       await expectUndone(at, t, async () => {
@@ -198,7 +204,7 @@ export function operationCases(here: DatabasesHere): void {
       });
     });
 
-    it('keeps a deleted key from a writer with an older snapshot', async () => {
+    it('stops a writer with an older snapshot from reusing a deleted key', async () => {
       await here.database.connection(async (query, discard) => {
         discard();
         await query('BEGIN ISOLATION LEVEL REPEATABLE READ');
@@ -209,7 +215,7 @@ export function operationCases(here: DatabasesHere): void {
       });
     });
 
-    it('lets serializable writers insert side by side', async () => {
+    it('lets serializable transactions insert concurrently', async () => {
       await run(`VACUUM ANALYZE quorate_lock_${t}`);
       await here.database.connection((one) =>
         here.database.connection(async (two) => {
@@ -223,7 +229,7 @@ export function operationCases(here: DatabasesHere): void {
     return;
   }
 
-  it('works with safe updates, a limit on rows, and another completion_type and sql_mode', async () => {
+  it('works with non-default sql_safe_updates, sql_select_limit, completion_type and sql_mode', async () => {
     const branches = branchesOf(
       connectWith(
         "SET sql_safe_updates = 1, sql_select_limit = 2, completion_type = 2, sql_mode = 'ANSI,NO_BACKSLASH_ESCAPES'",
@@ -233,14 +239,14 @@ export function operationCases(here: DatabasesHere): void {
     await expectUndone(branches);
   });
 
-  it('creates no table in an engine without transactions', async () => {
+  it('creates only InnoDB tables, even if the default engine is MyISAM', async () => {
     const database = connectWith('SET default_storage_engine = MyISAM');
     await at.uninstall(t);
     await new AtBranches(database, { table: 'new_fence' }).install(t);
     expect(await rows("information_schema.tables WHERE table_schema = 'test' AND engine <> 'InnoDB'")).toEqual([]);
   });
 
-  it('restores zero dates, and times in the hour that comes twice', async () => {
+  it('restores zero dates, and timestamps in the ambiguous hour when daylight saving ends', async () => {
     await run(
       "INSERT INTO mysql.time_zone VALUES (1, 'N')",
       "INSERT INTO mysql.time_zone_name VALUES ('Seasons', 1)",
@@ -257,7 +263,7 @@ export function operationCases(here: DatabasesHere): void {
   });
 
   if (here.name === 'mariadb') {
-    it('warns of a pool whose rows it cannot read', async () => {
+    it('warns when the pool has `typeCast: false`', async () => {
       const warned = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
       onTestFinished(() => warned.mockRestore());
       await connectWith('DO 0', { typeCast: false }).connection((query) => query('DO 0'));

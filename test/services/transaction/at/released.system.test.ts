@@ -16,7 +16,7 @@ onEachDatabase('AT', (here) => {
   const { run, dump, open } = tablesOf(here, () => at);
   beforeAll(() => void (at = new current.AtBranches(here.database)));
 
-  it('ends branches side by side with the release 8ede0d96, before and after it installs again', async () => {
+  it('can undo the branches of release 8ede0d96 and vice versa, before and after a reinstall', async () => {
     const old = new released.AtBranches(here.open(released));
     await run(
       'CREATE TABLE stock (id int PRIMARY KEY, name varchar(9))',

@@ -55,7 +55,7 @@ it.each([{ version: '2' }, { isWritten: false }, { doubt: 'off' }])(
   },
 );
 
-it('lost triggers are installed, and all tables reviewed, once a minute', async () => {
+it('reinstalls lost triggers and reviews all tables once a minute', async () => {
   const { clock, installer, run } = start(false, tables);
   for (const [ms, calls] of [
     [0, 3],
@@ -92,7 +92,7 @@ it.each([
   expect([work.mock.calls.length, outdated.size]).toEqual([runs, left]);
 });
 
-it('work that misses a column does not run again if its table cannot be installed', async () => {
+it('does not retry work that failed on a missing column if its table cannot be installed', async () => {
   const { outdated, installer, watch } = start();
   outdated.add('x');
   installer.update.mockRejectedValue(refusal(1142));
@@ -120,7 +120,7 @@ it('an undo reports lost triggers, and the next branch installs them', async () 
   expect(installer.update).toHaveBeenCalledTimes(3);
 });
 
-it('an undo says once in which schemas it cannot see triggers', async () => {
+it('an undo warns once for each schema in which it cannot see triggers', async () => {
   const { installer, watch, undo } = start(true, null);
   watch.include(parseName('mysql', 'far.x'));
   await undo();
@@ -135,12 +135,15 @@ it.each([
   [true, '2', 'rejected', 0],
   [true, '1', 'fulfilled', 1],
   [false, '2', 'fulfilled', 1],
-])('with strict: %s and a new cascade, the undo of key 1 to %s is %s', async (isStrict, key, status, warnings) => {
-  const { cascading, installer, run, undo } = start(isStrict);
-  await run();
-  cascading.add('z');
-  expect(await Promise.allSettled([undo(key)])).toMatchObject([{ status }]);
-  expect(installer.warn).toHaveBeenCalledTimes(warnings);
-  await run();
-  expect(installer.review).toHaveBeenCalledTimes(6);
-});
+])(
+  'with strict: %s and a new cascade, undoing a key change from 1 to %s is %s',
+  async (isStrict, key, status, warnings) => {
+    const { cascading, installer, run, undo } = start(isStrict);
+    await run();
+    cascading.add('z');
+    expect(await Promise.allSettled([undo(key)])).toMatchObject([{ status }]);
+    expect(installer.warn).toHaveBeenCalledTimes(warnings);
+    await run();
+    expect(installer.review).toHaveBeenCalledTimes(6);
+  },
+);

@@ -1,7 +1,10 @@
 import type { AtBranches, Row } from '../../../../src/entries/transaction.js';
 import type { DatabasesHere } from '../databases.js';
 
-/** Runs statements, dumps tables and opens branches. @param usual - gives the branches that are used by default */
+/**
+ * Returns helpers that run statements, dump tables and open branches.
+ * @param usual - returns the default `AtBranches`
+ */
 export function tablesOf(here: DatabasesHere, usual: () => AtBranches) {
   let count = 0;
   const run = (...texts: string[]) =>

@@ -14,7 +14,7 @@ const context = { transaction: 't', branch: 'b', signal: new AbortController().s
 const x = parseName('sqlite', 'x');
 const ROWS = ['1,10', '2,20', '3,30'];
 
-/** The table x with three rows. */
+/** Opens a database whose table `x` has three rows. */
 function open(migration = '') {
   const sqlite = new Sqlite(':memory:');
   onTestFinished(() => void sqlite.close());
@@ -28,7 +28,7 @@ function open(migration = '') {
   return { sqlite, database, log, at, rows };
 }
 
-/** The same with an open branch. */
+/** Like `open`, but also runs `work` in a branch and leaves the branch open. */
 async function changed(work: string, migration = '') {
   const opened = open(migration);
   await opened.at.install('x');
@@ -47,7 +47,7 @@ async function changed(work: string, migration = '') {
 describe('an undo', () => {
   it.each([
     [
-      'a replace by an index on an expression',
+      'a REPLACE that conflicts on an expression index',
       'REPLACE INTO x VALUES (1, -20)',
       'CREATE UNIQUE INDEX u ON x (abs(v) DESC) WHERE v <> 0',
     ],
@@ -72,7 +72,7 @@ describe('an undo', () => {
     expect(rows()).toEqual(ROWS);
   });
 
-  it('restores rows that took the keys of each other, also from the first change on', async () => {
+  it("restores rows that took over each other's keys, using the forward approach", async () => {
     const { undoWith, rows } = await changed(
       'DELETE FROM x WHERE id = 1; UPDATE x SET id = id - 1; UPDATE x SET id = 7 WHERE id = 2',
     );
@@ -91,7 +91,7 @@ describe('an undo', () => {
     expect(rows()).toEqual(ROWS);
   });
 
-  it('restores cascades through several tables, and through a table itself', async () => {
+  it('restores cascades across several tables, including self-references', async () => {
     const parents = Object.entries({ a: 'x', b: 'x', c: 'b' });
     const tables = parents.map(
       ([name, parent]) => `CREATE TABLE ${name} (id int PRIMARY KEY REFERENCES ${parent} ON DELETE CASCADE,
@@ -106,14 +106,14 @@ describe('an undo', () => {
   it.each([
     ['RENAME v TO w', ROWS],
     ['ADD w int DEFAULT 7', ROWS.map((row) => `${row},7`)],
-  ])('needs no install after %s', async (change, expected) => {
+  ])('works without a reinstall after ALTER TABLE %s', async (change, expected) => {
     const { sqlite, cancel, rows } = await changed('UPDATE x SET v = 0');
     sqlite.exec(`ALTER TABLE x ${change}`);
     await cancel();
     expect(rows()).toEqual(expected);
   });
 
-  it('keeps old values when their column gets another type', async () => {
+  it('keeps the old values when their column changes type', async () => {
     const { sqlite, at, cancel, rows } = await changed('UPDATE x SET v = 0');
     sqlite.exec(
       'DROP TABLE x; CREATE TABLE x (id bigint PRIMARY KEY, v text); INSERT INTO x VALUES (1, 0), (2, 0), (3, 0)',
@@ -123,7 +123,7 @@ describe('an undo', () => {
     expect(rows()).toEqual(ROWS);
   });
 
-  it('restores a column that was added under an earlier branch', async () => {
+  it('restores a column that was added while an earlier branch was open', async () => {
     const { sqlite, at, rows } = await changed('DELETE FROM x WHERE id > 1');
     sqlite.exec('ALTER TABLE x ADD w int DEFAULT 7');
     const later = at.branch(async (query) => void (await query('UPDATE x SET w = 8')));
@@ -141,7 +141,7 @@ describe('an undo', () => {
       'UPDATE x SET v = v + 1; DELETE FROM x WHERE id = 2',
       'CREATE UNIQUE INDEX u ON x (v); INSERT INTO x VALUES (4, 20)',
     ],
-  ])('is refused with "%s", and keeps its images', async (words, work, meanwhile) => {
+  ])('fails with `undo-refused` ("%s"), and keeps the row images', async (words, work, meanwhile) => {
     const { sqlite, cancel, rows } = await changed(work);
     const images = rows('quorate_undo_x');
     sqlite.exec(meanwhile);
@@ -152,13 +152,13 @@ describe('an undo', () => {
   it.each<[string, Partial<Dialect>]>([
     ['a deferred trigger changes them', { checkDeferred: ['UPDATE x SET v = 0'] }],
     [
-      'they can only come back together',
+      'they can only be restored together',
       {
         checksStatements: true,
         restore: (restore) => (restore.seqs.length === 3 ? dialect.restore(restore) : ['refused']),
       },
     ],
-  ])('restores rows though %s', async (_, more) => {
+  ])('restores rows even if %s', async (_, more) => {
     const { undoWith, rows } = await changed('DELETE FROM x');
     await undoWith(more);
     expect(rows()).toEqual(ROWS);
@@ -169,7 +169,7 @@ describe('an undo', () => {
     await expect(undoWith({ restore: () => [] })).rejects.toMatchObject({ code: 'undo-refused' });
   });
 
-  it('does not take a lost connection for a refusal', async () => {
+  it('does not report a lost connection as `undo-refused`', async () => {
     const { cancel } = await changed('DELETE FROM x');
     const restore = vi.spyOn(dialect, 'restore').mockImplementation(() => {
       throw refusal('ECONNRESET');
@@ -178,13 +178,13 @@ describe('an undo', () => {
     await expect(cancel()).rejects.not.toMatchObject({ code: 'undo-refused' });
   });
 
-  it('does not take a row that may be hidden for deleted', async () => {
+  it('does not assume that a row was deleted if it may be hidden', async () => {
     const { sqlite, undoWith } = await changed('INSERT INTO x VALUES (4, 40)');
     sqlite.exec('DROP TRIGGER quorate_d_x; DELETE FROM x WHERE id = 4');
     await expect(undoWith({ hidesRows: async () => true })).rejects.toMatchObject({ code: 'row-changed' });
   });
 
-  it('reads more changes than one statement names', async () => {
+  it('reads more changes than fit into one statement', async () => {
     const { database } = await changed('DELETE FROM x');
     const seqs = Array.from({ length: 502 }, (_, at) => `${502 - at}`);
     const changes = await database.connection(async (query) =>
@@ -194,8 +194,8 @@ describe('an undo', () => {
   });
 });
 
-describe('the installation for an undo', () => {
-  it('locks by a new primary key', async () => {
+describe('installing AT on a table', () => {
+  it('locks rows by the new primary key after the table is recreated', async () => {
     const { sqlite, at, rows } = open();
     await at.install('x');
     sqlite.exec('DROP TABLE x; CREATE TABLE x (id int, v int, PRIMARY KEY (id, v))');
@@ -203,7 +203,7 @@ describe('the installation for an undo', () => {
     expect(rows('quorate_lock_x')).toEqual(['1,1,t,b', '1,2,t,b']);
   });
 
-  it('keeps the locks and images of another log', async () => {
+  it('keeps locks and row images that belong to another undo log', async () => {
     const { sqlite, database, rows } = await changed('DELETE FROM x');
     sqlite.exec('DELETE FROM quorate_undo');
     const installer = new Installer(database, { ...dialect, logOf: async () => 'other' }, { strict: false });
@@ -214,7 +214,7 @@ describe('the installation for an undo', () => {
     expect(rows('quorate_undo_x')).toHaveLength(3);
   });
 
-  it('refuses a table with an obstacle', async () => {
+  it("rejects a table that does not meet the dialect's requirements", async () => {
     const installer = new Installer(
       open().database,
       { ...dialect, unmetRequirement: async () => 'without cascades' },
@@ -239,7 +239,7 @@ describe('the installation for an undo', () => {
   it.each([
     [true, 'rejected', 0],
     [false, 'fulfilled', 1],
-  ])('with strict: %s, is %s for a cascade to a forbidden table', async (strict, status, warnings) => {
+  ])('with strict: %s, install is %s if it lacks permission on a cascade target', async (strict, status, warnings) => {
     const { database, log } = open('CREATE TABLE y (id int PRIMARY KEY REFERENCES x ON DELETE CASCADE)');
     const migrate = vi.fn().mockResolvedValue(undefined).mockRejectedValueOnce(refusal(1142));
     const installer = new Installer(database, { ...dialect, migrate }, { strict, log });
@@ -251,7 +251,7 @@ describe('the installation for an undo', () => {
     [false, 'SELECT 1', []],
     [true, 'SELECT 1', [x]],
     [false, 'ALTER TABLE x ADD w int', [x]],
-  ])('is reviewed on a server, with lost triggers: %s, after %s', async (isLost, migration, outdated) => {
+  ])('review finds the outdated tables (lost triggers: %s) after %s', async (isLost, migration, outdated) => {
     const { sqlite, database, at } = open();
     await at.install('x');
     sqlite.exec(migration);
@@ -270,17 +270,17 @@ describe('the installation for an undo', () => {
     expect(log.mock.calls.join()).toContain('column v is gone');
   });
 
-  it("keeps a user's trigger that is named like its own", async () => {
+  it("keeps a user's trigger whose name starts with `quorate_`", async () => {
     const { at, rows } = open('CREATE TRIGGER quorate_mine AFTER INSERT ON x BEGIN SELECT 1; END');
     await at.install('x');
     expect(rows('sqlite_master').join()).toContain('quorate_mine');
   });
 
-  it('does not take a table of an attached database for that of the main one', async () => {
+  it('does not confuse a table in an attached database with one in the main database', async () => {
     await expect(open().at.install('far.x')).rejects.toMatchObject({ code: 'invalid-option' });
   });
 
-  it('has all shared tables in its schema', () => {
+  it('`schema` includes all the shared tables', () => {
     expect(open().at.schema.join()).toMatch(/quorate_fence.*quorate_undo.*quorate_branch/s);
   });
 });

@@ -21,11 +21,14 @@ it.each([
   ['DELETE FROM ONLY plain', {}, false, ['writes to plain']],
   ['INSERT INTO installed; UPDATE plain', {}, false, ['writes to plain', 'constraint of installed']],
   ['SELECT 1 INTO variable', {}, false, []],
-])('the trigger "%s" with %j can be suspended: %s, or else is doubted', async (text, more, hinders, doubts) => {
-  const trigger = { name: 'g', text, isBefore: false, isEnabled: true, ...more };
-  const doubtsIn = (dialect: Dialect) =>
-    triggerWarnings({ ...dialect, columns, triggers: async () => [trigger] }, query, parseName('mysql', 'x'));
-  expect(await onlyObstructsUndo({ ...postgres, columns }, query, trigger)).toBe(hinders);
-  expect(await doubtsIn(mysql)).toEqual(doubts.map((doubt): unknown => expect.stringContaining(doubt)));
-  expect(await doubtsIn(postgres)).toHaveLength(text.includes('plain') ? doubts.length : 0);
-});
+])(
+  'checks whether the trigger "%s" with %j can be suspended (%s), and warns otherwise',
+  async (text, more, hinders, doubts) => {
+    const trigger = { name: 'g', text, isBefore: false, isEnabled: true, ...more };
+    const doubtsIn = (dialect: Dialect) =>
+      triggerWarnings({ ...dialect, columns, triggers: async () => [trigger] }, query, parseName('mysql', 'x'));
+    expect(await onlyObstructsUndo({ ...postgres, columns }, query, trigger)).toBe(hinders);
+    expect(await doubtsIn(mysql)).toEqual(doubts.map((doubt): unknown => expect.stringContaining(doubt)));
+    expect(await doubtsIn(postgres)).toHaveLength(text.includes('plain') ? doubts.length : 0);
+  },
+);

@@ -5,18 +5,21 @@ import { Cluster } from './cluster.js';
 const PROTOCOLS = [twoPhaseCommit(), threePhaseCommit(), paxosCommit({ acceptors: ['c'] })];
 const CHANGES = PROTOCOLS.flatMap((from) => PROTOCOLS.filter((to) => to !== from).map((to) => ({ from, to })));
 
-it.each(CHANGES)('a node changes from $from.name to $to.name only once nothing is prepared', async ({ from, to }) => {
-  const cluster = new Cluster();
-  const [a, , c] = await Promise.all([...'abc'].map((id) => cluster.open(id, { protocol: from })));
-  const committing = c!.commit('t', ['a', 'b']);
-  await cluster.clock.run(2.5); // the votes have arrived
-  await cluster.crash(a!);
-  await expect(cluster.open('a', { protocol: to })).rejects.toThrow(`t was prepared by ${from.name}`);
+it.each(CHANGES)(
+  'a node can switch from $from.name to $to.name only when no transaction is prepared',
+  async ({ from, to }) => {
+    const cluster = new Cluster();
+    const [a, , c] = await Promise.all([...'abc'].map((id) => cluster.open(id, { protocol: from })));
+    const committing = c!.commit('t', ['a', 'b']);
+    await cluster.clock.run(2.5); // the votes have arrived
+    await cluster.crash(a!);
+    await expect(cluster.open('a', { protocol: to })).rejects.toThrow(`t was prepared by ${from.name}`);
 
-  await cluster.crash(a!);
-  const resumed = await cluster.open('a', { protocol: from });
-  expect(await cluster.within(9000, committing)).toBe('committed');
-  await cluster.crash(resumed);
-  await cluster.open('a', { protocol: to });
-  expect(cluster.ledgers['a']!.calls).toEqual(['prepare t', 'commit t']);
-});
+    await cluster.crash(a!);
+    const resumed = await cluster.open('a', { protocol: from });
+    expect(await cluster.within(9000, committing)).toBe('committed');
+    await cluster.crash(resumed);
+    await cluster.open('a', { protocol: to });
+    expect(cluster.ledgers['a']!.calls).toEqual(['prepare t', 'commit t']);
+  },
+);

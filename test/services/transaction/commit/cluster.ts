@@ -11,13 +11,13 @@ import {
 } from '../../../../src/entries/transaction/commit.js';
 import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
 
-/** A resource that keeps its transactions in memory, which outlives its node. It notes all calls. */
+/** An in-memory participant that survives crashes of its node and records all calls. */
 class Ledger implements Participant {
   readonly calls: string[] = [];
   readonly #prepared = new Set<string>();
   readonly committed = new Set<string>();
   vote: Vote = 'yes';
-  /** What `commit` and `abort` return. */
+  /** The return value of `commit` and `abort`. */
   ending: Ending = undefined;
 
   prepare(transaction: string): Vote {
@@ -45,7 +45,7 @@ class Ledger implements Participant {
   }
 }
 
-/** Nodes on one virtual clock; what they stored outlives them. */
+/** Commit nodes that share a virtual clock. Their stored data survives crashes. */
 export class Cluster {
   readonly clock = new VirtualClock();
   readonly network = new MemoryNetwork({ latencyMs: 1, clock: this.clock, codec: messagePackCodec() });
@@ -63,7 +63,7 @@ export class Cluster {
     return CommitNode.open({ participant, ...options, transport, journal, clock: this.clock });
   }
 
-  /** Ends a node with all that it has in memory. */
+  /** Stops a node, discarding its in-memory state. */
   async crash(node: CommitNode): Promise<void> {
     const { id } = node.status();
     await node.close();
@@ -75,7 +75,7 @@ export class Cluster {
     delete this.#stores[id];
   }
 
-  /** What a call came to within some time. */
+  /** Advances the clock by `ms`, and returns the call's result, or `'open'` if it is still pending. */
   async within<Result>(ms: number, call: Promise<Result>): Promise<Result | 'open'> {
     let result: Result | 'open' = 'open';
     const settled = call.then((value) => (result = value));

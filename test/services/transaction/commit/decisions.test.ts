@@ -46,7 +46,7 @@ async function open(): Promise<{
 }
 
 describe('two-phase commit with its decisions on a replicated log', () => {
-  it('commits', async () => {
+  it('commits a transaction across two participants', async () => {
     const { cluster, coordinators } = await open();
     expect(await cluster.within(100, coordinators.c!.commit('t', ['a', 'b']))).toBe('committed');
   });
@@ -60,7 +60,7 @@ describe('two-phase commit with its decisions on a replicated log', () => {
     expect([cluster.ledgers.a!.calls.at(-1), cluster.ledgers.b!.calls.at(-1)]).toEqual(['abort t', 'abort t']);
   });
 
-  it('goes on with the decision when the coordinator crashes after it', async () => {
+  it('completes the commit when the coordinator crashes after deciding', async () => {
     const { cluster, coordinators, crash } = await open();
     cluster.network.disconnect('b', 'c');
     const call = coordinators.c!.commit('t', ['a', 'b']);
@@ -77,7 +77,7 @@ describe('two-phase commit with its decisions on a replicated log', () => {
     const { cluster } = await open();
     const outside = await cluster.open('p', { protocol: twoPhaseCommit(timing) });
     const call = outside.commit('t', ['p', 'b', 'c']);
-    await cluster.clock.run(2.5); // the decision is on its way
+    await cluster.clock.run(2.5); // the decision is in flight
     cluster.network.disconnect('p', 'b');
     cluster.network.disconnect('p', 'c');
     expect(await cluster.within(5000, call)).toBe('committed');
@@ -86,7 +86,7 @@ describe('two-phase commit with its decisions on a replicated log', () => {
     expect(cluster.ledgers.b!.calls).toEqual(['prepare t', 'commit t']);
   });
 
-  it('keeps a transaction in doubt when a rollback removes the log that decided it', async () => {
+  it('keeps a transaction in doubt when a downgrade removes the log that decided it', async () => {
     const { cluster, coordinators, participants, crash } = await open();
     const call = coordinators.c!.commit('t', ['a', 'b']);
     await cluster.clock.run(2.5); // the votes have arrived
@@ -97,14 +97,14 @@ describe('two-phase commit with its decisions on a replicated log', () => {
 
     const onError = vi.fn();
     for (const id of ['c', 'a']) await cluster.open(id, { protocol: twoPhaseCommit(), onError });
-    await cluster.clock.run(5000); // a forgets the transaction
+    await cluster.clock.run(5000); // node `a` forgets the transaction
     const b = await cluster.open('b', { protocol: twoPhaseCommit() });
     await cluster.clock.run(5000);
     expect(b.status().inDoubt).toEqual(['t']);
     expect(onError.mock.lastCall![0].code).toBe('decision-log-missing');
   });
 
-  it('answers a program that asks another coordinator again', async () => {
+  it('returns the same decision when the caller retries on another coordinator', async () => {
     const { cluster, coordinators, crash } = await open();
     expect(await cluster.within(100, coordinators.c!.commit('t', ['a', 'b']))).toBe('committed');
     await crash('c');
@@ -112,11 +112,11 @@ describe('two-phase commit with its decisions on a replicated log', () => {
   });
 });
 
-describe('a table of decisions', () => {
+describe('DecisionTable', () => {
   const committed: DecisionRecord = { transaction: 't', attempt: 1, decision: 'committed', participants: ['a'] };
   const aborted: DecisionRecord = { transaction: 't', attempt: 2, decision: 'aborted', participants: [] };
 
-  /** A log of one member that applies at once. */
+  /** A single-member log that applies each proposal immediately. */
   function alone(table: DecisionTable): ReturnType<typeof replicatedDecisions> {
     const propose = async (data: Uint8Array): Promise<DecisionAnswer> => table.apply([{ index: 1, data }])[0]!;
     return replicatedDecisions({ propose, read: async () => {} } as never, table);
@@ -128,14 +128,14 @@ describe('a table of decisions', () => {
     expect(await decisions.record(aborted)).toEqual(committed);
   });
 
-  it('has no unfinished decision but those of the snapshot that it restores', async () => {
+  it('drops unfinished decisions that are not in the restored snapshot', async () => {
     const table = new DecisionTable();
     await alone(table).record(committed);
     await table.restore(new DecisionTable().snapshot());
     expect(table.unfinished).toEqual([]);
   });
 
-  it('brings all decisions back from a snapshot', async () => {
+  it('restores all decisions from a snapshot', async () => {
     const table = new DecisionTable();
     const decisions = alone(table);
     await decisions.record(committed);

@@ -5,7 +5,7 @@ import { committedAttempt } from '../../../../src/services/transaction/commit/tw
 import { remembers } from '../../../../src/services/transaction/paxos-commit/state.js';
 import { recover } from './journal-fixtures.js';
 
-it('a checkpoint of many blocks brings back transactions in doubt, and what operators did', async () => {
+it('a multi-block checkpoint restores in-doubt transactions and operator settlements', async () => {
   const [protocol, store] = [twoPhaseCommit(), new MemoryStore()];
   const journal = new MemoryJournal({ store });
   const checkpoint = vi.spyOn(journal, 'checkpoint');
@@ -28,7 +28,7 @@ it('a checkpoint of many blocks brings back transactions in doubt, and what oper
   expect([again.state, again.opened.settlements.all]).toEqual([state, opened.settlements.all]);
 });
 
-it('the last 10,000 commits are remembered, also through a checkpoint, and much older ones are not', () => {
+it('remembers the last 10,000 commits across a checkpoint, and evicts much older commits', () => {
   const [twoPhase, paxos] = [twoPhaseCommit(), paxosCommit({ acceptors: ['a'] })];
   const [first, second] = [twoPhase.initialState('a'), paxos.initialState('a')];
   for (let i = 0; i < 20_005; i++) {

@@ -15,7 +15,7 @@ const protocols: [string, AnyCommitProtocol][] = [
   ['Paxos Commit', paxosCommit({ acceptors: ['a', 'b', 'c'] })],
 ];
 
-/** Leaves transactions at each of their stages: one begins every half millisecond, and messages take one. */
+/** Crashes all nodes with transactions at every stage: a transaction starts every 0.5 ms, and a message takes 1 ms. */
 async function crashAtWork(protocol: AnyCommitProtocol): Promise<Cluster> {
   const cluster = new Cluster();
   const nodes = await Promise.all(['a', 'b', 'c', 'reader'].map((id) => cluster.open(id, { protocol })));
@@ -29,7 +29,7 @@ async function crashAtWork(protocol: AnyCommitProtocol): Promise<Cluster> {
 }
 
 describe.each(protocols)('the journal of %s', (_, protocol) => {
-  it('has the same state after a checkpoint as after all its records', async () => {
+  it('restores the same state from a checkpoint as from replaying all records', async () => {
     const { journals } = await crashAtWork(protocol);
     for (const [id, journal] of Object.entries(journals)) {
       const { state } = await recover(journal, protocol, id);
@@ -39,14 +39,14 @@ describe.each(protocols)('the journal of %s', (_, protocol) => {
     }
   });
 
-  it('is refused by another protocol', async () => {
+  it('cannot be recovered by a different protocol', async () => {
     const { journals } = await crashAtWork(protocol);
     const other = { ...protocols.find(([, one]) => one !== protocol)![1], name: protocol.name };
     await expect(recover(journals.b!, other, 'b')).rejects.toMatchObject({ code: 'malformed' });
   });
 });
 
-it('a checkpoint keeps what an operator did also after the real decision has come', async () => {
+it("a checkpoint keeps an operator's settlement even after the real decision has arrived", async () => {
   const [protocol, store] = [twoPhaseCommit(), new MemoryStore()];
   const journal = new MemoryJournal({ store });
   const checkpoint = vi.spyOn(journal, 'checkpoint');

@@ -8,7 +8,7 @@ const COMMIT = {
   command: { type: 'commit', transaction: 't', attempt: 5, participants: ['a', 'b'] },
 } as const;
 
-/** `b` and the coordinator `c` crash, and return. The votes are cast at 1 ms, and arrive at 2 ms. */
+/** `b` and the coordinator `c` crash and restart. The votes are cast at 1 ms, and arrive at 2 ms. */
 async function restart(atMs: number, isLost: boolean) {
   const cluster = new Cluster();
   const reports: unknown[] = [];
@@ -25,8 +25,8 @@ async function restart(atMs: number, isLost: boolean) {
   return { ends: ['a', 'b'].map((id) => cluster.ledgers[id]!.calls.at(-1)), reports };
 }
 
-describe('a coordinator of two-phase commit', () => {
-  it('reports a transaction of a lost journal, and does not block it', async () => {
+describe('a two-phase commit coordinator', () => {
+  it('reports `journal-lost` and aborts, rather than blocks, a transaction from a lost journal', async () => {
     const { ends, reports } = await restart(2.5, true);
     expect(ends).toEqual(['commit t', 'abort t']);
     expect(reports).toMatchObject([{ code: 'journal-lost' }]);
@@ -36,24 +36,27 @@ describe('a coordinator of two-phase commit', () => {
   it.each([
     [1.5, 'abort t'],
     [2.5, 'commit t'],
-  ])('reports nothing with its journal after a crash at %i ms: %s', async (atMs, end) => {
+  ])('reports no error if its journal survives a crash at %i ms: %s', async (atMs, end) => {
     expect(await restart(atMs, false)).toEqual({ ends: [end, end], reports: [] });
   });
 
-  it('reports nothing of an attempt that version 0.2.0 began', () => {
+  it('reports no lost journal for an attempt started by version 0.2.0', () => {
     const machine = protocol.create('c', protocol.initialState('c'), 7);
     const message = { type: 'ask', transaction: 't', attempt: 2 ** 32 - 1, coordinator: 'c' } as const;
     machine.step({ type: 'message', from: 'a', message }, 0);
     expect(machine.take().outputs).toEqual([]);
   });
 
-  it.each([false, true])('waits for its disk only until the identity is stored: %s', (isStored) => {
-    const machine = protocol.create('c', protocol.initialState('c'), 7);
-    machine.take();
-    if (isStored) machine.step({ type: 'stored', upTo: 1 }, 0);
-    machine.step(COMMIT, 0);
-    expect(machine.take().messages[0]!.after).toBe(isStored ? 0 : 1);
-  });
+  it.each([false, true])(
+    'delays messages for a disk write only until its identity is stored (stored: %s)',
+    (isStored) => {
+      const machine = protocol.create('c', protocol.initialState('c'), 7);
+      machine.take();
+      if (isStored) machine.step({ type: 'stored', upTo: 1 }, 0);
+      machine.step(COMMIT, 0);
+      expect(machine.take().messages[0]!.after).toBe(isStored ? 0 : 1);
+    },
+  );
 
   it.each([0, 2 ** 21 - 2, 2 ** 21 - 1, 2 ** 32 - 1])('keeps the identity %i through a checkpoint', (identity) => {
     const [before, after] = [protocol.initialState('c'), protocol.initialState('c')];
@@ -77,7 +80,7 @@ describe('a coordinator of two-phase commit', () => {
     expect(machine.take().outputs).toMatchObject([{ output: { type: 'logMissing' } }]);
   });
 
-  it('leaves attempts as they are for a decision log, whose column may have 32 bits', () => {
+  it('leaves attempt numbers unchanged with a decision log, whose column may be 32 bits wide', () => {
     const decisions: DecisionLog = { record: async (one) => one, forget: async () => {}, unfinished: async () => [] };
     const state = protocol.initialState('c');
     protocol.create('c', state, 7);

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { threePhaseCommit, twoPhaseCommit, type CommitCommand } from '../../../../src/entries/transaction/commit.js';
 
-it('a coordinator that takes part commits only once its decision is durable', () => {
+it('a coordinator that is also a participant commits only once its decision is durable', () => {
   const protocol = twoPhaseCommit();
   const machine = protocol.create('a', protocol.initialState('a'));
   const command = (given: CommitCommand): void => machine.step({ type: 'command', command: given }, 0);
@@ -28,7 +28,7 @@ it('a participant ignores a late decision on another attempt for the same transa
   expect(protocol.status(machine.state()).inDoubt).toEqual(['t']);
 });
 
-it('a participant of three-phase commit that helps towards a commit does not help towards an abort', () => {
+it('a pre-committed participant of three-phase commit ignores a pre-abort', () => {
   const protocol = threePhaseCommit();
   const machine = protocol.create('a', protocol.initialState('a'));
   const attempt = { transaction: 't', attempt: 1 };
@@ -39,7 +39,7 @@ it('a participant of three-phase commit that helps towards a commit does not hel
   expect(machine.state().joined['t']!.phase).toBe('pre-committed');
 });
 
-it('a participant forgets a commit only when its own coordinator says that it is over', () => {
+it('a participant forgets a commit only when its own coordinator reports it as settled', () => {
   const protocol = twoPhaseCommit();
   const machine = protocol.create('a', protocol.initialState('a'));
   const attempt = { transaction: 't', attempt: 1 };

@@ -12,16 +12,19 @@ interface Sent {
   readonly message: { readonly type: string };
 }
 
-/** Machines of a protocol without faults and time, to count what they do. Their resources vote, commit and abort at once. */
+/**
+ * Runs a protocol's state machines without faults or delays, to count messages and writes. Their resources vote, commit
+ * and abort immediately.
+ */
 export class Machines {
   readonly sent: Sent[] = [];
-  /** The writes that a message or an answer waited for, by node. */
+  /** The forced writes (writes that a message or an output waited for), as `<node> <write number>`. */
   readonly forced = new Set<string>();
   readonly answers: string[] = [];
   readonly #machines = new Map<NodeId, Machine<unknown, CommitCommand, CommitOutput, unknown, unknown>>();
   readonly #votes: Readonly<Record<NodeId, Vote>>;
 
-  /** @param votes - of each participant */
+  /** @param votes - each participant's vote */
   constructor(protocol: AnyCommitProtocol, coordinator: NodeId, votes: Readonly<Record<NodeId, Vote>>) {
     this.#votes = votes;
     for (const id of [coordinator, ...Object.keys(votes)]) {
@@ -31,7 +34,7 @@ export class Machines {
     }
   }
 
-  /** Gives a node a command, and lets all run until nothing is under way. */
+  /** Sends a command to a node, and delivers messages until none is in flight. */
   run(id: NodeId, command: CommitCommand): void {
     this.#machines.get(id)!.step({ type: 'command', command }, 0);
     let delivered = this.sent.length;
@@ -43,7 +46,7 @@ export class Machines {
     }
   }
 
-  /** Lets the timer of a node come. */
+  /** Fires a node's timer. */
   wake(id: NodeId): void {
     const machine = this.#machines.get(id)!;
     machine.step({ type: 'wake' }, machine.wakeAt);

@@ -8,7 +8,10 @@ import {
 
 const participants = ['a', 'b', 'd'];
 
-/** One machine, and what it does at each input, as lines. `durably` marks what waits for the writes of the same step. */
+/**
+ * Wraps a state machine so that each input returns its effects as strings. `durably` marks an effect that waits for the
+ * writes of the same step.
+ */
 function machineOf(protocol: AnyCommitProtocol, id: string) {
   const journal: unknown[] = [];
   let machine = protocol.create(id, protocol.initialState(id));
@@ -38,7 +41,7 @@ function machineOf(protocol: AnyCommitProtocol, id: string) {
       step({ type: 'command', command: { type, ...usual, ...more } as CommitCommand }),
     wake: () => ((now = machine.wakeAt), step({ type: 'wake' })),
     checkpoint: () => [...protocol.recordsOf(machine.state())],
-    /** Starts again from a checkpoint of its journal. */
+    /** Restarts the machine from a checkpoint of its journal. */
     restart(): string[] {
       const replayed = (records: Iterable<unknown>) => {
         const state = protocol.initialState(id);
@@ -72,7 +75,7 @@ function voting(protocol: AnyCommitProtocol) {
 }
 
 describe.each([twoPhaseCommit(), threePhaseCommit()])('in $name', (protocol) => {
-  it('a coordinator counts no vote twice, and none of an earlier attempt', () => {
+  it('a coordinator ignores duplicate votes and votes from an earlier attempt', () => {
     const coordinator = voting(protocol);
     coordinator.receive('d', 'vote', { ...yes, attempt: 1 });
     expect([coordinator.wake(), coordinator.wake()]).toEqual([[], ['d: prepare']]);
@@ -98,7 +101,7 @@ describe.each([twoPhaseCommit(), threePhaseCommit()])('in $name', (protocol) => 
     for (const late of [committed, aborted]) expect(participant.receive('c', 'decision', late)).toEqual([]);
   });
 
-  it('a checkpoint has nothing of a transaction before its votes', () => {
+  it('a checkpoint omits a transaction that has no votes yet', () => {
     const node = machineOf(protocol, 'a');
     expect(node.command('commit')).toContain('prepare');
     expect(node.checkpoint()).toEqual([]);
@@ -112,7 +115,7 @@ describe.each([twoPhaseCommit(), threePhaseCommit()])('in $name', (protocol) => 
     expect(participant.command('voted', yes)).toEqual([]);
   });
 
-  it('a message cannot name a transaction like a property of all objects', () => {
+  it('rejects a message whose transaction id is `constructor` or `__proto__`', () => {
     const parse = (transaction: string): unknown =>
       protocol.parseMessage({ type: 'vote', transaction, attempt: 1, ...yes });
     expect(['t', 'constructor', '__proto__'].filter(parse)).toEqual(['t']);
@@ -120,7 +123,7 @@ describe.each([twoPhaseCommit(), threePhaseCommit()])('in $name', (protocol) => 
 });
 
 describe('in two-phase commit', () => {
-  it('a coordinator repeats its decision to those who have not acknowledged, and remembers it afterwards', () => {
+  it('a coordinator resends its decision until it is acknowledged, and remembers it afterwards', () => {
     const coordinator = voting(twoPhaseCommit());
     expect(coordinator.receive('a', 'ask')).toEqual([]);
     expect(coordinator.receive('d', 'vote', yes)).toEqual([
@@ -140,7 +143,7 @@ describe('in two-phase commit', () => {
     expect(coordinator.command('commit', { attempt: 3 })).toEqual(['decided committed']);
   });
 
-  it('a participant acknowledges each repeat of a decision, and commits once', () => {
+  it('a participant acknowledges every duplicate of a decision, but commits once', () => {
     const participant = prepared(twoPhaseCommit());
     expect(participant.receive('c', 'decision', committed)).toEqual(['end committed']);
     expect(participant.command('ended')).toEqual(['c: ack committed']);
@@ -149,14 +152,14 @@ describe('in two-phase commit', () => {
     expect(participant.receive('c', 'decision', committed)).toEqual(['c: ack committed']);
   });
 
-  it('a participant that has refused votes no, also after a restart', () => {
+  it('a participant that told a peer to abort votes no, even after a restart', () => {
     const participant = machineOf(twoPhaseCommit(), 'a');
     expect(participant.receive('b', 'ask')).toContain('b: decision aborted durably');
     participant.restart();
     expect(participant.receive('c', 'prepare')).toEqual(['c: vote no']);
   });
 
-  it('a participant that has only read refuses nothing, also after a restart', () => {
+  it('a participant that voted read-only never tells a peer to abort, even after a restart', () => {
     const participant = machineOf(twoPhaseCommit(), 'a');
     participant.receive('c', 'prepare');
     expect(participant.command('voted', { vote: 'read-only' })).toEqual(['c: vote read-only durably']);
@@ -164,7 +167,7 @@ describe('in two-phase commit', () => {
     expect(participant.receive('b', 'ask')).toEqual([]);
   });
 
-  it('the only participant commits once that is durable, and its coordinator never aborts for it', () => {
+  it('a sole participant commits once its decision is durable, and the coordinator never aborts', () => {
     const protocol = twoPhaseCommit({ prepareTimeoutMs: 2, retryMs: 1 });
     const alone = { participants: ['a'] };
     const coordinator = machineOf(protocol, 'c');
@@ -178,7 +181,7 @@ describe('in two-phase commit', () => {
   });
 
   it.each(['yes', 'no', 'read-only'])(
-    'a coordinator has room again after each transaction with the vote %s',
+    'a coordinator frees its slot after each transaction with the vote %s',
     (vote) => {
       const coordinator = machineOf(twoPhaseCommit({ maxTransactions: 1 }), 'c');
       for (const transaction of 'xyz') {
@@ -190,21 +193,24 @@ describe('in two-phase commit', () => {
     },
   );
 
-  it.each(['committed', 'aborted'])('a coordinator answers a repeated call only when the log says %s', (decision) => {
-    const decisions = { record: vi.fn(), forget: vi.fn(), unfinished: vi.fn() };
-    const coordinator = voting(twoPhaseCommit({ decisions, maxTransactions: 1 }));
-    expect(coordinator.receive('d', 'vote', yes)).toEqual(['record committed']);
-    expect(coordinator.command('commit', { attempt: 3 })).toEqual([]);
-    expect(coordinator.command('recorded', { decision })).toEqual([
-      ...toAll(`decision ${decision}`),
-      `decided ${decision}`,
-    ]);
-    for (const id of participants) coordinator.receive(id, 'ack', { decision });
-    expect(coordinator.command('commit', { transaction: 'next' })).toEqual(toAll('prepare'));
-  });
+  it.each(['committed', 'aborted'])(
+    'a coordinator answers a retried commit only once the decision log has recorded %s',
+    (decision) => {
+      const decisions = { record: vi.fn(), forget: vi.fn(), unfinished: vi.fn() };
+      const coordinator = voting(twoPhaseCommit({ decisions, maxTransactions: 1 }));
+      expect(coordinator.receive('d', 'vote', yes)).toEqual(['record committed']);
+      expect(coordinator.command('commit', { attempt: 3 })).toEqual([]);
+      expect(coordinator.command('recorded', { decision })).toEqual([
+        ...toAll(`decision ${decision}`),
+        `decided ${decision}`,
+      ]);
+      for (const id of participants) coordinator.receive(id, 'ack', { decision });
+      expect(coordinator.command('commit', { transaction: 'next' })).toEqual(toAll('prepare'));
+    },
+  );
 
   it.each([{ coordinators: ['c', 'e'] }, { maxTransactions: 1 }])(
-    'a participant with %j does not refuse a second transaction for others',
+    'a participant with %j does not abort an unknown transaction when a peer asks about it',
     (options) => {
       expect(prepared(twoPhaseCommit(options)).receive('b', 'ask', { transaction: 'u' })).toEqual([]);
     },
@@ -228,7 +234,7 @@ describe('in two-phase commit', () => {
 });
 
 describe('in three-phase commit', () => {
-  it('a coordinator commits when a quorum of different participants is ready in this attempt', () => {
+  it('a coordinator commits once a quorum of distinct participants pre-commits in this attempt', () => {
     const coordinator = voting(threePhaseCommit());
     expect(coordinator.receive('d', 'vote', yes)).toEqual(toAll('pre committed'));
     const ready = { standing: 'pre-committed' };
@@ -266,16 +272,16 @@ describe('in three-phase commit', () => {
     expect(voting(threePhaseCommit()).receive('d', 'standing', { standing: 'pre-committed' })).toEqual([]);
   });
 
-  it('a participant takes no decision from the standing of an outsider', () => {
+  it('a participant ignores the status reported by a non-participant', () => {
     expect(prepared(threePhaseCommit()).receive('z', 'standing', { standing: 'aborted' })).toEqual([]);
   });
 
-  it('no quorum may exceed the participants', () => {
+  it('rejects a quorum larger than the number of participants', () => {
     expect(() => threePhaseCommit({ quorums: (n) => ({ commit: n + 1, abort: 1 }) })).toThrow('quorums');
     expect(() => threePhaseCommit({ quorums: (n) => ({ commit: 1, abort: n + 1 }) })).toThrow('quorums');
   });
 
-  it('a slow participant helps to no decision before its vote', () => {
+  it('a participant that has not voted yet ignores a pre-commit and its own timers', () => {
     const participant = machineOf(threePhaseCommit({ prepareTimeoutMs: 1 }), 'a');
     participant.receive('c', 'prepare');
     expect(

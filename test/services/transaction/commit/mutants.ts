@@ -8,10 +8,10 @@ const machine = 'test/services/transaction/commit/machine.test.ts';
 const cost = 'test/services/transaction/commit/cost.test.ts';
 const decisions = 'test/services/transaction/commit/decisions.test.ts';
 
-/** Bugs that commit protocols have had. */
+/** Mutants for the commit protocols. */
 export const commitMutants: readonly Mutant[] = [
   {
-    name: 'a participant votes yes before it has written that down',
+    name: 'a participant votes yes without logging its vote',
     suite: twoPhase,
     file: `${folder}/two-phase/participant.ts`,
     find: "      this.effects.write({ type: 'prepared', transaction, attempt, coordinator, participants });\n",
@@ -32,7 +32,7 @@ export const commitMutants: readonly Mutant[] = [
     replace: '',
   },
   {
-    name: 'a coordinator does not write down that it commits',
+    name: 'a coordinator does not log its commit decision',
     suite: explorer,
     file: `${folder}/two-phase/coordinator.ts`,
     find: "      this.effects.write({ type: 'decided', transaction, attempt, participants: prepared });\n",
@@ -46,7 +46,7 @@ export const commitMutants: readonly Mutant[] = [
     replace: "if (isLocalDecision && decision === 'aborted') this.effects.output(output);",
   },
   {
-    name: 'a participant that may have voted read-only refuses for others',
+    name: 'a participant that may have voted read-only tells peers to abort',
     suite: twoPhase,
     file: `${folder}/two-phase/participant.ts`,
     find: '!this.state.votesReadOnly && decisions === null',
@@ -60,7 +60,7 @@ export const commitMutants: readonly Mutant[] = [
     replace: '',
   },
   {
-    name: 'a participant takes a decision on another attempt for its own',
+    name: 'a participant applies the decision of another attempt',
     suite: machine,
     file: `${folder}/two-phase/participant.ts`,
     find: '    if (entry.attempt !== attempt) return;\n',
@@ -74,14 +74,14 @@ export const commitMutants: readonly Mutant[] = [
     replace: 'if (heuristic === decision) {',
   },
   {
-    name: 'a participant that only read is told the decision',
+    name: 'a read-only participant is sent the decision',
     suite: cost,
     file: `${folder}/two-phase/coordinator.ts`,
     find: "if (vote === 'yes') entry.prepared",
     replace: "if (vote !== 'no') open.prepared",
   },
   {
-    name: 'a participant is told the decision after an operator ended its work in the other way',
+    name: 'a participant is sent the decision although an operator settled it the other way',
     suite: 'test/services/transaction/commit/settlements.test.ts',
     file: `${folder}/resource.ts`,
     find: 'settlement?.settled ?? decision',
@@ -102,42 +102,42 @@ export const commitMutants: readonly Mutant[] = [
     replace: '',
   },
   {
-    name: 'a participant of three-phase commit helps towards both decisions',
+    name: 'a participant of three-phase commit accepts both pre-commit and pre-abort',
     suite: machine,
     file: `${folder}/three-phase/participant.ts`,
     find: "if (entry.phase !== 'prepared') return;",
     replace: 'if (isDecided(entry.phase)) return;',
   },
   {
-    name: 'a checkpoint leaves out what is prepared',
+    name: 'a checkpoint omits prepared transactions',
     suite: 'test/services/transaction/commit/journal.system.test.ts',
     file: 'services/transaction/commit/two-phase/state.ts',
     find: "if (phase === 'prepared') yield { type: 'prepared',",
     replace: "if (phase === 'preparing') yield { type: 'prepared',",
   },
   {
-    name: 'a checkpoint leaves out what operators did',
+    name: 'a checkpoint omits operator settlements',
     suite: 'test/services/transaction/commit/journal.test.ts',
     file: 'services/transaction/commit/journal.ts',
     find: 'of this.settlements.all)',
     replace: 'of this.settlements.all.slice(1))',
   },
   {
-    name: 'a participant that is closed is not told again',
+    name: 'a call to a participant that fails with `closed` is not retried',
     suite: 'test/services/transaction/commit/node.test.ts',
     file: 'services/transaction/commit/background-retries.ts',
     find: 'throw problemOf(description, cause);',
     replace: 'throw cause;',
   },
   {
-    name: 'a checkpoint leaves out settlements whose decision has come',
+    name: 'a checkpoint omits settlements whose decision has arrived',
     suite: 'test/services/transaction/commit/journal.test.ts',
     file: 'services/transaction/commit/journal.ts',
     find: 'of this.settlements.all)',
     replace: 'of this.settlements.all.filter(({ decided }) => decided === null))',
   },
   {
-    name: 'a participant of three-phase commit votes on what it has committed',
+    name: 'a participant of three-phase commit votes on a transaction that it has committed',
     suite: 'test/services/transaction/commit/three-phase.test.ts',
     file: 'services/transaction/commit/three-phase/participant.ts',
     find: 'if (wasCommitted(this.state, transaction))',
@@ -151,7 +151,7 @@ export const commitMutants: readonly Mutant[] = [
     replace: '',
   },
   {
-    name: 'forgets a commit when another coordinator says that it is over',
+    name: 'forgets a commit when another coordinator reports it as settled',
     suite: 'test/services/transaction/commit/machine.test.ts',
     file: 'services/transaction/commit/two-phase/participant.ts',
     find: ' && entry.coordinator === from',

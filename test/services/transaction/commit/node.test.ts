@@ -12,7 +12,7 @@ import {
 } from '../../../../src/entries/transaction/commit.js';
 import { Cluster } from './cluster.js';
 
-describe('a node of two-phase commit', () => {
+describe('a CommitNode running two-phase commit', () => {
   it('commits on all participants when all vote yes', async () => {
     const cluster = new Cluster();
     const [a] = await Promise.all([cluster.open('a'), cluster.open('b'), cluster.open('c')]);
@@ -36,8 +36,8 @@ const protocols: [string, (options?: { maxTransactions: number }) => AnyCommitPr
 ];
 const slow = { prepare: () => new Promise<never>(() => {}), commit() {}, abort() {} };
 
-describe.each(protocols)('a node of %s', (_, protocolOf) => {
-  it('refuses a name that is under way, and more transactions than its limit', async () => {
+describe.each(protocols)('a CommitNode running %s', (_, protocolOf) => {
+  it('rejects a transaction id that is already in flight, and calls beyond maxTransactions', async () => {
     const [cluster, protocol] = [new Cluster(), protocolOf({ maxTransactions: 1 })];
     const [a] = await Promise.all([
       cluster.open('a', { protocol }),
@@ -48,7 +48,7 @@ describe.each(protocols)('a node of %s', (_, protocolOf) => {
     await expect(cluster.within(10, a.commit('t2', ['b']))).rejects.toMatchObject({ code: 'overloaded' });
   });
 
-  it('does not commit at a participant that is at its limit', async () => {
+  it('does not prepare on a participant that has reached maxTransactions', async () => {
     const [cluster, protocol] = [new Cluster(), protocolOf()];
     const a = await cluster.open('a', { protocol });
     await cluster.open('b', { protocol: protocolOf({ maxTransactions: 1 }) });
@@ -58,7 +58,7 @@ describe.each(protocols)('a node of %s', (_, protocolOf) => {
     expect(cluster.ledgers.b!.calls).not.toContain('prepare t2');
   });
 
-  it('aborts where it has no participant', async () => {
+  it('aborts a transaction on a node that was opened without a participant', async () => {
     const [{ clock, network }, protocol] = [new Cluster(), protocolOf()];
     const a = await CommitNode.open({
       transport: network.transport('a'),
@@ -70,7 +70,7 @@ describe.each(protocols)('a node of %s', (_, protocolOf) => {
     expect(decision).toBe('aborted');
   });
 
-  it('takes no other answer of a participant for an outcome', async () => {
+  it('does not treat an arbitrary return value of `commit` as a heuristic outcome', async () => {
     const [cluster, protocol, onError] = [new Cluster(), protocolOf(), vi.fn()];
     const [a] = await Promise.all(['a', 'b'].map((id) => cluster.open(id, { protocol, onError })));
     cluster.ledgers.a!.ending = { rowCount: 0 } as never;
@@ -78,7 +78,7 @@ describe.each(protocols)('a node of %s', (_, protocolOf) => {
     expect(onError).not.toHaveBeenCalled();
   });
 
-  it('reports a participant that did not do what was decided', async () => {
+  it('reports a participant whose outcome contradicts the decision', async () => {
     const [cluster, protocol, onError] = [new Cluster(), protocolOf(), vi.fn()];
     const [a] = await Promise.all(['a', 'b'].map((id) => cluster.open(id, { protocol, onError })));
     cluster.ledgers.b!.ending = 'aborted';
@@ -92,7 +92,7 @@ it.each([
   ['two words', ['a']],
   ['t', []],
   ['t', Array.from({ length: 65 }, (_, i) => `n${i}`)],
-])('refuses the transaction %j with wrong names or participants', async (name, participants) => {
+])('rejects the transaction %j if its id or participant list is invalid', async (name, participants) => {
   const a = await new Cluster().open('a');
   await expect(a.commit(name, participants)).rejects.toMatchObject({ code: 'invalid-option' });
 });
@@ -101,7 +101,7 @@ it.each([[[]], [['a', 'b']], [['a', 'a', 'b']]])('Paxos Commit refuses the accep
   expect(() => paxosCommit({ acceptors })).toThrow(/odd number/);
 });
 
-it('a node that stops takes no more calls, and lets those end that are open', async () => {
+it('a stopping node rejects new calls, and lets pending calls finish', async () => {
   const cluster = new Cluster();
   const [a] = await Promise.all([cluster.open('a'), cluster.open('b')]);
   const ends = Promise.all([a.commit('t1', ['b']), a.stop()]);
@@ -109,7 +109,7 @@ it('a node that stops takes no more calls, and lets those end that are open', as
   expect(await cluster.within(100, ends)).toEqual(['committed', undefined]);
 });
 
-it('tells a participant again at uneven times, also one that is closed, until the node closes', async () => {
+it("retries a participant's commit with jitter, even on ClosedError, until the node closes", async () => {
   const [cluster, times] = [new Cluster(), [] as number[]];
   const commit = () => (times.push(cluster.clock.now()), Promise.reject(new ClosedError('the pool')));
   const a = await cluster.open('a', { participant: { ...slow, prepare: () => 'yes', commit }, onError() {} });
@@ -124,7 +124,7 @@ it('tells a participant again at uneven times, also one that is closed, until th
   expect(times).toEqual([]);
 });
 
-it('a node goes on with the commits that the log of decisions has left unfinished', async () => {
+it('a node resumes the unfinished commits in the decision log', async () => {
   const cluster = new Cluster();
   await cluster.open('b');
   const record = { transaction: 'left', attempt: 1, decision: 'committed', participants: ['b'] } as const;
@@ -137,7 +137,7 @@ it('a node goes on with the commits that the log of decisions has left unfinishe
   expect(forget.mock.calls).toEqual([['left']]);
 });
 
-it('a node that cannot open gives its channel free', async () => {
+it('a node that fails to open releases its channel', async () => {
   const { clock, network } = new Cluster();
   const options = { transport: network.transport('a'), journal: new MemoryJournal(), clock };
   const operator = new CommitOperator(options.transport, { clock });
@@ -146,7 +146,7 @@ it('a node that cannot open gives its channel free', async () => {
   await (await CommitNode.open(options)).close();
 });
 
-it('an operator asks until a node is connected, and gives up after timeoutMs', async () => {
+it('CommitOperator retries until the node is connected, and gives up after timeoutMs', async () => {
   const cluster = new Cluster();
   const { clock, network } = cluster;
   await using operator = new CommitOperator(network.transport('ann'), { clock, timeoutMs: 1000 });
@@ -157,7 +157,7 @@ it('an operator asks until a node is connected, and gives up after timeoutMs', a
   await expect(cluster.within(100, settling)).rejects.toMatchObject({ code: 'not-in-doubt' });
 });
 
-it('a node whose journal fails gives the error to onError, and ends its calls', async () => {
+it('a node whose journal fails reports the error to onError, and rejects its pending calls', async () => {
   const [cluster, onError, error] = [new Cluster(), vi.fn(), new Error('the disk is gone')];
   const a = await cluster.open('a', { onError });
   vi.spyOn(cluster.journals.a!, 'append').mockRejectedValue(error);
@@ -165,7 +165,7 @@ it('a node whose journal fails gives the error to onError, and ends its calls', 
   expect(onError.mock.calls).toEqual([[error]]);
 });
 
-it('an operator does not repeat a request whose connection was lost', async () => {
+it('CommitOperator does not retry a request whose connection was lost', async () => {
   const cluster = new Cluster();
   const { clock, network } = cluster;
   const handler = vi.fn(() => new Promise(() => {}));

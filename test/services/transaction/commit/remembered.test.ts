@@ -6,7 +6,7 @@ import {
   addToHistory,
 } from '../../../../src/services/transaction/commit/commit-history.js';
 
-it('a full generation is remembered behind the newest values, and no more', () => {
+it('the commit history keeps the newest entries plus one full generation, and evicts the rest', () => {
   const memory = emptyHistory<number>();
   for (let n = 0; n < 20_003; n++) addToHistory(memory, String(n), n);
   addToHistory(memory, '10001', -1);

@@ -20,7 +20,7 @@ function start(given: Partial<Participant>) {
   return { clock, repeated, answers, resource };
 }
 
-it('a third call of a participant waits for the second after the first has ended', async () => {
+it('calls to a participant for the same transaction run one at a time', async () => {
   const abort = vi.fn(() => new Promise<void>(() => {}));
   const { clock, resource } = start({ abort });
   resource.prepare('t');
@@ -31,7 +31,7 @@ it('a third call of a participant waits for the second after the first has ended
   expect(abort.mock.calls).toEqual([['t'], ['other']]);
 });
 
-it('an unknown vote is a no, and an unknown ending is not heuristic', async () => {
+it('an unrecognized vote counts as no, and an unrecognized abort result is not heuristic', async () => {
   const { clock, resource, answers } = start({ prepare: () => true as never, abort: () => 7 as never });
   resource.prepare('t');
   resource.end('t', 'aborted');
@@ -39,7 +39,7 @@ it('an unknown vote is a no, and an unknown ending is not heuristic', async () =
   expect(answers).toMatchObject([{ vote: 'no' }, { heuristic: null }]);
 });
 
-it('a settlement that is not stored does not reach the participant', async () => {
+it('a settlement that cannot be stored does not reach the participant', async () => {
   const commit = vi.fn(() => {});
   await expect(
     start({ commit }).resource.settle({ transaction: 't', settled: 'committed', reason: 'ann', at: 0, decided: null }),
@@ -47,7 +47,7 @@ it('a settlement that is not stored does not reach the participant', async () =>
   expect(commit).not.toHaveBeenCalled();
 });
 
-it('a participant gets neither repeated nor queued decisions after close', async () => {
+it('a participant receives no retried or queued decisions after close', async () => {
   const commit = vi.fn(() => Promise.reject(new Error('down')));
   const { clock, resource, repeated, answers } = start({ commit });
   resource.end('t', 'committed');

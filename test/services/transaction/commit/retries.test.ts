@@ -3,7 +3,7 @@ import { deferred } from '../../../../src/base/waiting/index.js';
 import { threePhaseCommit, twoPhaseCommit, type Vote } from '../../../../src/entries/transaction/commit.js';
 import { Cluster } from './cluster.js';
 
-it('a retry waits for the only participant while that still prepares the first attempt', async () => {
+it('a retry waits for a sole participant that is still preparing the first attempt', async () => {
   const [cluster, vote] = [new Cluster(), deferred<Vote>()];
   await cluster.open('a', { participant: { prepare: () => vote.promise, commit() {}, abort() {} } });
   const coordinator = await cluster.open('c');
@@ -15,7 +15,7 @@ it('a retry waits for the only participant while that still prepares the first a
 });
 
 it.each([false, true])(
-  'three-phase participants of different attempts abort; the retry crashes: %s',
+  'three-phase participants that prepared different attempts both abort (retry crashes: %s)',
   async (crashes) => {
     const cluster = new Cluster();
     const open = (id: string) => cluster.open(id, { protocol: threePhaseCommit() });

@@ -16,11 +16,11 @@ beforeEach(() => {
   cluster = new Cluster();
 });
 
-/** Two participants have voted yes, and their coordinator has crashed before they heard of its decision. */
+/** Leaves two participants in doubt: they have voted yes, and the coordinator has crashed before sending a decision. */
 async function doubt(protocol: AnyCommitProtocol = twoPhaseCommit()): Promise<[a: CommitNode, b: CommitNode]> {
   const [a, b, c] = await Promise.all(['a', 'b', 'c'].map((id) => cluster.open(id, { protocol })));
   c!.commit('t', ['a', 'b']).catch(() => {});
-  await cluster.clock.run(1.5); // they have prepared, and their votes are on the way
+  await cluster.clock.run(1.5); // both have prepared, and their votes are in flight
   for (const id of ['a', 'b']) cluster.network.disconnect('c', id);
   await cluster.crash(c!);
   await cluster.clock.run(1000);
@@ -32,7 +32,7 @@ describe('a transaction in doubt', () => {
     ['two-phase commit', twoPhaseCommit(), ['c']],
     ['three-phase commit', threePhaseCommit(), ['b']],
     ['Paxos Commit', paxosCommit({ acceptors: ['c', 'd', 'e'] }), ['c', 'd', 'e']],
-  ])('shows for whom it waits: %s', async (_, protocol, waitsFor) => {
+  ])('status lists the nodes that an in-doubt transaction waits for: %s', async (_, protocol, waitsFor) => {
     const [a] = await doubt(protocol);
     expect(a.status()).toMatchObject({
       inDoubt: ['t'],
@@ -40,7 +40,7 @@ describe('a transaction in doubt', () => {
     });
   });
 
-  it('can be ended by hand, which frees its locks and is written down', async () => {
+  it('settle ends the transaction manually, and the settlement survives a restart', async () => {
     const [a] = await doubt();
     await a.settle('t', 'aborted', reason);
     expect(cluster.ledgers.a!.calls).toEqual(['prepare t', 'abort t']);
@@ -50,13 +50,13 @@ describe('a transaction in doubt', () => {
     expect((await cluster.open('a')).settlements()).toEqual([record]);
   });
 
-  it('that was ended by hand against the decision is reported when that arrives', async () => {
+  it('emits `heuristic` when the decision contradicts a manual settlement', async () => {
     const [a, b] = await doubt();
     await a.settle('t', 'committed', reason);
     const heuristic = vi.fn();
     a.on('heuristic', heuristic);
     for (const id of ['a', 'b']) cluster.network.connect('c', id);
-    await cluster.open('c'); // it knows nothing of the transaction, so that is aborted
+    await cluster.open('c'); // the coordinator has no record of the transaction, so it presumes abort
     await cluster.clock.run(10_000);
     expect(heuristic).toHaveBeenCalledWith({
       transaction: 't',
@@ -69,7 +69,7 @@ describe('a transaction in doubt', () => {
     expect([a.status().inDoubt, b.status().inDoubt]).toEqual([[], []]);
   });
 
-  it('that was ended by hand as it was decided is over without a word', async () => {
+  it('emits no `heuristic` event when the decision matches a manual settlement', async () => {
     const [a] = await doubt();
     await a.settle('t', 'aborted', reason);
     const heuristic = vi.fn();
@@ -81,7 +81,7 @@ describe('a transaction in doubt', () => {
     expect(a.settlements()).toMatchObject([{ settled: 'aborted', decided: 'aborted' }]);
   });
 
-  it('can be ended by hand again after its participant threw, and only in the same way', async () => {
+  it('settle can be retried after the participant throws, but only with the same outcome', async () => {
     const [a] = await doubt();
     const abort = vi.spyOn(cluster.ledgers.a!, 'abort').mockImplementationOnce(() => {
       throw new Error('the disk is full');
@@ -93,7 +93,7 @@ describe('a transaction in doubt', () => {
     expect(a.settlements()).toHaveLength(1);
   });
 
-  it('is the only one that can be ended by hand, with a reason', async () => {
+  it('settle requires an in-doubt transaction, a valid outcome and a reason', async () => {
     const [a] = await doubt();
     await expect(a.settle('other', 'aborted', reason)).rejects.toThrow(/other is not in doubt .*in doubt are: t/);
     await expect(a.settle('t', 'aborted', ' ')).rejects.toMatchObject({ code: 'invalid-option' });
@@ -102,7 +102,7 @@ describe('a transaction in doubt', () => {
   });
 });
 
-describe('the list of what was ended by hand', () => {
+describe('Settlements', () => {
   const fill = (decided: Settlement['decided']): Settlements => {
     const settlements = new Settlements();
     for (let i = 0; i < 1000; i++)
@@ -110,7 +110,7 @@ describe('the list of what was ended by hand', () => {
     return settlements;
   };
 
-  it('forgets the oldest that is over when there are more than a thousand', () => {
+  it('evicts the oldest decided settlement when there are more than 1000', () => {
     const settlements = fill('aborted');
     settlements.check('next', 'aborted');
     settlements.set({ transaction: 'next', settled: 'aborted', reason, at: 0, decided: null });
@@ -118,12 +118,12 @@ describe('the list of what was ended by hand', () => {
     expect(settlements.get('t0')).toBeUndefined();
   });
 
-  it('refuses another one while a thousand wait for their decisions', () => {
+  it('rejects a new settlement while 1000 are waiting for their decisions', () => {
     expect(() => fill(null).check('next', 'aborted')).toThrow(/limit of 1000/);
   });
 });
 
-it('a settlement that awaits its decision outlasts newer ones that have theirs', () => {
+it('an undecided settlement is kept while newer, decided settlements are evicted', () => {
   const settlements = new Settlements();
   for (let at = 0; at <= 1000; at++)
     settlements.set({ transaction: `t${at}`, settled: 'aborted', reason, at, decided: at < 2 ? null : 'aborted' });

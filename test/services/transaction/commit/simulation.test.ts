@@ -6,10 +6,10 @@ import { simulateCommits } from './simulation.js';
 const timing = { prepareTimeoutMs: 300, retryMs: 50 };
 
 it.each([
-  ['two-phase commit ends all transactions alike', twoPhaseCommit(timing), false],
-  // Some participants may help towards a commit and others towards an abort, so that neither has a quorum.
-  ['three-phase commit ends transactions alike, or blocks', threePhaseCommit(timing), true],
-])('%s, whatever fails', (_, protocol, mayBlock) => {
+  ['two-phase commit is atomic', twoPhaseCommit(timing), false],
+  // Some participants may pre-commit while others pre-abort, so that neither side has a quorum.
+  ['three-phase commit is atomic or blocks', threePhaseCommit(timing), true],
+])('%s under random faults', (_, protocol, mayBlock) => {
   let [committed, aborted] = [0, 0];
   for (const seed of seedsFor(6, 300)) {
     const run = simulateCommits(protocol, { seed }, mayBlock);
@@ -20,7 +20,7 @@ it.each([
   expect(aborted).toBeGreaterThan(10);
 });
 
-it('a simulation of commits is the same each time', () => {
+it('the commit simulation is deterministic for a given seed', () => {
   expect(simulateCommits(twoPhaseCommit(timing), { seed: 7 })).toEqual(
     simulateCommits(twoPhaseCommit(timing), { seed: 7 }),
   );

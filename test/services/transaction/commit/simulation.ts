@@ -14,17 +14,17 @@ type Work = 'open' | 'prepared' | CommitDecision;
 
 const NODES = ['n1', 'n2', 'n3', 'n4'];
 
-/** What a run of {@link simulateCommits} did. */
+/** The result of a {@link simulateCommits} run. */
 export interface CommitRun extends RunResult {
   readonly committed: number;
   readonly aborted: number;
 }
 
 /**
- * Runs a commit protocol with a seed. Each node has a resource that survives crashes, except for what was not prepared. In the end
- * every transaction must have ended alike everywhere, as its caller was told.
+ * Simulates a commit protocol from a seed. Each node has a resource that loses only its unprepared work in a crash. At
+ * the end, each transaction must have the same outcome on all nodes, matching the result that its caller got.
  *
- * @param mayBlock - whether participants may be in doubt in the end
+ * @param mayBlock - whether participants may still be in doubt at the end
  */
 export function simulateCommits(
   protocol: AnyCommitProtocol,
@@ -41,7 +41,7 @@ export function simulateCommits(
       durationMs: faultyMs,
       settleMs,
       commandEveryMs: 30,
-      weights: { lostDiskEveryMs: Infinity }, // a participant that is gone for good keeps its transactions open
+      weights: { lostDiskEveryMs: Infinity }, // a participant that is lost permanently would keep its transactions open
     },
     () => {
       resources = new Resources(seed);
@@ -66,7 +66,7 @@ export function simulateCommits(
   return { ...resources.count(), steps: result.steps, trace: result.trace, simulatedMs: faultyMs + settleMs };
 }
 
-/** The resources of all nodes, and what callers were told. */
+/** The resources of all nodes, and the decisions returned to callers. */
 class Resources {
   readonly #works = new Map<string, Map<NodeId, Work>>();
   readonly #answers = new Map<string, CommitDecision>();
@@ -84,7 +84,7 @@ class Resources {
     return { type: 'commit', transaction, attempt: this.#works.size, participants };
   }
 
-  /** What a node has prepared when it starts. All other work that it had begun is gone. */
+  /** Returns the transactions that a restarting node has prepared, and aborts its unprepared work. */
   restart(id: NodeId): string[] {
     const prepared: string[] = [];
     for (const [transaction, works] of this.#works) {

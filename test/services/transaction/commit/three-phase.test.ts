@@ -12,7 +12,7 @@ import { Cluster } from './cluster.js';
 
 const timing = { prepareTimeoutMs: 1000, retryMs: 100 };
 
-/** All vote yes, only `a` hears that it may pre-commit, the coordinator crashes, and `a` is cut off. */
+/** All vote yes, only `a` receives the pre-commit, the coordinator crashes, and `a` is partitioned from the others. */
 async function split(protocol: AnyCommitProtocol): Promise<Cluster> {
   const cluster = new Cluster();
   const [, , , c] = await Promise.all(['a', 'b', 'd', 'c'].map((id) => cluster.open(id, { protocol })));
@@ -44,7 +44,7 @@ describe('three-phase commit', () => {
     expect(a!.status()).toMatchObject({ coordinating: 0, inDoubt: [] });
   });
 
-  describe('when its caller asks again', () => {
+  describe('when the caller retries', () => {
     const participants = ['a', 'b', 'd'];
     const protocol = threePhaseCommit(timing);
 
@@ -58,20 +58,20 @@ describe('three-phase commit', () => {
       return { cluster, nodes, coordinator: await cluster.open('c', { protocol }) };
     }
 
-    it('answers committed after all have ended the transaction and were restarted', async () => {
+    it('returns `committed` after all participants have finished and restarted', async () => {
       const { cluster, nodes, coordinator } = await restartAfter(5000);
       for (const node of nodes) await cluster.crash(node);
       for (const id of participants) await cluster.open(id, { protocol });
       expect(await cluster.within(500, coordinator.commit('t', participants))).toBe('committed');
     });
 
-    it('does not answer aborted while the participants may still commit', async () => {
+    it('does not return `aborted` while the participants may still commit', async () => {
       const { cluster, coordinator } = await restartAfter(3.5);
       await cluster.clock.run(500);
       expect(await cluster.within(2000, coordinator.commit('t', participants))).toBe('committed');
     });
 
-    it('does not answer aborted when no participant answers', async () => {
+    it('times out instead of returning `aborted` when no participant responds', async () => {
       const { cluster, nodes, coordinator } = await restartAfter(5000);
       for (const node of nodes) await cluster.crash(node);
       await expect(cluster.within(60_000, coordinator.commit('t', participants))).rejects.toMatchObject({
@@ -92,7 +92,7 @@ describe('three-phase commit', () => {
       expect(machine.take()).toMatchObject({ writes: [], messages: [{ message: { standing: 'committed' } }] });
     });
 
-    it('does not take the abort of an earlier attempt for that of a later one', () => {
+    it('does not apply the abort of an earlier attempt to a later attempt', () => {
       const machine = protocol.create('c', protocol.initialState('c'));
       machine.step({ type: 'command', command: { type: 'commit', transaction: 't', attempt: 3, participants } }, 0);
       const message = { type: 'standing', transaction: 't', attempt: 1, standing: 'aborted' } as const;
@@ -100,7 +100,7 @@ describe('three-phase commit', () => {
       expect(machine.take().outputs).toEqual([]);
     });
 
-    it('remembers the last commits in a checkpoint, and no more than its limit', () => {
+    it('keeps the most recent commits in a checkpoint, up to the history limit', () => {
       const [state, restored] = [protocol.initialState('a'), protocol.initialState('a')];
       for (let n = 0; n <= 20_000; n++) {
         protocol.replay(state, { type: 'phase', transaction: `t${n}`, attempt: 1, phase: 'committed', participants });
@@ -111,11 +111,11 @@ describe('three-phase commit', () => {
     });
   });
 
-  it('splits without quorums when the network is cut', async () => {
+  it('without quorums, a network partition leads to conflicting outcomes', async () => {
     expect(endsOf(await split(threePhaseCommitThatMaySplit(timing)))).toEqual(['commit t', 'abort t', 'abort t']);
   });
 
-  it('with quorums the smaller side waits, and follows when it is connected again', async () => {
+  it('with quorums, the minority waits and adopts the decision once it reconnects', async () => {
     const cluster = await split(threePhaseCommit(timing));
     expect(endsOf(cluster)).toEqual(['prepare t', 'abort t', 'abort t']);
     for (const id of ['b', 'd']) cluster.network.connect(id, 'a');
@@ -132,10 +132,10 @@ describe('three-phase commit', () => {
 
 it.each<[string, CommitModelOptions]>([
   ['two participants and a crash', { crashes: 1 }],
-  ['a caller that asks again after a crash', { attempts: 2, crashes: 1 }],
-  ['work that is lost', { losses: 1 }],
-  ['two participants beside the coordinator', { nodes: ['n1', 'n2', 'n3'], participants: ['n2', 'n3'] }],
-])('three-phase commit ends alike everywhere, in every order of events: %s', (_, options) => {
+  ['a caller that retries after a crash', { attempts: 2, crashes: 1 }],
+  ['lost work', { losses: 1 }],
+  ['two participants and a separate coordinator', { nodes: ['n1', 'n2', 'n3'], participants: ['n2', 'n3'] }],
+])('three-phase commit reaches one decision on all nodes, in every order of events: %s', (_, options) => {
   const protocol = threePhaseCommit({ prepareTimeoutMs: 1, retryMs: 1 });
   const model = commitMachines(protocol, options);
   expect(exploreMachines(model, budget({ maxStates: 200 }, { maxStates: 100_000 })).violation).toBeNull();

@@ -12,7 +12,7 @@ async function open(): Promise<{ cluster: Cluster; a: CommitNode; b: CommitNode;
   return { cluster, a: a!, b: b!, c: c! };
 }
 
-/** Brings `a` and `b` to where they have voted yes and wait, and the coordinator is gone. */
+/** Leaves `a` and `b` in doubt: both have voted yes, and the coordinator has crashed. */
 async function inDoubt(): Promise<Awaited<ReturnType<typeof open>>> {
   const nodes = await open();
   const { cluster, a, b, c } = nodes;
@@ -32,7 +32,7 @@ describe('two-phase commit', () => {
     expect((await cluster.open('a', quick)).status().inDoubt).toEqual(['t']);
   });
 
-  it('work that was prepared, and for which the node did not vote, is aborted after a crash', async () => {
+  it('a restarted node aborts prepared work for which it never voted', async () => {
     const cluster = new Cluster();
     const a = await cluster.open('a', quick);
     await cluster.crash(a);
@@ -42,14 +42,14 @@ describe('two-phase commit', () => {
     expect(cluster.ledgers.a!.calls).toEqual(['prepare t', 'abort t']);
   });
 
-  it('a coordinator that crashed before its decision has aborted', async () => {
+  it('a transaction aborts if its coordinator crashes before deciding', async () => {
     const { cluster } = await inDoubt();
     await cluster.open('c', quick);
     await cluster.clock.run(500);
     expect([cluster.ledgers.a!.calls.at(-1), cluster.ledgers.b!.calls.at(-1)]).toEqual(['abort t', 'abort t']);
   });
 
-  it('a coordinator that crashed after its decision goes on with it', async () => {
+  it('a coordinator that crashes after deciding completes the commit on restart', async () => {
     const { cluster, c } = await open();
     const call = c.commit('t', ['a', 'b']);
     await cluster.clock.run(2.5);
@@ -68,7 +68,7 @@ describe('two-phase commit', () => {
     expect([a.status().inDoubt, b.status().inDoubt]).toEqual([['t'], ['t']]);
   });
 
-  it('a participant in doubt learns a commit from another one', async () => {
+  it('a participant in doubt learns of the commit from a peer', async () => {
     const { cluster, c } = await open();
     const call = c.commit('t', ['a', 'b']);
     await cluster.clock.run(2.5);
@@ -79,7 +79,7 @@ describe('two-phase commit', () => {
     expect([...cluster.ledgers.b!.committed]).toEqual(['t']);
   });
 
-  it('a participant that has not voted refuses for the sake of one that is in doubt', async () => {
+  it('a participant that has not voted aborts, which unblocks a peer that is in doubt', async () => {
     const { cluster, a, c } = await open();
     cluster.network.disconnect('b', 'c');
     const call = c.commit('t', ['a', 'b']);
@@ -91,7 +91,7 @@ describe('two-phase commit', () => {
     expect(cluster.ledgers.a!.calls).toEqual(['prepare t', 'abort t']);
   });
 
-  it('a participant does not refuse while the coordinator may only be slow', async () => {
+  it('a participant does not abort before the prepare timeout has passed', async () => {
     const { cluster, c } = await open();
     let vote = (): void => {};
     cluster.ledgers.b!.prepare = () => new Promise((resolve) => (vote = () => resolve('yes'))) as never;
@@ -101,7 +101,7 @@ describe('two-phase commit', () => {
     expect(await cluster.within(10, call)).toBe('committed');
   });
 
-  it('decisions that come again change nothing', async () => {
+  it('a participant commits only once when it receives duplicate decisions', async () => {
     const received: string[] = [];
     const parseMessage = (given: unknown) => {
       const message = quick.protocol.parseMessage(given);
@@ -123,7 +123,7 @@ describe('two-phase commit', () => {
     expect(commit).toHaveBeenCalledOnce();
   });
 
-  it('a participant that decided by other means is reported', async () => {
+  it("the coordinator emits `heuristic` when a participant's outcome differs from the decision", async () => {
     const { cluster, c } = await open();
     cluster.ledgers.a!.ending = 'aborted';
     const reports: unknown[] = [];
@@ -132,14 +132,14 @@ describe('two-phase commit', () => {
     expect(reports).toEqual([{ transaction: 't', participant: 'a', decision: 'committed', outcome: 'aborted' }]);
   });
 
-  it('a participant that only read hears nothing of the decision', async () => {
+  it('a read-only participant does not receive the decision', async () => {
     const { cluster, c } = await open();
     cluster.ledgers.a!.vote = 'read-only';
     expect(await cluster.within(100, c.commit('t', ['a', 'b']))).toBe('committed');
     expect(cluster.ledgers.a!.calls).toEqual(['prepare t']);
   });
 
-  it('a participant that voted read-only does not refuse for others, who may have committed', async () => {
+  it('a read-only participant does not tell peers to abort, since the transaction may commit', async () => {
     const { cluster, b, c } = await open();
     cluster.ledgers.a!.vote = 'read-only';
     const call = c.commit('t', ['a', 'b']);

@@ -59,7 +59,7 @@ async function deploy(kind: Kind, ship: () => unknown): Promise<unknown> {
 }
 
 it.each<[Kind, Kind]>([...CHANGES, ['database', 'other fence']])(
-  'a step done as %s is not undone as %s, and waits for the earlier function',
+  'a step that ran as kind %s is not compensated as kind %s, and waits for the old code',
   async (from, to) => {
     await deploy(from, away);
     expect(await deploy(to, refuse)).toBe('needs-attention');
@@ -68,7 +68,7 @@ it.each<[Kind, Kind]>([...CHANGES, ['database', 'other fence']])(
   },
 );
 
-it.each(CHANGES)('a step begun as %s does not run again as %s', async (from, to) => {
+it.each(CHANGES)('a step that started as kind %s is not rerun as kind %s', async (from, to) => {
   isAway = true;
   await deploy(from, away);
   isAway = false;
@@ -77,8 +77,11 @@ it.each(CHANGES)('a step begun as %s does not run again as %s', async (from, to)
   expect(await deploy(from, () => 'sent')).toBe('sent');
 });
 
-it.each(CHANGES)('a step done as %s and now %s commits unless it must be confirmed', async (from, to) => {
-  await deploy(from, away);
-  expect(await deploy(to, () => 'sent')).toBe(from === 'prepared' ? 'needs-attention' : 'sent');
-  expect(scene.log).toEqual([`run ${from}`]);
-});
+it.each(CHANGES)(
+  'a finished step whose kind changes from %s to %s commits, unless it needs a confirm',
+  async (from, to) => {
+    await deploy(from, away);
+    expect(await deploy(to, () => 'sent')).toBe(from === 'prepared' ? 'needs-attention' : 'sent');
+    expect(scene.log).toEqual([`run ${from}`]);
+  },
+);

@@ -5,7 +5,7 @@ import { Scene } from './scene.js';
 
 const never = () => new Promise<never>(() => {});
 
-it('each step and undo has a key of its own, which stays the same in all attempts and processes', async () => {
+it('each step and undo has its own idempotency key, stable across attempts and processes', async () => {
   const scene = new Scene();
   const keys: string[] = [];
   const failOnce = ({ key }: { readonly key: string }): void => {
@@ -28,7 +28,7 @@ it('each step and undo has a key of its own, which stays the same in all attempt
   expect(keys).toEqual(expected.flatMap((key) => [key, key]));
 });
 
-it('a coordinator keeps more claims than one call renews', async () => {
+it('a coordinator renews all its claims even if they exceed one renewal batch', async () => {
   const scene = new Scene();
   const slow = saga('slow', (step: Step) => step('wait', never));
   const coordinator = scene.open([slow], { leaseMs: 1000 });
@@ -38,7 +38,7 @@ it('a coordinator keeps more claims than one call renews', async () => {
   expect(all.filter(({ token, dueInMs }) => token === 1 && dueInMs! >= 500)).toHaveLength(203);
 });
 
-it('the time limit counts from the beginning, also for the next coordinator', async () => {
+it('timeoutMs counts from the start of the transaction, even after a takeover', async () => {
   const scene = new Scene();
   const slow = saga('slow', (step: Step) => step('wait', never, { undo() {} }), { timeoutMs: 5300 });
   await scene.openDying([slow], 2, { leaseMs: 2000 }).start(slow, 't');
@@ -49,7 +49,7 @@ it('the time limit counts from the beginning, also for the next coordinator', as
   expect(await scene.store.get('t')).toMatchObject({ state: 'aborting' });
 });
 
-it('a coordinator whose claim was taken begins no further step, and undoes none', async () => {
+it('a coordinator that has lost its claim starts no more steps and undoes none', async () => {
   const scene = new Scene();
   const answer = new Moment();
   const order = saga('order', async (step: Step) => {
@@ -65,7 +65,7 @@ it('a coordinator whose claim was taken begins no further step, and undoes none'
   expect([scene.log, await scene.store.get('t')]).toMatchObject([[], { state: 'open', owner: 'other' }]);
 });
 
-it('an id is known for keepMs after its transaction has ended', async () => {
+it('an id is deduplicated for keepMs after its transaction has ended', async () => {
   const scene = new Scene();
   const order = saga('order', (step: Step) => step('pay', scene.note('pay')));
   const coordinator = scene.open([order], { keepMs: 130_000 });

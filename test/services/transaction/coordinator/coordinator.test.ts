@@ -11,7 +11,7 @@ beforeEach(() => {
   scene = new Scene();
 });
 
-/** Two steps with undo, of which the second can be made to fail. */
+/** A saga of two steps with compensations. Pass `credit` to make the second step fail. */
 const transfer = (credit: () => unknown = () => scene.note('credit')()) =>
   saga('transfer', async (step: Step, amount: number) => {
     await step('debit', scene.note('debit'), { undo: scene.note('undo debit') });
@@ -19,9 +19,9 @@ const transfer = (credit: () => unknown = () => scene.note('credit')()) =>
     return amount;
   });
 
-it('another process goes on after a crash, and repeats no step that was stored', async () => {
+it('another process resumes a saga after a crash without rerunning stored steps', async () => {
   const kind = transfer();
-  const dying = scene.openDying([kind], 3); // the beginning, that of the first step, and the result of the first step
+  const dying = scene.openDying([kind], 3); // three writes: the creation, then the start and the result of the first step
   void dying.run(kind, 't1', 5).catch(() => {});
   await scene.clock.run(100);
   expect(scene.log).toEqual(['debit']);
@@ -31,7 +31,7 @@ it('another process goes on after a crash, and repeats no step that was stored',
   await scene.settle(next.close());
 });
 
-it('a coordinator that stops undoes nothing, and the next one goes on at once', async () => {
+it('closing a coordinator undoes nothing, and the next coordinator resumes immediately', async () => {
   const hang = ({ signal }: { signal: AbortSignal }) =>
     new Promise((_, reject) => signal.addEventListener('abort', () => reject(new FinalError('given up'))));
   let credit: unknown = hang;
@@ -55,7 +55,7 @@ it('a coordinator that stops undoes nothing, and the next one goes on at once', 
   await scene.settle(second.close());
 });
 
-it('gives each call with the same id the same result', async () => {
+it('returns the same result to every call with the same id', async () => {
   const kind = transfer();
   const [a, b] = [scene.open([kind]), scene.open([kind])];
   const calls = [a.run(kind, 't1', 5), a.run(kind, 't1', 5), b.run(kind, 't1', 5)];
@@ -66,7 +66,7 @@ it('gives each call with the same id the same result', async () => {
   await scene.settle(Promise.all([a.close(), b.close()]));
 });
 
-it('runs no more than its limit at once, and the others after them', async () => {
+it('runs at most maxRunning transactions at once, and queues the rest', async () => {
   let [running, most] = [0, 0];
   const kind = saga('slow', (step: Step) =>
     step('work', async () => {
@@ -81,7 +81,7 @@ it('runs no more than its limit at once, and the others after them', async () =>
   await scene.settle(coordinator.close());
 });
 
-it('refuses more waiting calls than its limit, and calls after its end', async () => {
+it('rejects calls beyond maxWaiting, and calls after close', async () => {
   const kind = transfer(() => new Promise((resolve) => scene.clock.after(200, () => resolve(null))));
   const coordinator = scene.open([kind], { maxWaiting: 1 });
   const first = coordinator.run(kind, 't1', 5);
@@ -94,7 +94,7 @@ it('refuses more waiting calls than its limit, and calls after its end', async (
   await expect(coordinator.start(kind, 't3', 5)).rejects.toMatchObject({ code: 'closed' });
 });
 
-it('leaves transactions that it does not have to others, and reports them', async () => {
+it('reports transactions of unregistered sagas, and leaves them to other coordinators', async () => {
   const kind = transfer();
   await scene.store.create({ id: 'old', name: 'removed', input: '{}', dueInMs: 0 });
   const coordinator = scene.open([kind]);
@@ -116,7 +116,7 @@ it('keeps its claims for as long as a step takes', async () => {
   await scene.settle(Promise.all([a.close(), b.close()]));
 });
 
-it('an operator aborts a transaction that does not come to an end', async () => {
+it('an operator can abort a stuck transaction', async () => {
   const kind = transfer(() => {
     throw new Error('down');
   });
@@ -134,7 +134,7 @@ it('an operator aborts a transaction that does not come to an end', async () => 
   await scene.settle(coordinator.close());
 });
 
-it('an operator lets a waiting transaction go on at once, and settles what was undone by hand', async () => {
+it('an operator can retry a waiting transaction now, and settle it after a manual undo', async () => {
   const kind = saga('transfer', async (step: Step) => {
     await step('debit', scene.note('debit'), {
       undo: () => {
@@ -155,7 +155,7 @@ it('an operator lets a waiting transaction go on at once, and settles what was u
   await expect(operator.abort('other')).rejects.toMatchObject({ code: 'unknown-transaction' });
 });
 
-it('reports steps that were done and that the function does not have now, and undoes the others', async () => {
+it("asks for a manual undo of completed steps that are no longer in the saga's code", async () => {
   const before = transfer(() => new Promise(() => {}));
   const dying = scene.openDying([before], 3);
   void dying.run(before, 't1', 5).catch(() => {});
@@ -169,7 +169,7 @@ it('reports steps that were done and that the function does not have now, and un
   await scene.settle(next.close());
 });
 
-it('goes on when the store does not answer for a while', async () => {
+it('continues after a temporary store outage', async () => {
   let isDown = false;
   const { store } = scene;
   const flaky = new Proxy(store, {
@@ -197,11 +197,11 @@ it.each([
   [{ transactions: [transfer(), transfer()] }, 'transactions'],
   [{ transactions: [(() => null) as never] }, 'transactions'],
   [{ maxRunning: 0 }, 'maxRunning'],
-])('refuses wrong options', (options, option) => {
+])('rejects invalid options', (options, option) => {
   expect(() => scene.open([], options)).toThrow(expect.objectContaining({ code: 'invalid-option', option }));
 });
 
-it('reports at once that it cannot find out whether a step was done, and why', async () => {
+it('reports immediately, with the cause, that it cannot determine whether a step ran', async () => {
   let isMissing = true;
   const branch = {
     run: () => pauseInBackground(scene.clock, 60_000),
@@ -218,7 +218,7 @@ it('reports at once that it cannot find out whether a step was done, and why', a
   await scene.settle(coordinator.close());
 });
 
-it('keeps its claims while it asks a slow store for the many transactions that calls wait for', async () => {
+it('keeps renewing its claims while polling a slow store for many awaited transactions', async () => {
   const kind = saga('slow', (step: Step) => step('wait', () => pauseInBackground(scene.clock, 60_000)));
   const get = (id: string) => pauseInBackground(scene.clock, 200).then(() => scene.store.get(id));
   const asking = scene.open([kind], { store: { ...dyingStore(scene.store, Infinity), get } });
@@ -230,7 +230,7 @@ it('keeps its claims while it asks a slow store for the many transactions that c
   await scene.settle(Promise.all([asking.close(), other.close()]));
 });
 
-it('does not leave a transaction to the next poll when room has come while it was stored', async () => {
+it('starts a transaction without waiting for a poll if a slot frees up while it is being stored', async () => {
   const kind = saga('short', (step: Step) => step('wait', () => pauseInBackground(scene.clock, 10)));
   const store = dyingStore(scene.store, Infinity);
   const create: typeof store.create = async (transaction) => {
@@ -253,21 +253,18 @@ it('does not leave a transaction to the next poll when room has come while it wa
 it.each([
   [1, true],
   [2, false],
-])(
-  'a beginning that finds its transaction under its own name with token %i takes it for its own: %s',
-  async (token, isOurs) => {
-    const transaction = { id: 't1', name: 'transfer', input: '5', owner: 'a', dueInMs: 1000 };
-    const store = { createIn: async () => null, create: async () => ({ ...transaction, token }) };
-    const [beginning, later] = [
-      new DeferredCreation(transaction, store as never),
-      new DeferredCreation(transaction, store as never),
-    ];
-    await beginning.createIn(null as never); // the answer to its COMMIT is lost
-    expect([await beginning.create(), await later.create()]).toEqual([isOurs, false]);
-  },
-);
+])('a retried creation that finds its own row with token %i still owns the transaction: %s', async (token, isOurs) => {
+  const transaction = { id: 't1', name: 'transfer', input: '5', owner: 'a', dueInMs: 1000 };
+  const store = { createIn: async () => null, create: async () => ({ ...transaction, token }) };
+  const [beginning, later] = [
+    new DeferredCreation(transaction, store as never),
+    new DeferredCreation(transaction, store as never),
+  ];
+  await beginning.createIn(null as never); // the answer to its COMMIT is lost
+  expect([await beginning.create(), await later.create()]).toEqual([isOurs, false]);
+});
 
-it('all transactions that calls wait for are looked up in turn, when they are more than one look takes', () => {
+it('awaited transactions are polled round-robin when they exceed one batch', () => {
   const waiters = new Waiters(10);
   for (const id of ['a', 'b', 'c']) void waiters.wait(id);
   expect([waiters.next(2), waiters.next(2), waiters.next(2)].flat().join('')).toBe('abcabc');

@@ -13,7 +13,7 @@ import { dyingStore, Scene } from './scene.js';
 
 /** A service that does each operation at most once, as with a fence, and whose answers may get lost. */
 class Service {
-  /** By branch: how much it holds back, and whether that is final. */
+  /** The amount and state of each branch. */
   readonly #branches = new Map<string, { amount: number; state: 'reserved' | 'done' | 'undone' }>();
   readonly runs: string[] = [];
   readonly late: string[] = [];
@@ -85,7 +85,10 @@ function trip(service: Service, isRefused: boolean) {
 
 const timing = { leaseMs: 400, pollMs: 50 };
 
-/** Lets one process after the other end after so many writes, and the last one finish. */
+/**
+ * Runs a series of processes that each crash after the given number of writes, then a final process that finishes the
+ * transaction.
+ */
 async function runWithCrashes(
   isRefused: boolean,
   loseAnswers: number,
@@ -114,7 +117,7 @@ async function runWithCrashes(
 const cases = [false, true].flatMap((isRefused) => [0, 3].map((lost) => [isRefused, lost] as const));
 
 it.each(cases)(
-  'crashes between any two writes leave all or nothing (refused: %s, lost answers: %i)',
+  'a saga is atomic despite crashes between any two writes (refused: %s, lost responses: %i)',
   async (isRefused, lost) => {
     for (let first = 1; first <= 8; first++) {
       for (const second of budget([0, 2], [0, 1, 2, 3, 4])) {
@@ -137,11 +140,11 @@ it('runs a step again only if its result was not stored', async () => {
     const stored = await runWithCrashes(false, 0, [[writes, true]]);
     expect(stored.end).toBe('committed room 7');
     const repeated = stored.service.runs.filter((branch, at, all) => all.indexOf(branch) !== at);
-    expect(repeated.length).toBeLessThanOrEqual(2); // the parallel ones, which were under way together
+    expect(repeated.length).toBeLessThanOrEqual(2); // the two parallel steps may both have been in flight
   }
 });
 
-it('an operator can abort after a crash at any time: then all is undone, or all was decided', async () => {
+it("an operator's abort after a crash at any point leaves the saga fully undone or committed", async () => {
   for (let writes = 1; writes <= 8; writes++) {
     for (const isAnswered of [false, true]) {
       const { end, service } = await runWithCrashes(false, 0, [[writes, isAnswered]], true);

@@ -61,7 +61,7 @@ export function sagaCases(here: DatabasesHere): void {
     }
   };
 
-  it('moves money once, however often it is called', async () => {
+  it('transfers money once, however often the saga is run with the same id', async () => {
     const [from, to] = [await open(), await open()];
     const call = () => withCoordinator((coordinator) => coordinator.run(transfer, `pay ${from}`, [from, to, false]));
     expect(await Promise.all([call(), call()])).toEqual(['done', 'done']);
@@ -69,7 +69,7 @@ export function sagaCases(here: DatabasesHere): void {
     expect([await moneyOf(from), await moneyOf(to)]).toEqual([7, 13]);
   });
 
-  it('refuses an id whose transaction was deleted while the fence has its rows, and undoes none of them', async () => {
+  it("rejects a deleted transaction's id while its fence rows remain, and undoes nothing", async () => {
     const [from, to] = [await open(), await open()];
     const call = () => withCoordinator((coordinator) => coordinator.run(transfer, `pay ${from}`, [from, to, false]));
     await call();
@@ -78,7 +78,7 @@ export function sagaCases(here: DatabasesHere): void {
     expect([await moneyOf(from), await moneyOf(to)]).toEqual([7, 13]);
   });
 
-  it('stores the BigInt that a step returns, and finds no transaction by what is not an id', async () => {
+  it('stores a BigInt step result, and finds no transaction for an invalid id', async () => {
     const kind = saga('count', (step: Step) => step('count', inDatabase(fence, { run: () => 1n })));
     await using coordinator = openCoordinator({ store, transactions: [kind] });
     expect(await coordinator.run(kind, 'big')).toBe(1n);
@@ -87,7 +87,7 @@ export function sagaCases(here: DatabasesHere): void {
     for (const id of [0, {}, 'big ']) expect(await store.get(id as string)).toBeNull();
   });
 
-  it('moves it back when the transaction aborts', async () => {
+  it('restores both balances when the transaction aborts', async () => {
     const [from, to] = [await open(), await open()];
     const call = withCoordinator((coordinator) => coordinator.run(transfer, `pay ${from}`, [from, to, true]));
     await expect(call).rejects.toMatchObject({ code: 'transaction-aborted' });
@@ -101,7 +101,7 @@ export function sagaCases(here: DatabasesHere): void {
     ['a missing table', 'UPDATE nowhere SET money = 1'],
     ['a missing column', 'UPDATE purses SET age = 1'],
     ['wrong SQL', 'UPDATE SET purses'],
-  ])('aborts at once when %s keeps a statement from succeeding', async (rule, statement) => {
+  ])('aborts immediately when a statement fails because of %s', async (rule, statement) => {
     await here.database.transaction(async (query) => {
       await query('DROP TABLE IF EXISTS purses');
       await query(
@@ -113,7 +113,7 @@ export function sagaCases(here: DatabasesHere): void {
     await expect(call).rejects.toMatchObject({ code: 'transaction-aborted', step: 'change' });
   });
 
-  it('aborts at once without the table of the fence, and says how to create it', async () => {
+  it('aborts immediately if the fence table is missing, and explains how to create it', async () => {
     const without = new BranchFence(here.database, { table: 'no_fence' });
     const kind = saga('without', (step: Step) => step('debit', inDatabase(without, { run: () => null })));
     await using coordinator = openCoordinator({ store, transactions: [kind] });
@@ -121,7 +121,7 @@ export function sagaCases(here: DatabasesHere): void {
     await expect(coordinator.run(kind, 'w1')).rejects.toThrow(message);
   });
 
-  it('reports at once an undo that lacks the table of the fence, and goes on when it is there', async () => {
+  it('reports an undo whose fence table is missing, and continues once the table exists', async () => {
     const late = new BranchFence(here.database, { table: 'late_fence' });
     const undone: string[] = [];
     const cancel = () => void undone.push('debit');
@@ -142,7 +142,7 @@ export function sagaCases(here: DatabasesHere): void {
     expect(undone).toEqual(['debit']);
   });
 
-  it('writes once before each step, if the store is elsewhere', async () => {
+  it("writes once before each step if the store is not in the steps' database", async () => {
     const writes: string[] = [];
     const counting: TransactionStore = {
       create: (transaction) => (writes.push('create'), store.create(transaction)),
@@ -159,7 +159,7 @@ export function sagaCases(here: DatabasesHere): void {
     expect(writes).toEqual(['create', 'open', 'open', 'committed']);
   });
 
-  it('shows what needs attention also when its error quotes bytes that databases refuse', async () => {
+  it('lists a stuck transaction even if its error message contains a NUL byte', async () => {
     const failing = saga('failing', (step: Step) => step('call', () => Promise.reject(new Error('unexpected \0'))), {
       ...{ attentionAfter: 1, firstPauseMs: 60_000 },
     });
@@ -168,7 +168,7 @@ export function sagaCases(here: DatabasesHere): void {
     expect(await coordinator.operator.list({ stuck: true })).toMatchObject([{ id: 'f1' }]);
   });
 
-  it('goes on after a crash between the steps, and finds what was done by the fence', async () => {
+  it('resumes after a crash between steps, using the fence to find completed steps', async () => {
     const [from, to] = [await open(), await open()];
     const id = `pay ${from}`;
     await fence.run({ transaction: id, branch: 'debit', operation: 'run' }, add(from, -3));
@@ -178,7 +178,7 @@ export function sagaCases(here: DatabasesHere): void {
     expect([await moneyOf(from), await moneyOf(to)]).toEqual([7, 13]);
   });
 
-  it('after an abort undoes what was done, and keeps the rest from being done later', async () => {
+  it('after an abort, undoes completed steps and blocks the remaining steps from running late', async () => {
     const [from, to] = [await open(), await open()];
     const id = `pay ${from}`;
     await fence.run({ transaction: id, branch: 'debit', operation: 'run' }, add(from, -3));
@@ -192,7 +192,7 @@ export function sagaCases(here: DatabasesHere): void {
     expect([await moneyOf(from), await moneyOf(to)]).toEqual([10, 10]);
   });
 
-  it('cancels once when many cancel at the same time what was never tried', async () => {
+  it('changes nothing when a branch that never ran is cancelled concurrently', async () => {
     const owner = await open();
     const branch = inDatabase(fence, { run: add(owner, 1), cancel: add(owner, -1) });
     const context = { transaction: `t ${owner}`, branch: 'debit', signal: new AbortController().signal };
@@ -200,7 +200,7 @@ export function sagaCases(here: DatabasesHere): void {
     expect(await moneyOf(owner)).toBe(10);
   });
 
-  it('can cancel what left no trace in the database', async () => {
+  it('with alwaysCancel, runs `cancel` once even if the branch left no fence row', async () => {
     const owner = await open();
     const cancelled: string[] = [];
     const context = { transaction: `t ${owner}`, branch: 'debit', signal: new AbortController().signal };

@@ -18,7 +18,7 @@ const unavailable = (cause: unknown) => new QuorateError('database-unavailable',
 const storeWith = (methods: Partial<TransactionStore>) => ({ ...dyingStore(scene.store, Infinity), ...methods });
 const never = () => new Promise<never>(() => {});
 
-/** How a transaction ends whose step throws once. */
+/** Returns the result, or the error message, of a saga whose step throws `error` once. */
 async function endAfter(error: unknown): Promise<unknown> {
   const work = vi.fn().mockRejectedValueOnce(error).mockResolvedValue('done');
   const kind = saga('test', (step: Step) => step('pay', work));
@@ -30,12 +30,12 @@ it.each<[string, unknown]>([
   ...['not-leader', 'transferring', 'no-node', 'overloaded', 'closed', 'unauthenticated', 'journal-full'].map(
     (code): [string, unknown] => [`the answer ${code}`, answer(code)],
   ),
-  ['an answer whose outcome is unknown', answer('sold-out', 'unknown')],
-  ['a code that nobody has sorted', new QuorateError('mine', 'mine')],
+  ['an error with an unknown outcome', answer('sold-out', 'unknown')],
+  ['an unclassified error code', new QuorateError('mine', 'mine')],
   ['a wrapped deadlock', wrapped(Object.assign(new Error('deadlock'), { code: '40P01' }))],
-  ['a database that is away', unavailable(new Error('refused'))],
-  ['something that is not an error', null],
-])('repeats a step after %s', async (_, error) => {
+  ['a database outage', unavailable(new Error('refused'))],
+  ['a thrown value that is not an Error', null],
+])('retries a step after %s', async (_, error) => {
   expect(await endAfter(error)).toBe('done');
 });
 
@@ -46,11 +46,11 @@ it.each<[string, unknown]>([
   ['UPDATE accounts: violates check constraint', wrapped(check)],
   ['UPDATE accounts: sold-out', wrapped(answer('sold-out'))],
   ['no database', unavailable(Object.assign(new Error('no such database'), { code: '3D000' }))],
-])('aborts after "%s"', async (words, error) => {
+])('aborts when a step fails with "%s"', async (words, error) => {
   expect(await endAfter(error)).toMatch(new RegExp(`was aborted: step pay failed: .*${words}$`));
 });
 
-it('warns of a misspelt undo', async () => {
+it('warns of a misspelled `undo` option', async () => {
   const warnings = catchWarnings();
   const kind = saga('test', (step: Step) => step('pay', () => 1, { undoo: () => {} } as object));
   await using coordinator = scene.open([kind]);
@@ -58,7 +58,7 @@ it('warns of a misspelt undo', async () => {
   expect(warnings).toMatchObject([{ message: 'undoo is not an option of step; did you mean undo?' }]);
 });
 
-it('needs attention when the store refuses a result, and does not repeat the step at once', async () => {
+it('needs attention when the store rejects a step result, and does not rerun the step right away', async () => {
   const refusal = Object.assign(new Error('no equivalent in encoding "LATIN1"'), { code: '22P05' });
   const store = storeWith({
     update: (id, token, change) =>
@@ -74,7 +74,7 @@ it('needs attention when the store refuses a result, and does not repeat the ste
   expect(await coordinator.operator.list({ stuck: true })).toMatchObject([{ id: 't1', owner: null }]);
 });
 
-it('reports a write that it gives up while the store answers other calls', async () => {
+it('reports a write that keeps failing while other store calls succeed', async () => {
   const update = vi.fn(() => Promise.reject(new Error('the disk is full')));
   const kind = saga('test', (step: Step) => step('pay', () => 1));
   await scene.open([kind], { store: storeWith({ update }) }).start(kind, 't1');
@@ -83,7 +83,7 @@ it('reports a write that it gives up while the store answers other calls', async
   expect(update.mock.calls.length).toBeLessThan(30);
 });
 
-it('follows the signal of a call while the store does not answer', async () => {
+it("honours a call's abort signal while the store is unresponsive", async () => {
   const kind = saga('test', () => 1);
   await using coordinator = scene.open([kind], { store: storeWith({ create: never, get: never }) });
   const [controller, reason] = [new AbortController(), new Error('given up')];
@@ -94,7 +94,7 @@ it('follows the signal of a call while the store does not answer', async () => {
   expect(await calls).toEqual(Array(3).fill({ status: 'rejected', reason }));
 });
 
-it('makes room when a call gives up, and goes on with its transaction', async () => {
+it('frees the waiting slot of an aborted call, and keeps running its transaction', async () => {
   const kind = saga('test', (step: Step) => step('wait', () => pauseInBackground(scene.clock, 500).then(() => 5)));
   await using coordinator = scene.open([kind], { maxWaiting: 1 });
   const controller = new AbortController();
@@ -103,7 +103,7 @@ it('makes room when a call gives up, and goes on with its transaction', async ()
   expect(await scene.settle(coordinator.result('t1'))).toBe(5);
 });
 
-it('rejects calls that wait for the store when it closes', async () => {
+it('close rejects calls that are waiting for the store', async () => {
   const slowly = () => pauseInBackground(scene.clock, 100);
   const store = storeWith({
     create: (transaction) => slowly().then(() => scene.store.create(transaction)),
@@ -120,14 +120,14 @@ it('rejects calls that wait for the store when it closes', async () => {
   await expect(coordinator.result('t1')).rejects.toMatchObject({ code: 'closed', outcome: 'failed' });
 });
 
-it('refuses an unknown id, and a step that is none', async () => {
+it('rejects an unknown transaction id, and an invalid step', async () => {
   const kind = saga('test', (step: Step) => step('pay', {} as never));
   await using coordinator = scene.open([kind]);
   await expect(coordinator.result('t1')).rejects.toMatchObject({ code: 'unknown-transaction' });
   await expect(coordinator.run(kind, 't1')).rejects.toMatchObject({ cause: { code: 'invalid-option' } });
 });
 
-it('gives a resumed function the details of an error, and twelve results of one name in their order', async () => {
+it('replays error details, and the results of twelve same-named steps in order, after a crash', async () => {
   const kind = saga('test', async (step: Step) => {
     const refusal = new RequestError('sold-out', 'no', { details: { left: 0 } });
     const details = await step('book', () => Promise.reject(refusal)).catch((error: RequestError) => error.details);
@@ -141,7 +141,7 @@ it('gives a resumed function the details of an error, and twelve results of one 
   expect(await scene.settle(next.result('t1'))).toEqual([{ left: 0 }, Array.from({ length: 12 }, (_, i) => i + 1)]);
 });
 
-it('finishes a pivot that may have happened, though the time ran out during a crash', async () => {
+it('finishes a pivot step that may have run, even if the saga timed out during a crash', async () => {
   const kind = saga(
     'test',
     async (step: Step) => {
@@ -157,7 +157,7 @@ it('finishes a pivot that may have happened, though the time ran out during a cr
   expect(scene.log).toEqual(['hotel', 'pay', 'pay']);
 });
 
-it('does not call a transaction undone whose pivot may have happened', async () => {
+it('needs attention instead of aborting when the outcome of a pivot step is unknown', async () => {
   const lost = new FinalError('no answer', { outcome: 'unknown' });
   const kind = saga('test', (step: Step) => step('pay', () => Promise.reject(lost), { pivot: true }), {
     attentionAfter: 1,
@@ -168,7 +168,7 @@ it('does not call a transaction undone whose pivot may have happened', async () 
   );
 });
 
-it('leaves the rest of an undo to the next coordinator when it closes, which repeats none that was done', async () => {
+it('after close, the next coordinator runs the remaining undos and repeats none', async () => {
   const kind = saga('test', async (step: Step) => {
     for (const name of ['a', 'b'])
       await step(name, () => 1, { undo: () => pauseInBackground(scene.clock, 500).then(scene.note(`undo ${name}`)) });
@@ -184,7 +184,7 @@ it('leaves the rest of an undo to the next coordinator when it closes, which rep
   expect(scene.log).toEqual(['undo b', 'undo a']);
 });
 
-it('asks three times whether a step was done before it pauses, and undoes it if it was', async () => {
+it('tries `recall` three times before backing off, and undoes the step if it had run', async () => {
   const recall = vi.fn().mockRejectedValue(new Error('down'));
   const branch = { run: never, recall, cancel: scene.note('cancel') };
   const kind = saga('test', (step: Step) => step('pay', branch));
@@ -198,7 +198,7 @@ it('asks three times whether a step was done before it pauses, and undoes it if 
   expect(scene.log).toEqual(['cancel']);
 });
 
-it('an operator settles as was decided, keeps the first reason to abort, and gives up on endless changes', async () => {
+it('the operator settles as decided, keeps the first abort reason, and limits conflict retries', async () => {
   const { operator } = scene.open([]);
   await scene.store.create({ id: 'yes', name: 'other', input: '{}', state: 'committing', dueInMs: 0 });
   for (let i = 0; i < 2; i++) await operator.settle('yes');
@@ -211,14 +211,14 @@ it('an operator settles as was decided, keeps the first reason to abort, and giv
   await expect(operator.settle('no')).rejects.toMatchObject({ code: 'conflict' });
 });
 
-it('refuses the id of another saga, also with the same input', async () => {
+it('rejects an id used by another saga, even with the same input', async () => {
   const [pay, refund] = [saga('pay', () => 'paid'), saga('refund', () => 'refunded')];
   await using coordinator = scene.open([pay, refund]);
   await scene.settle(coordinator.run(pay, 't1', 5));
   await expect(scene.settle(coordinator.run(refund, 't1', 5))).rejects.toMatchObject({ code: 'id-reused' });
 });
 
-it('undoes a step that is refused after a crash, since it may have happened before', async () => {
+it('undoes a step that fails permanently after a crash, since an earlier attempt may have run', async () => {
   let calls = 0;
   const pay = () => (calls++ === 0 ? new Promise<never>(() => {}) : Promise.reject(new FinalError('no')));
   const kind = saga('test', (step: Step) => step('pay', pay, { undo: scene.note('undo pay') }));
@@ -229,7 +229,7 @@ it('undoes a step that is refused after a crash, since it may have happened befo
   expect([calls, scene.log]).toEqual([2, ['undo pay']]);
 });
 
-it('undoes after a crash a step whose stored failure may have had an effect', async () => {
+it('after a crash, undoes a step whose stored failure has an unknown outcome', async () => {
   const pay = () => Promise.reject(new FinalError('no', { outcome: 'unknown' }));
   const kind = saga('test', (step: Step) => step('pay', pay, { undo: scene.note('undo pay') }));
   void scene.openDying([kind], 3).start(kind, 't1');
@@ -239,7 +239,7 @@ it('undoes after a crash a step whose stored failure may have had an effect', as
   expect(scene.log).toEqual(['undo pay']);
 });
 
-it('gives a step all its attempts after the step before has paused', async () => {
+it('resets the attempt count for a step after the previous step has backed off', async () => {
   const failingOnce = (name: string) => () => {
     const isFirst = !scene.log.includes(name);
     scene.log.push(name);
@@ -255,7 +255,7 @@ it('gives a step all its attempts after the step before has paused', async () =>
   expect(scene.log).toEqual(['a', 'a', 'b', 'b']);
 });
 
-it('does not confirm a branch that failed and whose error the function handled', async () => {
+it('does not confirm a failed branch whose error the saga caught', async () => {
   const run = () => Promise.reject(new FinalError('no', { outcome: 'unknown' }));
   const kind = saga('test', (step: Step) => step('seat', { run, confirm: scene.note('confirm') }).catch(() => 'none'));
   await using coordinator = scene.open([kind]);
@@ -269,7 +269,7 @@ it('an operator who retries a running transaction leaves it to its owner', async
   expect(await scene.store.get('t1')).toMatchObject({ owner: 'other', dueInMs: 5000 });
 });
 
-it('repeats a step whose answer of fetch says that it came too early', async () => {
+it('retries a step that returns an HTTP 425 response', async () => {
   const statuses = [425, 200];
   const answer = () => ({ ok: statuses[0] === 200, status: statuses.shift(), headers: new Map() });
   const kind = saga('test', (step: Step) => step('pay', answer));
@@ -277,7 +277,7 @@ it('repeats a step whose answer of fetch says that it came too early', async () 
   expect(await scene.settle(coordinator.run(kind, 't1', undefined))).toMatchObject({ status: 200 });
 });
 
-it('needs attention at once for an undo that is refused, though the next one only fails', async () => {
+it('needs attention at once when an undo fails permanently, even if the next is only retryable', async () => {
   const kind = saga('test', async (step: Step) => {
     await step('a', () => 1, { undo: () => Promise.reject(new Error('away')) });
     await step('b', () => 1, { undo: () => Promise.reject(new FinalError('no')) });

@@ -48,13 +48,13 @@ export function jointCases(here: DatabasesHere): void {
   const open = (database: Database, transactions: readonly AnySaga[] = [transferBy(database)]): Coordinator =>
     openCoordinator({ store: new TransactionTable(database), transactions, pollMs: 20, leaseMs: 400 });
 
-  /** A coordinator that does nothing by itself for as long as the test takes. */
+  /** Opens a coordinator that does no background work for the duration of the test. */
   const openQuiet = async (makeSaga: (database: Database) => AnySaga, interceptor: Interceptor) => {
     let rest = (): void => {};
     const isAtRest = new Promise<void>((resolve) => (rest = resolve));
     const database = intercept(here.database, async (text, run) => {
       const result = await interceptor(text, run);
-      if (text.includes('DISTINCT name')) rest(); // the last thing that it looks for when it is opened
+      if (text.includes('DISTINCT name')) rest(); // the last query that a coordinator runs at startup
       return result;
     });
     const [store, kind] = [new TransactionTable(database), makeSaga(database)];
@@ -63,7 +63,7 @@ export function jointCases(here: DatabasesHere): void {
     return { coordinator, kind };
   };
 
-  it('take two commits and eleven statements for two steps', async () => {
+  it('a two-step saga costs two commits and eleven statements', async () => {
     const statements: string[] = [];
     const { coordinator, kind } = await openQuiet(transferBy, (text, run) => (statements.push(text), run()));
     await coordinator.run(kind, `${id} before`, 'done');
@@ -73,7 +73,7 @@ export function jointCases(here: DatabasesHere): void {
     await coordinator.close();
   });
 
-  it('give their function what was committed, when a COMMIT fails after it went on', async () => {
+  it('the saga function ends up with the committed step result when an earlier COMMIT fails', async () => {
     let [runs, failures] = [0, 0];
     const count = (database: Database) =>
       saga('count', async (step: Step) => {
@@ -87,8 +87,8 @@ export function jointCases(here: DatabasesHere): void {
     await coordinator.close();
   });
 
-  // MySQL has no keys that wait for COMMIT.
-  it.runIf(here.dialect !== 'mysql')('abort when COMMIT finds that a key forbids the change', async () => {
+  // MySQL has no deferred constraints.
+  it.runIf(here.dialect !== 'mysql')('a saga aborts when a deferred foreign key fails at COMMIT', async () => {
     await here.database.connection(async (query) => {
       if (here.dialect === 'sqlite') await query('PRAGMA foreign_keys = ON');
       await query('CREATE TABLE parents (id integer PRIMARY KEY)');
@@ -102,7 +102,7 @@ export function jointCases(here: DatabasesHere): void {
     await expect(coordinator.run(kind, id)).rejects.toMatchObject({ code: 'transaction-aborted' });
   });
 
-  it('refuse another input with the same id, also when both calls come at once', async () => {
+  it('rejects a different input for the same id, even if the calls are concurrent', async () => {
     const kind = transferBy(here.database);
     await using coordinator = open(here.database, [kind]);
     const calls = ['a', 'b', 'a'].map((input) => coordinator.run(kind, id, input));
@@ -116,7 +116,7 @@ export function jointCases(here: DatabasesHere): void {
     ]);
   });
 
-  it('reject at once when the store refuses them', async () => {
+  it('run rejects immediately when the store rejects the transaction', async () => {
     const kind = transferBy(here.database);
     await using coordinator = open(here.database, [kind]);
     await expect(coordinator.run(kind, `${id} `, 'a')).rejects.toMatchObject({ code: 'invalid-option', option: 'id' });
@@ -126,7 +126,7 @@ export function jointCases(here: DatabasesHere): void {
     expect(await moves()).toEqual([]);
   });
 
-  it('reject when the coordinator closes before they are stored, and go on later', async () => {
+  it('run rejects if the coordinator closes before the saga is stored, and the saga resumes later', async () => {
     const kind = transferBy(here.database);
     const first = open(here.database, [kind]);
     const closed = expect(first.run(kind, id, 'a')).rejects.toMatchObject({ code: 'closed', outcome: 'unknown' });
@@ -135,7 +135,7 @@ export function jointCases(here: DatabasesHere): void {
     await using second = open(here.database, [kind]);
     expect([await second.result(id), await moves()]).toEqual(['a', [-1, 1]]);
   });
-  it('are done once, whichever statement a connection ends at', async () => {
+  it('each step takes effect at most once, at whichever statement the connection drops', async () => {
     for (let at = 0, isOver = false; !isOver; at += budget(3, 1)) {
       for (const when of ['before', 'after'] as const) {
         id = `move ${++count}`;

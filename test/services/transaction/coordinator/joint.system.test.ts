@@ -9,8 +9,8 @@ import {
 } from '../../../../src/entries/transaction.js';
 import { onEachServer } from '../databases.js';
 
-onEachServer('a saga with its store beside it', (here) => {
-  it('is seen by operators while its first step takes long', async () => {
+onEachServer('a saga whose store is in the same database as its steps', (here) => {
+  it('operators can see a transaction while its slow first step is still running', async () => {
     const [fence, store] = [new BranchFence(here.database), new TransactionTable(here.database)];
     await fence.createTable();
     await store.createTables();

@@ -46,7 +46,7 @@ describe('an event that is awaited repeatedly', () => {
     [1.5 * DAY, {}, true],
     [DAY + HOUR / 2, { id: 'p' }, true],
     [DAY + HOUR / 2, {}, false],
-  ])('is accepted after %i ms with %j: %s', async (ms, options, isAccepted) => {
+  ])('an event sent after %i ms with options %j is accepted: %s', async (ms, options, isAccepted) => {
     const coordinator = await start(reminders);
     await after(ms);
     expect(await coordinator.send('t', 'paid', 1, options)).toBe(isAccepted);
@@ -54,26 +54,26 @@ describe('an event that is awaited repeatedly', () => {
     expect(scene.log.join()).toBe(isAccepted ? 'remind,ship' : 'remind,remind,remind,cancel');
   });
 
-  it('arrives once for each id, also from concurrent senders', async () => {
+  it('delivers an event once per id, even from concurrent senders', async () => {
     const coordinator = await start(inbox);
     await Promise.all([...'abcabc'].map((id) => coordinator.send('t', 'mail', 'same', { id })));
     await after(HOUR);
     expect(scene.log).toHaveLength(3);
   });
 
-  it('is told from a redelivery by its value if it has no id, with a warning', async () => {
+  it('deduplicates events without an id by their value, and warns', async () => {
     const [warnings, coordinator] = [catchWarnings(), await start(inbox)];
     for (const value of 'aba') await coordinator.send('t', 'mail', value).then(() => after(HOUR));
     expect([scene.log, warnings.length]).toEqual([['a', 'b'], 1]);
   });
 
-  it('is refused beyond 1000 unread ones', async () => {
+  it('rejects an event when 1000 are already unread', async () => {
     const coordinator = await start((step) => step.sleep('rest', DAY));
     for (let id = 0; id < 1000; id++) await coordinator.send('t', 'mail', 0, { id: `${id}` });
     await expect(coordinator.send('t', 'mail', 0, { id: 'more' })).rejects.toMatchObject({ code: 'overloaded' });
   });
 
-  it('ends only one of two waits that were called together', async () => {
+  it('each event resolves only one of two concurrent waits', async () => {
     const coordinator = await start(async (step) =>
       note(step, await Promise.all([step.event('ok'), step.event('ok')])),
     );
@@ -82,7 +82,7 @@ describe('an event that is awaited repeatedly', () => {
     expect(scene.log).toEqual(['ann,ben']);
   });
 
-  it('is not given again after the loser of a race was awaited', async () => {
+  it('does not redeliver an event after a wait that lost a race is awaited', async () => {
     const coordinator = await start(async (step) => {
       for (;;) {
         const paid = step.event('paid');
@@ -96,12 +96,12 @@ describe('an event that is awaited repeatedly', () => {
     expect(scene.log).toEqual(['1']);
   });
 
-  // Each case has its own event name, because a process gives the same warning only once.
+  // Each case has its own event name, because a process emits the same warning only once.
   it.each<[number, string, Run]>([
     [1, 'paid', (step) => Promise.race([step.event('paid'), Promise.all([note(step, 'work')])])],
     [1, 'sent', (step) => void step.event('sent').then(String)],
     [0, 'read', (step) => Promise.all([step.event('read'), step('work', takes(HOUR))])],
-  ])('gives %i warnings of an event that may have reached no code (%#)', async (count, name, round) => {
+  ])('warns %i times of an event that the saga may have dropped (%#)', async (count, name, round) => {
     const warnings = catchWarnings();
     const coordinator = await start(async (step) => {
       await round(step, 0);
@@ -113,7 +113,7 @@ describe('an event that is awaited repeatedly', () => {
     expect(warnings).toHaveLength(count);
   });
 
-  it('wins a race against another that was sent later in the same millisecond', async () => {
+  it('of two events sent in the same millisecond, the earlier wins a race', async () => {
     const coordinator = await start(async (step) => {
       await step.sleep('rest', HOUR);
       return note(step, await Promise.race([step.event('checkout'), step.event('add')]));
@@ -133,7 +133,7 @@ describe('an event that is awaited repeatedly', () => {
     expect((await after(1000)).problem).toContain('has replaced');
   });
 
-  it('needs attention if an earlier wait that is still in use would take it', async () => {
+  it('needs attention if an earlier, still pending wait would consume the event', async () => {
     await start(async (step) => {
       for (;;) await Promise.race([(async () => await step.event('stop'))(), step.sleep('day', DAY)]);
     });
@@ -151,7 +151,7 @@ describe('a step with a timeout', () => {
       await step.sleep('rest', 9 * DAY);
     };
 
-  it('has its signal aborted, fails, and is undone once, before the saga waits', async () => {
+  it('a timed-out step is aborted, fails, and is undone once before the saga sleeps', async () => {
     const run = vi.fn((_: StepContext) => new Promise(() => {}));
     await start(pay(run, scene.note('undo')));
     await after(2 * HOUR);
@@ -170,20 +170,20 @@ describe('a step with a timeout', () => {
     expect(scene.log).toEqual(['true', 'undo']);
   });
 
-  it('is undone again if it ignores its signal and succeeds later', async () => {
+  it('a timed-out step is undone again if it ignores its signal and succeeds later', async () => {
     const undo = vi.fn();
     await start(pay(() => takes(3 * HOUR)().then(() => 'charge'), undo));
     await after(DAY);
     expect(undo.mock.calls.map(([result]) => result as unknown)).toEqual([undefined, 'charge']);
   });
 
-  it('is retried while a slow parallel step runs', async () => {
+  it('a failing step is retried while a slow parallel step is running', async () => {
     const call = () => (scene.clock.now() < 12_000 ? away() : null);
     await start((step) => Promise.all([step('call', call, { timeoutMs: 120_000 }), step('slow', takes(HOUR))]));
     expect((await after(2 * HOUR)).state).toBe('committed');
   });
 
-  it('is undone before a loop repeats it, and not afterwards', async () => {
+  it('a timed-out step is undone before a loop runs it again, not afterwards', async () => {
     await start(async (step) => {
       for (const run of [away, scene.note('reserve')])
         await step<unknown>('reserve', run, { timeoutMs: 500, undo: scene.note('release') }).catch(() => {});
@@ -192,7 +192,7 @@ describe('a step with a timeout', () => {
     expect([(await after(DAY)).state, scene.log]).toEqual(['committed', ['release', 'reserve']]);
   });
 
-  it('gets its time again after a pivot, where it must succeed', async () => {
+  it('a step after the pivot is retried beyond its timeout, since it must succeed', async () => {
     await start(async (step) => {
       await step('pay', () => {}, { pivot: true });
       await step('ship', () => (scene.clock.now() < 60_000 ? away() : null), {
@@ -218,25 +218,25 @@ describe('continueAsNew', () => {
     expect([(await after(DAY)).state, scene.log]).toEqual(['aborted', ['confirm 0', 'confirm 1', 'cancel 2']]);
   });
 
-  it('gives callers the result of the last run', async () => {
+  it('returns the result of the last run to callers', async () => {
     const result = (await start(thrice)).result('t');
     await after(4 * DAY);
     expect(await result).toBe(2);
   });
 
-  it('needs attention in a store without restart', async () => {
+  it('needs attention if the store has no `restart` method', async () => {
     await start(thrice, { firstPauseMs: DAY }, dyingStore(scene.store, Infinity));
     expect((await after(DAY + HOUR)).problem).toContain('the method restart');
   });
 });
 
-it('a function may compute after a race whose loser is still open', async () => {
+it('a saga can do async work after a race whose losing wait is still pending', async () => {
   const coordinator = await start((step) => Promise.race([step.event('yes'), step.event('no')]).then(takes(2000)));
   await coordinator.send('t', 'yes');
   expect((await after(HOUR)).state).toBe('committed');
 });
 
-it('waits beside a failing step do not shorten its backoff', async () => {
+it('sleeps in parallel with a failing step do not shorten its backoff', async () => {
   const run = vi.fn(away);
   await start(
     async (step) => {
@@ -248,7 +248,7 @@ it('waits beside a failing step do not shorten its backoff', async () => {
   expect(run).toHaveBeenCalledOnce();
 });
 
-it('a step with an undo may be added before a wait that then times out', async () => {
+it('a deploy can add a step with an undo before a pending wait that then times out', async () => {
   const wait: Run = (step) => step.event('paid', { timeoutMs: DAY });
   await (await start(wait)).close();
   await start((step) => step('count', () => {}, { undo() {} }).then(() => wait(step, 0)));
@@ -259,62 +259,69 @@ it('a step with an undo may be added before a wait that then times out', async (
  * The model: each order is handled once and in order, and each round charges once. Only runs that began under version 2
  * take a fee. This holds through races, redeliveries, crashes after any write, a deploy and its rollback.
  */
-it.each(seedsFor(30, 1000))('a loop of races follows its model (seed %i)', async (seed) => {
-  const random = seededRandom(seed);
-  const upTo = (most: number) => Math.floor(random() * (most + 1));
-  const warnings = catchWarnings();
-  const effects = new Map<string, string>();
-  const [perRun, keepsPromise] = [1 + upTo(4), random() < 0.3];
-  const versionOf = (version: number) =>
-    saga(
-      'test',
-      async (step, first: number): Promise<number> => {
-        const act = (name: string, what: unknown) =>
-          step(name, ({ key }) =>
-            takes(upTo(1) * 2 * HOUR)().then(() => void effects.set(key, `${name} ${String(what)}`)),
-          );
-        let order: Promise<number> | undefined;
-        for (let round = first; round < first + perRun; round++) {
-          if (!keepsPromise || !order) order = step.event<number>('order');
-          const won = await Promise.race([order, step.event('stop').then(() => 'stop'), step.sleep('tick', 9 * HOUR)]);
-          if (won === 'stop') return round;
-          if (won !== undefined) order = await act('handle', won);
-          await act('charge', `${round} v${step.version}`);
-          if (version > 1 && step.version > 1) await act('fee', `${round} v2`);
-        }
-        return step.continueAsNew(first + perRun);
-      },
-      { version, attentionAfter: 99 },
-    );
-  const web = scene.open([], SLOW);
-  const mortal = (writes: number) => ({
-    ...dyingStore(scene.store, writes),
-    restart: scene.store.restart!.bind(scene.store),
-  });
-  await web.start(versionOf(1), 't', 0);
-  let worker: Coordinator | undefined;
-  for (const [id, version] of [1, 1, 1, 2, 2, 2, 1, 2, 2, 2].entries()) {
-    void worker?.close();
-    worker = scene.open([versionOf(version)], {
-      ...SLOW,
-      random,
-      ...(id < 9 && upTo(1) && { store: mortal(upTo(9)) }),
+it.each(seedsFor(30, 1000))(
+  'a looping saga that races events against sleeps matches its model (seed %i)',
+  async (seed) => {
+    const random = seededRandom(seed);
+    const upTo = (most: number) => Math.floor(random() * (most + 1));
+    const warnings = catchWarnings();
+    const effects = new Map<string, string>();
+    const [perRun, keepsPromise] = [1 + upTo(4), random() < 0.3];
+    const versionOf = (version: number) =>
+      saga(
+        'test',
+        async (step, first: number): Promise<number> => {
+          const act = (name: string, what: unknown) =>
+            step(name, ({ key }) =>
+              takes(upTo(1) * 2 * HOUR)().then(() => void effects.set(key, `${name} ${String(what)}`)),
+            );
+          let order: Promise<number> | undefined;
+          for (let round = first; round < first + perRun; round++) {
+            if (!keepsPromise || !order) order = step.event<number>('order');
+            const won = await Promise.race([
+              order,
+              step.event('stop').then(() => 'stop'),
+              step.sleep('tick', 9 * HOUR),
+            ]);
+            if (won === 'stop') return round;
+            if (won !== undefined) order = await act('handle', won);
+            await act('charge', `${round} v${step.version}`);
+            if (version > 1 && step.version > 1) await act('fee', `${round} v2`);
+          }
+          return step.continueAsNew(first + perRun);
+        },
+        { version, attentionAfter: 99 },
+      );
+    const web = scene.open([], SLOW);
+    const mortal = (writes: number) => ({
+      ...dyingStore(scene.store, writes),
+      restart: scene.store.restart!.bind(scene.store),
     });
-    for (const each of [id, upTo(id)]) expect(await web.send('t', 'order', each, { id: `${each}` })).toBe(true);
-    expect((await after(upTo(20) * HOUR)).steps.length).toBeLessThan(40 + 20 * perRun);
-  }
-  await after(4 * DAY);
-  await web.send('t', 'stop');
-  await after(DAY);
-  const done = (name: string) =>
-    [...effects.values()].filter((one) => one.startsWith(name)).map((one) => one.slice(name.length + 1));
-  expect([done('handle').join(''), warnings]).toEqual(['0123456789', []]);
-  expect(done('charge').map(parseFloat)).toEqual([...Array(await scene.settle(web.result('t'), 100)).keys()]);
-  expect(done('fee')).toEqual(done('charge').filter((one) => one.endsWith('v2')));
-  expect(done('charge').at(-1)).toContain('v2');
-});
+    await web.start(versionOf(1), 't', 0);
+    let worker: Coordinator | undefined;
+    for (const [id, version] of [1, 1, 1, 2, 2, 2, 1, 2, 2, 2].entries()) {
+      void worker?.close();
+      worker = scene.open([versionOf(version)], {
+        ...SLOW,
+        random,
+        ...(id < 9 && upTo(1) && { store: mortal(upTo(9)) }),
+      });
+      for (const each of [id, upTo(id)]) expect(await web.send('t', 'order', each, { id: `${each}` })).toBe(true);
+      expect((await after(upTo(20) * HOUR)).steps.length).toBeLessThan(40 + 20 * perRun);
+    }
+    await after(4 * DAY);
+    await web.send('t', 'stop');
+    await after(DAY);
+    const done = (name: string) =>
+      [...effects.values()].filter((one) => one.startsWith(name)).map((one) => one.slice(name.length + 1));
+    expect([done('handle').join(''), warnings]).toEqual(['0123456789', []]);
+    expect(done('charge').map(parseFloat)).toEqual([...Array(await scene.settle(web.result('t'), 100)).keys()]);
+    expect(done('fee')).toEqual(done('charge').filter((one) => one.endsWith('v2')));
+    expect(done('charge').at(-1)).toContain('v2');
+  },
+);
 
-it('long events of equal length are not taken as redeliveries', async () => {
+it('different long events of equal length are not mistaken for duplicates', async () => {
   const coordinator = await start((step) => Promise.all([step.event('mail'), step.event('mail')]));
   for (const end of 'ab') await coordinator.send('t', 'mail', end.padStart(200));
   expect((await after(HOUR)).state).toBe('committed');

@@ -3,4 +3,4 @@ import { sagaCases } from './database-cases.js';
 import { jointCases } from './joint-cases.js';
 
 onEachServer('sagas', sagaCases);
-onEachServer('sagas with their store beside them', jointCases);
+onEachServer('sagas whose store is in the same database as their steps', jointCases);

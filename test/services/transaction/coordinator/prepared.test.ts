@@ -18,7 +18,7 @@ beforeEach(() => {
 
 const timing = { leaseMs: 400, pollMs: 50 };
 
-/** A branch that notes its calls. A confirmation takes 10 ms. */
+/** A branch that logs its calls. Each confirm takes 10 ms. */
 const reserved = (): Branch<unknown> => ({
   run: ({ branch }) => scene.note(`run ${branch}`)(),
   confirm: ({ branch }) => (
@@ -34,7 +34,7 @@ function prepared(): Branch<unknown> {
   return branch;
 }
 
-/** The store of the scene, which notes each change when it is made, 10 ms after the call. */
+/** Wraps the store so that each update is applied and logged 10 ms after the call. */
 function slowStore(): TransactionStore {
   const update: TransactionStore['update'] = async (id, token, change) => {
     await pauseInBackground(scene.clock, 10);
@@ -55,13 +55,13 @@ const inTurn = (branches: readonly Branch<unknown>[]) => async (step: Step) => {
   for (const [i, branch] of branches.entries()) await step(`${i}`, branch);
 };
 
-/** When each branch was confirmed, from the first one. */
+/** The time of each confirm, relative to the first. */
 function confirmations(): number[] {
   const times = scene.log.filter((line) => line.startsWith('confirm')).map((line) => Number(line.split(' at ')[1]));
   return times.map((time) => time - times[0]!);
 }
 
-it('stores the result of a prepared branch before the next step, and that of the last one with the decision', async () => {
+it("stores a prepared branch's result before the next step, or with the decision if it is last", async () => {
   await run(inTurn([prepared(), prepared()]), slowStore());
   expect(scene.log.slice(0, 5)).toEqual([
     'store open ~begin 0',
@@ -72,13 +72,13 @@ it('stores the result of a prepared branch before the next step, and that of the
   ]);
 });
 
-it('stores the result of a prepared branch at once while another step is under way', async () => {
+it("stores a prepared branch's result immediately while another step is in flight", async () => {
   const slow = () => pauseInBackground(scene.clock, 1000).then(scene.note('slow ends'));
   await run((step) => Promise.all([step('fast', prepared()), step('slow', slow)]), slowStore());
   expect(scene.log.slice(1, 4)).toEqual(['run fast', 'store open fast', 'slow ends']);
 });
 
-it('stores the result of a prepared branch after the pivot before it is confirmed', async () => {
+it("after the pivot, stores a prepared branch's result before confirming the branch", async () => {
   await run(async (step) => {
     await step('pay', () => null, { pivot: true });
     await step('last', prepared());
@@ -89,7 +89,7 @@ it('stores the result of a prepared branch after the pivot before it is confirme
 it.each([
   ['result', prepared],
   ['error', () => ({ run: () => Promise.reject(new FinalError('no')) })],
-])('begins none of several steps before the %s that the function got is stored', async (_, first) => {
+])("starts no parallel step until the previous step's %s is stored", async (_, first) => {
   await run(async (step) => {
     await step('first', first()).catch(() => {});
     await Promise.all([step('a', scene.note('a')), step('b', scene.note('b'))]);
@@ -98,17 +98,17 @@ it.each([
   expect(scene.log.filter((line) => lines.includes(line))).toEqual(lines);
 });
 
-it('confirms prepared branches together, and others in their place', async () => {
+it('confirms adjacent prepared branches concurrently, and other branches in order', async () => {
   await run(inTurn([prepared(), prepared(), reserved(), reserved(), prepared()]));
   expect(confirmations()).toEqual([0, 0, 10, 20, 30]);
 });
 
-it('confirms only so many at the same time', async () => {
+it('confirms at most MAX_CONCURRENT_CONFIRMS branches at once', async () => {
   await run(inTurn(Array.from({ length: MAX_CONCURRENT_CONFIRMS + 1 }, prepared)));
   expect(confirmations()).toEqual([...Array<number>(MAX_CONCURRENT_CONFIRMS).fill(0), 10]);
 });
 
-it('ends with the result that was decided, when its end was lost', async () => {
+it('returns the result stored with the decision when the final write was lost', async () => {
   let runs = 0;
   const kind = saga('test', async (step: Step) => (await step('only', prepared()), ++runs));
   const first = scene.open([kind], { ...timing, store: dyingStore(scene.store, 3, true) });

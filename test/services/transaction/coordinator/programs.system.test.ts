@@ -7,7 +7,7 @@ import { dyingStore, Scene } from './scene.js';
 
 interface Trial {
   readonly program: Program;
-  /** After how many writes the first process crashes, or closes. */
+  /** The number of writes after which the first process crashes or closes. */
   readonly writes: number;
   readonly stop: 'crash' | 'crash before the next write' | 'close';
   readonly timeoutMs?: number;
@@ -17,12 +17,15 @@ interface Trial {
 
 const timing = { leaseMs: 4000, pollMs: 1000 };
 
-/** Runs a program until its first process stops, and lets a second one go on until the end or a call for attention. */
+/**
+ * Runs a program until its first process stops, then lets a second process continue until the saga ends or needs
+ * attention.
+ */
 async function run({ program, writes, stop, timeoutMs = Infinity, later = program, isAborted = false }: Trial) {
   const scene = new Scene();
   const services = new Services(scene.clock);
   let made = 0;
-  // `suspend` takes the way of `update`, so that it counts as a write at which the process can stop.
+  // Route `suspend` through `update`, so that it counts as a write at which the process can stop.
   const suspensions = new Map<object, readonly string[]>();
   const store: TransactionStore = {
     ...dyingStore(scene.store, Infinity),
@@ -69,14 +72,14 @@ async function run({ program, writes, stop, timeoutMs = Infinity, later = progra
 const STOPS = ['crash', 'crash before the next write', 'close'] as const;
 const seeds = seedsFor(2, 150);
 
-/** Stops a program at each of its writes. */
+/** Yields a trial for each write at which the program can be stopped. */
 async function* trialsOf(program: Program, random: () => number): AsyncGenerator<Trial> {
   const { made } = await run({ program, writes: Infinity, stop: 'close' });
   for (let writes = 2; writes <= made + 1; writes++)
     for (const stop of budget([STOPS[Math.floor(random() * 3)]!], [...STOPS])) yield { program, writes, stop };
 }
 
-it.each(seeds)('program %i does what its model does, wherever it stops', async (seed) => {
+it.each(seeds)('random saga %i matches its model, wherever the process stops', async (seed) => {
   const random = seededRandom(seed);
   const program = generate(random);
   const expected = expectedWork(program)?.sort();
@@ -88,20 +91,20 @@ it.each(seeds)('program %i does what its model does, wherever it stops', async (
       wrongs: [],
       work: { done: expected ?? [], held: [] },
     });
-    // A refusal does not tell what became of a payment that was cut off.
+    // A rejection does not reveal the outcome of an earlier, interrupted payment.
     const isInDoubt = expected === undefined && /pay fails: the step may have/.test(problem ?? '');
     if (!isInDoubt) expect([where, state, problem]).toEqual([where, expected ? 'committed' : 'aborted', null]);
   }
 });
 
-it.each(seeds)('program %i gets its outcomes in the same order after each pause', async (seed) => {
+it.each(seeds)('random saga %i sees its step outcomes in the same order on every replay', async (seed) => {
   const { runs } = (await run({ program: generate(seededRandom(seed)), writes: Infinity, stop: 'close' })).services;
   for (const [at, seen] of runs.slice(1).entries()) expect(seen.slice(0, runs[at]!.length)).toEqual(runs[at]);
   expect(runs.at(-1)).not.toEqual([]);
 });
 
 it.each(seeds)(
-  'program %i leaves all or nothing under a time limit or an operator, or needs attention for its pivot',
+  'random saga %i stays atomic on timeout or operator abort, or needs attention for its pivot',
   async (seed) => {
     const random = seededRandom(seed);
     const program = generate(random);
@@ -118,12 +121,20 @@ it.each(seeds)(
   },
 );
 
-it.each(seeds)('program %i loses no undo and no confirmation in silence when a release changes it', async (seed) => {
-  const random = seededRandom(seed);
-  const program = generate(random);
-  for await (const trial of trialsOf(program, random)) {
-    const { state, problem, work } = await run({ ...trial, later: change(program, random), isAborted: random() < 0.5 });
-    const left = state === 'committed' ? work.held : [...work.done, ...work.held];
-    if (problem === null) expect([trial.writes, state, left]).toEqual([trial.writes, expect.stringMatching(/ed$/), []]);
-  }
-});
+it.each(seeds)(
+  'random saga %i never silently skips an undo or confirm when a release changes its code',
+  async (seed) => {
+    const random = seededRandom(seed);
+    const program = generate(random);
+    for await (const trial of trialsOf(program, random)) {
+      const { state, problem, work } = await run({
+        ...trial,
+        later: change(program, random),
+        isAborted: random() < 0.5,
+      });
+      const left = state === 'committed' ? work.held : [...work.done, ...work.held];
+      if (problem === null)
+        expect([trial.writes, state, left]).toEqual([trial.writes, expect.stringMatching(/ed$/), []]);
+    }
+  },
+);

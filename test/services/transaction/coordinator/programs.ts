@@ -3,17 +3,20 @@ import { TimeoutError, type Clock } from '../../../../src/entries/core.js';
 import { FinalError, saga, type BranchContext, type Saga, type SagaStep } from '../../../../src/entries/transaction.js';
 import { preparedBranches } from '../../../../src/services/transaction/branch.js';
 
-/** One call of `step`. Its `id` says which work it stands for; many share a `name`. */
+/** One call of `step`. The `id` identifies the work; several calls may share a `name`. */
 export interface Call {
   readonly id: number;
   readonly name: string;
   readonly kind: 'undo' | 'reserve' | 'prepare' | 'recall' | 'pivot';
   readonly ms: number;
-  /** `mute`: it does its work, and no answer ever arrives. */
+  /** `mute` means that the work is done but the response never arrives. */
   readonly fault: 'none' | 'once' | 'refused' | 'mute';
 }
 
-/** A sleep, an event that is sent, one that races with its time limit, or one that never comes and has no limit. */
+/**
+ * A sleep or an event wait. The event arrives (`sent`), races with its timeout (`late`), or never arrives and has no
+ * timeout (`never`).
+ */
 interface Wait {
   readonly type: 'sleep' | 'sent' | 'late' | 'never';
   readonly name: string;
@@ -29,13 +32,13 @@ export type Program =
 
 class SoldOut extends FinalError {}
 
-/** Makes a program of parallel chains, loops, fallbacks and races of waits, perhaps with a pivot. */
+/** Generates a random program of parallel chains, loops, fallbacks and races between waits, sometimes with a pivot. */
 export function generate(random: () => number): Program {
   const pick = <Item>(...items: Item[]): Item => items[Math.floor(random() * items.length)]!;
   let id = 0;
   const call = (fault: Call['fault'], name = pick('a', 'b')): Call => ({
     ...{ id: ++id, name, fault, ms: pick(0, 0, 10, 40) },
-    kind: pick('undo', 'reserve', 'prepare', fault === 'mute' ? 'undo' : 'recall'), // a recall would be an answer
+    kind: pick('undo', 'reserve', 'prepare', fault === 'mute' ? 'undo' : 'recall'), // a recall would reveal the result of a mute call
   });
   const usual = (name?: string): Call => call(pick('none', 'none', 'none', 'once'), name);
   const part = (depth: number): Program =>
@@ -78,7 +81,7 @@ export function expectedWork(program: Program): number[] | null {
   return parts.includes(null) ? null : (parts as number[][]).flat();
 }
 
-/** A later release: a step is added, removed, renamed or moved in one sequence. */
+/** Simulates a later release by adding, removing, renaming or moving a step in one sequence. */
 export function change(program: Program, random: () => number): Program {
   if ('parallel' in program) return { parallel: program.parallel.map((one, at) => (at ? one : change(one, random))) };
   if (!('sequence' in program)) return program;
@@ -89,14 +92,14 @@ export function change(program: Program, random: () => number): Program {
   return { sequence: changes[Math.floor(random() * changes.length)]! };
 }
 
-/** Services with a fence: they do each branch once, and nothing after its undo. */
+/** Fake services with a branch fence: each branch takes effect at most once, and never after its undo. */
 export class Services {
   readonly branches = new Map<string, { id: number; state: 'held' | 'done' | 'undone' }>();
-  /** What must never happen. */
+  /** Descriptions of violated invariants. */
   readonly wrongs: string[] = [];
-  /** For each run of the function, the outcomes that it got. */
+  /** The outcomes seen by each execution of the saga function. */
   readonly runs: string[][] = [];
-  /** For each event, whether it came in time: what `send` said, and what each run of the function got. */
+  /** Whether each event arrived in time. `send` and every execution of the saga function must agree on this. */
   readonly #arrivals = new Map<string, boolean>();
   readonly #failed = new Set<number>();
   readonly #clock: Clock;
@@ -109,7 +112,7 @@ export class Services {
     return [...this.branches.values()].flatMap((one) => (one.state === state ? one.id : [])).sort();
   }
 
-  /** @param isAlive - whether the process that runs it has not crashed */
+  /** @param isAlive - returns false once the process that runs the saga has crashed */
   sagaOf(program: Program, timeoutMs: number, isAlive: () => boolean): Saga<undefined, void> {
     const walk = async (step: SagaStep, part: Program, seen: string[]): Promise<unknown> => {
       if ('parallel' in part) return Promise.all(part.parallel.map((one) => walk(step, one, seen)));

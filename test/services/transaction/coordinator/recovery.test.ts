@@ -3,7 +3,7 @@ import { RequestError } from '../../../../src/entries/host.js';
 import { FinalError, saga, type SagaOptions, type Step } from '../../../../src/entries/transaction.js';
 import { Scene } from './scene.js';
 
-/** What went wrong in other projects, and cases that dtm tests, by their names there. */
+/** Regression tests for bugs found in other projects, and cases ported from dtm under their original names. */
 let scene: Scene;
 beforeEach(() => {
   scene = new Scene();
@@ -11,7 +11,7 @@ beforeEach(() => {
 
 const fail = (error: Error) => () => Promise.reject(error);
 
-/** Runs a transaction in a process that lives on, and resolves with how it ended. */
+/** Runs a saga without crashes, and resolves with `'committed'` or the error code. */
 async function endOf(run: (step: Step) => unknown, options?: SagaOptions): Promise<string> {
   const kind = saga('test', run, options);
   const coordinator = scene.open([kind]);
@@ -29,7 +29,7 @@ const seat = (confirm: () => unknown = scene.note('confirm')) => ({
   cancel: scene.note('cancel'),
 });
 
-it('a confirmation that fails is repeated, and cancels nothing', async () => {
+it('a failed confirm is retried, and nothing is cancelled', async () => {
   const errors = [new FinalError('the seat is gone')];
   const confirm = () => (errors.length > 0 ? fail(errors.shift()!)() : scene.note('confirm')());
   const kind = saga('test', (step: Step) => step('seat', seat(confirm)));
@@ -44,7 +44,7 @@ it('a confirmation that fails is repeated, and cancels nothing', async () => {
   await scene.settle(coordinator.close());
 });
 
-it.each(['committing', 'committed'])('goes on when the store fails as "%s" is written', async (state) => {
+it.each(['committing', 'committed'])('recovers when the store fails while writing the state "%s"', async (state) => {
   let failures = 3;
   const update = scene.store.update.bind(scene.store);
   vi.spyOn(scene.store, 'update').mockImplementation((id, token, change) =>
@@ -58,13 +58,13 @@ it.each(['committing', 'committed'])('goes on when the store fails as "%s" is wr
   await scene.settle(coordinator.close());
 });
 
-it('a run that is asked for again after a crash in its rollback goes on with the rollback', async () => {
+it('running a saga again after a crash during its rollback continues the rollback', async () => {
   let isRefused = true;
   const kind = saga('test', async (step: Step) => {
     for (const name of ['first', 'second']) await step(name, scene.note(name), { undo: scene.note(`undo ${name}`) });
     await step('third', () => (isRefused ? fail(new FinalError('no'))() : scene.note('third')()));
   });
-  const dying = scene.openDying([kind], 5); // the beginning, that of the first step, two results, and the decision to abort
+  const dying = scene.openDying([kind], 5); // five writes: the creation, the start of the first step, two results, and the decision to abort
   void dying.run(kind, 't1', null).catch(() => {});
   await scene.clock.run(1000);
   expect(await scene.store.get('t1')).toMatchObject({ state: 'aborting' });
@@ -76,7 +76,7 @@ it('a run that is asked for again after a crash in its rollback goes on with the
   await scene.settle(next.close());
 });
 
-it('an undo is not told to give up, though its transaction was', async () => {
+it("an undo's signal is not aborted, even though its transaction timed out", async () => {
   const run = async (step: Step): Promise<void> => {
     await step('first', scene.note('first'), {
       undo: (_, { signal }) => scene.note(`undo, ${signal.aborted ? 'told' : 'not told'} to give up`)(),
@@ -89,7 +89,7 @@ it('an undo is not told to give up, though its transaction was', async () => {
   expect(scene.log).toEqual(['first', 'undo, not told to give up']);
 });
 
-it('parallel steps of one name get their own results and errors after a crash, whichever ended first', async () => {
+it('same-named parallel steps get their own results after a crash, whichever finished first', async () => {
   const kind = saga('test', async (step: Step) => {
     const book = (ms: number) => async () => {
       await new Promise<void>((resolve) => scene.clock.after(ms, resolve));
@@ -108,7 +108,7 @@ it('parallel steps of one name get their own results and errors after a crash, w
   await scene.settle(next.close());
 });
 
-it('old transactions are deleted as fast as new ones end, and no more than a thousand at once', async () => {
+it('deletes a backlog of old transactions within a minute, in batches of at most 1000', async () => {
   const { store } = scene;
   const clean = vi.spyOn(store, 'clean');
   for (let i = 0; i < 5000; i++) {
@@ -122,7 +122,7 @@ it('old transactions are deleted as fast as new ones end, and no more than a tho
   await scene.settle(coordinator.close());
 });
 
-it('SagaOptionsTimeout: undoes a step that is still going on, and not the next one', async () => {
+it('on timeout, undoes the step being retried but not the next step (dtm: SagaOptionsTimeout)', async () => {
   const run = async (step: Step): Promise<void> => {
     for (const name of ['first', 'second'])
       await step(name, fail(new Error('ongoing')), { undo: scene.note(`undo ${name}`) });
@@ -131,7 +131,7 @@ it('SagaOptionsTimeout: undoes a step that is still going on, and not the next o
   expect(scene.log).toEqual(['undo first']);
 });
 
-it('SagaConRollbackOrder2: undoes parallel steps in reverse order when the second one fails', async () => {
+it('undoes parallel steps in reverse order when the second fails (dtm: SagaConRollbackOrder2)', async () => {
   const refused = fail(new FinalError('no', { outcome: 'unknown' }));
   const run = (step: Step): unknown =>
     Promise.all([
@@ -142,10 +142,10 @@ it('SagaConRollbackOrder2: undoes parallel steps in reverse order when the secon
   expect(scene.log).toEqual(['first', 'undo second', 'undo first']);
 });
 
-it('XaTimeout: a transaction whose time is up before its first branch aborts, and has none', async () => {
+it('aborts without running a branch if the timeout expires before the first (dtm: XaTimeout)', async () => {
   await scene.store.create({ id: 't1', name: 'test', input: '{}', dueInMs: 0 });
   await scene.clock.run(35_000);
-  const branch = { ...seat(), recall: () => Promise.resolve(null) }; // it finds no trace, as one in a database
+  const branch = { ...seat(), recall: () => Promise.resolve(null) }; // like a database branch, it can report that it never ran
   const kind = saga('test', (step: Step) => step('first', branch), { timeoutMs: 35_000 });
   const coordinator = scene.open([kind]);
   await expect(scene.settle(coordinator.result('t1'))).rejects.toMatchObject({ cause: { code: 'time-limit' } });
@@ -153,7 +153,7 @@ it('XaTimeout: a transaction whose time is up before its first branch aborts, an
   await scene.settle(coordinator.close());
 });
 
-it('WorkflowResumeSkip: a step runs once though the next one goes on for long', async () => {
+it('runs a step once even if the next step is retried many times (dtm: WorkflowResumeSkip)', async () => {
   let left = 5;
   const run = async (step: Step): Promise<void> => {
     await step('first', scene.note('first'));

@@ -32,7 +32,7 @@ it.each([
 it.each([
   [2000, 'done'],
   [60_000, 'needs-attention'],
-])('a last step without an undo that takes %i ms, past the time limit, ends with %s', async (ms, end) => {
+])('a final step without an undo that overruns the timeout, taking %i ms, ends with %s', async (ms, end) => {
   const run = async (step: Step) => {
     await step('debit', () => null, { undo() {} });
     return step('credit', () => pauseInBackground(scene.clock, ms).then(() => 'done'));
@@ -40,7 +40,7 @@ it.each([
   expect(await endOf(run, { timeoutMs: 1000 })).toBe(end);
 });
 
-it('counts the attempts of a step across pauses, behind a branch that keeps its result', async () => {
+it("counts a step's attempts across backoffs when it follows a branch with `recall`", async () => {
   const ship = vi.fn(away);
   await endOf(async (step) => {
     await step('debit', { run: () => 1, recall: () => Promise.resolve([1]) } as never);
@@ -52,7 +52,7 @@ it('counts the attempts of a step across pauses, behind a branch that keeps its 
 it.each([
   [true, 'motel'],
   [false, 'needs-attention'],
-])('another process resumes after an error of a class that is listed: %s, and ends with %s', async (isListed, end) => {
+])('a saga resumed after a custom error (class listed in `errors`: %s) ends with %s', async (isListed, end) => {
   class SoldOut extends FinalError {}
   const trip = (taxi: () => unknown) => async (step: Step) => {
     const room = await step('hotel', () => Promise.reject(new SoldOut('no'))).catch((error: unknown) =>
@@ -68,7 +68,7 @@ it.each([
   expect(await codeOf(scene.open([after]).result('t1'))).toBe(end);
 });
 
-it('ends a transaction that it has claimed again after a stall, and reports the lost claim', async () => {
+it('finishes a transaction that it reclaimed after a stall, and reports the lost claim', async () => {
   const store = dyingStore(scene.store, Infinity);
   let stallMs = 0;
   const claim: typeof store.claim = async (options) => {
@@ -85,13 +85,13 @@ it('ends a transaction that it has claimed again after a stall, and reports the 
   expect([render.mock.calls.length, scene.problems]).toEqual([2, [expect.stringContaining('was not renewed')]]);
 });
 
-it('decides to abort the branch of a failed step in a transaction that commits', async () => {
+it('decisionOf returns `abort` for a failed step of a committed transaction', async () => {
   await endOf((step) => step('wallet', away, { maxAttempts: 1 }).catch(() => step('card', () => 1)));
   const decisions = ['wallet', 'card'].map((branch) => decisionOf(scene.store, 't1', branch));
   expect(await Promise.all(decisions)).toEqual(['abort', 'commit']);
 });
 
-it('warns of a Map in a result', async () => {
+it('warns when a step result contains a Map', async () => {
   const warnings = catchWarnings();
   await endOf((step) => step('prices', () => new Map([['tea', 3]])));
   expect(warnings).toMatchObject([{ message: expect.stringContaining('prices has a Map') as string }]);

@@ -41,13 +41,13 @@ beforeEach(() => {
   scene = new Scene();
 });
 
-/** A transaction at its second claim, with these records. */
+/** Builds the history of a transaction on its second claim, with the given step records. */
 function resumed(records: Record<string, object>, more: Partial<TransactionHistory> = {}): TransactionHistory {
   const steps = Object.entries(records).map(([name, value]) => ({ name, value: JSON.stringify(value) }));
   return { ...NEW, token: 2, steps, ...more };
 }
 
-/** A store that accepts each write, in a database with fixed answers. */
+/** Creates a mock store that accepts every write, on a database with scripted responses. */
 function open(answers: Answers = {}) {
   const { database, query } = script('postgres', answers);
   const store = {
@@ -75,7 +75,7 @@ function open(answers: Answers = {}) {
 }
 
 describe('a first run', () => {
-  it('does not repeat a step after an error that its option calls final', async () => {
+  it('does not retry a step when `isFinal` returns true for its error', async () => {
     const pay = vi.fn().mockRejectedValueOnce('busy').mockRejectedValue('declined');
     expect(
       await open().run(NEW, (step) => step('pay', pay, { isFinal: (error) => error === 'declined' })),
@@ -87,7 +87,7 @@ describe('a first run', () => {
     [commitUnknown, stuck('may have happened')],
     [new ClosedError('the client', { outcome: 'unknown' }), stuck('may have happened')],
     [new Error('broken'), aborted],
-  ])('needs attention only if a step without an undo has no answer: %s', async (error, end) => {
+  ])('needs attention only if a step without an undo has an unknown outcome: %s', async (error, end) => {
     const transfer = async (step: Step) => {
       await step('debit', () => 1, { undo() {} });
       await step('credit', () => Promise.reject(error), { maxAttempts: 1 });
@@ -98,26 +98,26 @@ describe('a first run', () => {
   it.each([
     [null, committed],
     [[1], stuck('has no undo')],
-  ])('asks a failed pivot for its effect before it commits: %j', async (found, end) => {
+  ])('calls `recall` on a failed pivot before committing: %j', async (found, end) => {
     const pay = { run: () => Promise.reject(commitUnknown), recall: async () => found };
     expect(
       await open().run(NEW, (step) => step('pay', pay, { pivot: true, maxAttempts: 1 }).catch(() => 0)),
     ).toMatchObject(end);
   });
 
-  it('waits for a pivot beyond the time limit, and goes on', async () => {
+  it('waits for a pivot step beyond the timeout, and then continues', async () => {
     const order = (step: Step) =>
       step('pay', after(9000), { pivot: true }).then(() => step('ship', scene.note('ship')));
     expect([await open().run(NEW, order), scene.log]).toMatchObject([committed, ['ship']]);
   });
 
-  it('begins no step after its end', async () => {
+  it('starts no step after the run has ended', async () => {
     await open().run(NEW, (step) => void after(10)().then(() => step('late', scene.note('late'))));
     await scene.clock.run(100);
     expect(scene.log).toEqual([]);
   });
 
-  it('undoes a step whose COMMIT had no answer, though its repeat surely failed', async () => {
+  it('undoes a step whose COMMIT had an unknown outcome, even if the retry definitely failed', async () => {
     const { store, run } = open();
     const debit = { run: () => Promise.reject(new QuorateError('unavailable', 'away')), cancel: scene.note('undo') };
     jointWorks.set(debit, { fence: new BranchFence(store.database), run: () => Promise.reject(commitUnknown) });
@@ -127,7 +127,7 @@ describe('a first run', () => {
     ]);
   });
 
-  it('gives parallel steps their results only after COMMIT', async () => {
+  it('returns results to parallel steps only after COMMIT', async () => {
     const { store, query, run } = open();
     const debit = { run: refuse };
     jointWorks.set(debit, {
@@ -160,17 +160,17 @@ describe('a resumed run', () => {
     [4, 2, aborted],
     [10, 99, committed],
     [11, 99, stuck('10 claims')],
-  ])('counts crashes, at claim %i with maxAttempts %i', async (token, maxAttempts, end) => {
+  ])('counts crashes as attempts (claim %i, maxAttempts %i)', async (token, maxAttempts, end) => {
     expect(await open().run(resumed(begun, { token }), (step) => step('pay', () => 1, { maxAttempts }))).toMatchObject(
       end,
     );
   });
 
-  it('counts no claims as lost once pauses are no longer stored', () => {
+  it('stops counting lost claims after 100 claims, when backoff records are no longer stored', () => {
     expect([100, 101].map((token) => new History(resumed(begun, { token })).lostClaims)).toEqual([99, 0]);
   });
 
-  it('commits after the time limit if all steps are done', async () => {
+  it('commits after the timeout if all steps are done', async () => {
     const history = resumed({ pay: { value: 7 } }, overdue);
     expect(await open().run(history, (step) => step('pay', refuse))).toMatchObject({
       ...committed,
@@ -188,7 +188,7 @@ describe('a resumed run', () => {
       },
       aborted,
     ],
-  ])('after the time limit, repeats only a pivot in doubt: one that %s', async (_, records, end) => {
+  ])('after the timeout, retries a pivot only if it is in doubt: the pivot %s', async (_, records, end) => {
     expect(await open().run(resumed(records, overdue), (step) => step('pay', () => 1, { pivot: true }))).toMatchObject(
       end,
     );
@@ -202,43 +202,43 @@ describe('a resumed run', () => {
   it.each([
     [true, ['undo']],
     [false, []],
-  ])('reads a failure of an older coordinator with hadEffect: %s', async (hadEffect, log) => {
+  ])('reads a failure record from an older version with hadEffect: %s', async (hadEffect, log) => {
     const history = resumed({ pay: { error: { code: 'final', message: 'declined' }, hadEffect } });
     const end = await open().run(history, (step) => step('pay', () => 1, { undo: scene.note('undo') }));
     expect([end, scene.log]).toMatchObject([{ ...aborted, output: expect.stringContaining('declined') }, log]);
   });
 
-  it('does not abort for an error that was stored in part, if the function went on before', async () => {
+  it('does not abort on a partially stored error that the saga previously handled', async () => {
     const history = resumed({ card: { error: { thrown: { classes: [], isPartial: true } } }, ...begun });
     expect(await open().run(history, (step) => step('card', refuse))).toMatchObject(stuck('different path'));
   });
 
-  it('reports the removed steps whose effect stays', async () => {
+  it('reports steps that were removed from the code but whose effects remain', async () => {
     const history = resumed({ a: { duties: ['cancel'] }, b: { duties: [] }, c: {}, d: { error: {} } });
     expect(await open().run(history, () => 1)).toMatchObject(committed);
     expect(scene.problems).toEqual([expect.stringContaining('with a, c, which')]);
   });
 
   it.each<[string, Record<string, object>, Answers]>([
-    ['an older coordinator stored', { pay: {} }, {}],
-    ['only the fence has', {}, { quorate_fence: [{ branch: 'pay', operation: 'run' }] }],
-  ])('does not abort past a removed step that %s', async (_, records, answers) => {
+    ['was stored by an older version', { pay: {} }, {}],
+    ['is recorded only in the fence', {}, { quorate_fence: [{ branch: 'pay', operation: 'run' }] }],
+  ])('needs attention instead of aborting past a removed step that %s', async (_, records, answers) => {
     expect(await open(answers).run(resumed(records), refuse)).toMatchObject(stuck('pay was done'));
   });
 
   it.each([
     [new Error('away'), 'waits'],
     [new FinalError('forbidden'), 'ended'],
-  ])('with a fence that throws %s: %s', async (error, type) => {
+  ])("when reading the fence throws %s, the run's result is `%s`", async (error, type) => {
     expect(await open({ quorate_fence: error }).run(resumed({}), refuse)).toMatchObject({ type });
   });
 
-  it('rewinds before it ends an abort, if a branch may hide later steps', async () => {
+  it('replays the saga before finishing an abort, since later steps may have run unrecorded', async () => {
     const pay = { run: after(2 * LIMIT_MS + 9000), recall: async () => [1], cancel() {} };
     expect(await open().run(resumed({}), (step) => step('pay', pay))).toMatchObject({ type: 'waits', problem: null });
   });
 
-  it('does not believe a branch about an earlier step with other duties', async () => {
+  it('does not trust `recall` if the step had an undo when it started but has none now', async () => {
     const history = resumed({ '~begin pay': { claim: 1, duties: ['cancel'] } }, overdue);
     const pay = { run: refuse, recall: async () => null };
     expect(await open().run(history, (step) => step('pay', pay))).toMatchObject(stuck('cannot undo'));
@@ -247,7 +247,7 @@ describe('a resumed run', () => {
   it.each([
     ['committing', 'open'],
     ['committed', 'commit'],
-  ] as const)('in the state %s, has for a branch without an outcome the decision %s', async (state, decision) => {
+  ] as const)('in state %s, the decision for a branch without an outcome is %s', async (state, decision) => {
     expect(await decisionOf({ get: async () => resumed(begun, { state }) }, 't', 'pay')).toBe(decision);
   });
 
@@ -260,11 +260,11 @@ describe('a resumed run', () => {
     expect(await open().run(history, transfer)).toMatchObject(stuck('the step has happened'));
   });
 
-  it('does not commit after the time limit while a step that nothing awaits has no outcome', async () => {
+  it('aborts after the timeout if an unawaited step has no outcome', async () => {
     expect(await open().run(resumed(begun, overdue), (step) => void step('pay', refuse))).toMatchObject(aborted);
   });
 
-  it('repeats a step beyond maxAttempts after crashes, once the decision is to commit', async () => {
+  it('retries a step beyond maxAttempts after crashes once the transaction is committing', async () => {
     const history = resumed(begun, { token: 5, state: 'committing' });
     expect(await open().run(history, (step) => step('pay', () => 1, { maxAttempts: 1 }))).toMatchObject(committed);
   });
@@ -272,12 +272,15 @@ describe('a resumed run', () => {
   it.each([
     [{}, aborted],
     [{ debit: {} }, stuck('may have happened')],
-  ])('doubts a refused pivot only if a claim without records could reach it: %j', async (records, end) => {
-    const order = (step: Step) => step('debit', () => 1).then(() => step('pay', refuse, { pivot: true }));
-    expect(await open().run(resumed(records), order)).toMatchObject(end);
-  });
+  ])(
+    'treats a rejected pivot as in doubt only if an earlier claim may have run it unrecorded: %j',
+    async (records, end) => {
+      const order = (step: Step) => step('debit', () => 1).then(() => step('pay', refuse, { pivot: true }));
+      expect(await open().run(resumed(records), order)).toMatchObject(end);
+    },
+  );
 
-  it('does not expect an empty fence after a claim without records', async () => {
+  it('does not assume that the fence is empty after an earlier claim that left no records', async () => {
     const order = (step: Step) => step('a', () => 1).then(() => step('b', (context) => firstCalls.has(context)));
     expect(await open().run(resumed({}), order)).toMatchObject({ output: '{"value":false}' });
   });
@@ -296,10 +299,10 @@ describe('a coordinator with its store in a database', () => {
   });
 });
 
-describe('the writes of a run', () => {
+describe('Ledger and DeferredCreation', () => {
   const transaction = { ...NEW, dueInMs: 0 };
 
-  it('end with the first one that is refused', async () => {
+  it('all later writes fail with ClaimLostError once the store rejects a write', async () => {
     const { store, settings } = open();
     const ledger = new Ledger(NEW, settings, null);
     store.update.mockResolvedValueOnce(false);
@@ -308,7 +311,7 @@ describe('the writes of a run', () => {
     await expect(ledger.write({ dueInMs: 0 })).rejects.toThrow(ClaimLostError);
   });
 
-  it('only give the transaction back after a step did not commit', async () => {
+  it('after a step fails to commit, the only write allowed is releasing the transaction', async () => {
     const { store, query, settings } = open();
     const ledger = new Ledger(NEW, settings, null);
     void ledger.keepOpen(query, Promise.reject(commitUnknown));
@@ -322,7 +325,7 @@ describe('the writes of a run', () => {
   it.each([
     ['createIn', NEW],
     ['updateIn', false],
-  ] as const)('roll a step back if %s finds another run', async (call, answer) => {
+  ] as const)('rolls a step back if %s finds that another run owns the transaction', async (call, answer) => {
     const { store, query, settings } = open();
     store[call].mockResolvedValue(answer);
     await expect(
@@ -330,7 +333,7 @@ describe('the writes of a run', () => {
     ).rejects.toThrow(ClaimLostError);
   });
 
-  it('join only steps in the database of the store', () => {
+  it("shares a database transaction only with steps in the store's database", () => {
     const { store, settings } = open();
     const branches = [store, open().store].map(({ database }) => inDatabase(new BranchFence(database), { run() {} }));
     expect(branches.map((branch) => new Ledger(NEW, settings, null).jointWorkOf(branch) !== null)).toEqual([
@@ -339,7 +342,7 @@ describe('the writes of a run', () => {
     ]);
   });
 
-  it('are forced by default', async () => {
+  it('forces writes to disk by default', async () => {
     const { store, settings } = open();
     const ledger = new Ledger(NEW, settings, null);
     await ledger.write({ attempts: 1 });
@@ -347,7 +350,7 @@ describe('the writes of a run', () => {
     expect(store.updateUnforced.mock.calls).toEqual([['t', 1, { state: 'open', attempts: 2 }]]);
   });
 
-  it('keep an abort when a pivot succeeds late', () => {
+  it('stays in `aborting` when a pivot succeeds late', () => {
     const ledger = new Ledger({ ...NEW, state: 'aborting' }, open().settings, null);
     ledger.passPivot();
     expect(ledger.state).toBe('aborting');
@@ -357,7 +360,7 @@ describe('the writes of a run', () => {
     [{}, true],
     [{ owner: 'other' }, false],
     [{ token: 2 }, false],
-  ])('after a lost answer, take a transaction with %j for their own: %s', async (more, isOurs) => {
+  ])('after a lost response, recognizes a stored transaction with %j as its own: %s', async (more, isOurs) => {
     const { store } = open();
     store.create.mockRejectedValueOnce(commitUnknown).mockResolvedValue({ ...NEW, ...more });
     const beginning = new DeferredCreation(transaction, store);
@@ -365,7 +368,7 @@ describe('the writes of a run', () => {
     expect([await beginning.create(), beginning.isOurs]).toEqual([isOurs, isOurs]);
   });
 
-  it('keep an unknown outcome when the store then fails', async () => {
+  it('keeps an unknown outcome when the retried creation fails', async () => {
     const { store } = open();
     store.create.mockImplementation(refuse);
     const beginning = new DeferredCreation(transaction, store);

@@ -25,7 +25,7 @@ async function run<Result>(steps: (step: Step, input: number) => Promise<Result>
   }
 }
 
-it('runs steps in their order, and resolves with what the function returns', async () => {
+it("runs steps in order, and resolves with the saga function's return value", async () => {
   const result = await run(async (step, amount) => {
     const paid = await step('debit', scene.note('debit'));
     await step('credit', scene.note('credit'));
@@ -36,7 +36,7 @@ it('runs steps in their order, and resolves with what the function returns', asy
   expect(await scene.store.get('t1')).toMatchObject({ state: 'committed', problem: null });
 });
 
-it('takes no input for a function without one, and requires it for others', async () => {
+it('requires an input only if the saga function declares one', async () => {
   const plain = saga('plain', (step) => step('first', scene.note('first')));
   const other = saga('other', (_, input: number) => input);
   const coordinator = scene.open([plain, other]);
@@ -49,7 +49,7 @@ it('takes no input for a function without one, and requires it for others', asyn
   await scene.settle(Promise.all([coordinator.close(), open]));
 });
 
-it('undoes steps in reverse order when one fails for good', async () => {
+it('undoes steps in reverse order when a step fails permanently', async () => {
   const failing = run(async (step) => {
     await step('debit', scene.note('debit'), { undo: scene.note('undo debit') });
     await step('book', scene.note('book'), { undo: (result) => scene.note(`undo ${result}`)() });
@@ -66,7 +66,7 @@ it('undoes steps in reverse order when one fails for good', async () => {
   expect(await scene.store.get('t1')).toMatchObject({ state: 'aborted' });
 });
 
-it('undoes all when the function itself throws', async () => {
+it('undoes all steps when the saga function itself throws', async () => {
   const failing = run(async (step) => {
     await step('debit', scene.note('debit'), { undo: scene.note('undo debit') });
     throw new Error('not on Sundays');
@@ -75,7 +75,7 @@ it('undoes all when the function itself throws', async () => {
   expect(scene.log).toEqual(['debit', 'undo debit']);
 });
 
-it('names the step that failed also when the function throws an error of its own with that as cause', async () => {
+it('names the failed step even if the saga wraps its error as a `cause`', async () => {
   const failing = run((step) =>
     step('hotel', fail(new FinalError('full'))).catch((cause: unknown) => {
       throw new Error('no holidays', { cause });
@@ -100,7 +100,7 @@ it('names the step that failed before a crash', async () => {
   await scene.settle(coordinator.close());
 });
 
-it('goes on when the function handles the error of a step', async () => {
+it("continues when the saga catches a step's error", async () => {
   await run(async (step) => {
     await step('hotel', fail(new FinalError('full'))).catch(() => step('motel', scene.note('motel')));
   });
@@ -109,48 +109,48 @@ it('goes on when the function handles the error of a step', async () => {
 
 const repeated: [string, unknown][] = [
   ['an unknown error', new Error('socket hang up')],
-  ['a server that is too busy', new RequestError('overloaded', 'later')],
-  ['a call without an answer', new RequestError('timeout', 'no answer', { outcome: 'unknown' })],
-  ['an answer that does not say what happened', new RequestError('sold-out', 'perhaps', { outcome: 'unknown' })],
-  ['a database that is down', new QuorateError('database-unavailable', 'later')],
-  ['a row that another branch has locked', Object.assign(new Error('locked'), { code: '55P03' })],
+  ['an `overloaded` error', new RequestError('overloaded', 'later')],
+  ['a call that timed out', new RequestError('timeout', 'no answer', { outcome: 'unknown' })],
+  ['an error with an unknown outcome', new RequestError('sold-out', 'perhaps', { outcome: 'unknown' })],
+  ['a database outage', new QuorateError('database-unavailable', 'later')],
+  ['a row lock conflict', Object.assign(new Error('locked'), { code: '55P03' })],
 ];
-it.each(repeated)('repeats a step after %s', async (_, error) => {
+it.each(repeated)('retries a step after %s', async (_, error) => {
   let attempts = 0;
   await run((step) => step('debit', () => (++attempts < 3 ? fail(error)() : 'paid')));
   expect(attempts).toBe(3);
 });
 
-it.each([503, 429])('repeats a step whose answer of fetch has status %i', async (status) => {
+it.each([503, 429])('retries a step that returns a fetch Response with status %i', async (status) => {
   let attempts = 0;
   await run((step) => step('debit', () => new Response(null, { status: ++attempts < 3 ? status : 204 })));
   expect(attempts).toBe(3);
 });
 
-it('aborts when fetch resolves with a refusal, and undoes the step: it may have had an effect', async () => {
+it('aborts on an HTTP 409 response, and undoes the step since it may have had an effect', async () => {
   const refuse = () => new Response('sold out', { status: 409 });
   const failing = run((step) => step('hotel', refuse, { undo: scene.note('undo hotel') }));
   await expect(failing).rejects.toThrow('the service answered with status 409');
   expect(scene.log).toEqual(['undo hotel']);
 });
 
-it('repeats a confirmation whose answer of fetch is not ok', async () => {
+it('retries a confirm that returns a non-ok fetch Response', async () => {
   let attempts = 0;
   const confirm = () => new Response(null, { status: ++attempts < 3 ? 503 : 204 });
   await run((step) => step('hotel', { run: () => null, confirm }));
   expect(attempts).toBe(3);
 });
 
-it('takes data for what it is, though it has the names of an answer of fetch', async () => {
+it('does not mistake a plain object with `ok` and `status` for a fetch Response', async () => {
   expect(await run((step) => step('ask', () => ({ ok: false, status: 409 })))).toEqual({ ok: false, status: 409 });
 });
 
 const final: [string, unknown][] = [
   ['a final error', new FinalError('no money')],
-  ['the refusal of a service', new RequestError('sold-out', 'none is left')],
-  ['wrong input', new RequestError('invalid-input', 'the amount is missing')],
+  ['a rejection by a service', new RequestError('sold-out', 'none is left')],
+  ['invalid input', new RequestError('invalid-input', 'the amount is missing')],
 ];
-it.each(final)('does not repeat a step after %s', async (_, error) => {
+it.each(final)('does not retry a step after %s', async (_, error) => {
   let attempts = 0;
   const failing = run((step) =>
     step('debit', () => {
@@ -162,7 +162,7 @@ it.each(final)('does not repeat a step after %s', async (_, error) => {
   expect(attempts).toBe(1);
 });
 
-it('undoes all when a step has failed as often as it may', async () => {
+it('undoes all steps when a step exhausts maxAttempts', async () => {
   const failing = run(async (step) => {
     await step('debit', scene.note('debit'), { undo: scene.note('undo debit') });
     await step('credit', fail(new Error('down')), { maxAttempts: 3, undo: scene.note('undo credit') });
@@ -171,14 +171,14 @@ it('undoes all when a step has failed as often as it may', async () => {
   expect(scene.log).toEqual(['debit', 'undo credit', 'undo debit']);
 });
 
-it('undoes a step that may have happened before it was refused', async () => {
+it('undoes a rejected step if an earlier attempt may have taken effect', async () => {
   const errors = [new RequestError('timeout', 'no answer', { outcome: 'unknown' }), new FinalError('no money')];
   const failing = run((step) => step('debit', () => fail(errors.shift())(), { undo: scene.note('undo debit') }));
   await expect(failing).rejects.toThrow('no money');
   expect(scene.log).toEqual(['undo debit']);
 });
 
-it('undoes parallel steps in reverse order, after those that were under way', async () => {
+it('waits for parallel steps in flight, then undoes them in reverse order', async () => {
   let finish = (): void => {};
   const slow = new Promise<void>((resolve) => (finish = resolve));
   const failing = run((step) =>
@@ -195,7 +195,7 @@ it('undoes parallel steps in reverse order, after those that were under way', as
   expect(scene.log).toEqual(['first', 'slow', 'undo slow', 'undo first']);
 });
 
-it('an undo that fails does not keep others from being undone', async () => {
+it('a failing undo does not prevent the other steps from being undone', async () => {
   let isBroken = true;
   const kind = saga(
     'test',
@@ -222,7 +222,7 @@ it('an undo that fails does not keep others from being undone', async () => {
   await scene.settle(coordinator.close());
 });
 
-it('after a pivot it repeats steps until they succeed, and undoes nothing', async () => {
+it('after a pivot, retries steps until they succeed, and undoes nothing', async () => {
   let refusals = 1;
   const kind = saga(
     'test',
@@ -241,7 +241,7 @@ it('after a pivot it repeats steps until they succeed, and undoes nothing', asyn
   await scene.settle(coordinator.close());
 });
 
-it('a time limit tells the steps that are under way, and undoes all', async () => {
+it('a timeout aborts the signals of running steps, and undoes all steps', async () => {
   const failing = run(
     async (step) => {
       await step('debit', scene.note('debit'), { undo: scene.note('undo debit') });
@@ -259,12 +259,12 @@ it('a time limit tells the steps that are under way, and undoes all', async () =
   expect(scene.log).toEqual(['debit', 'undo credit', 'undo debit']);
 });
 
-it('says what failed when the time is up', async () => {
+it("includes the failing step's error in the timeout message", async () => {
   const failing = run((step) => step('credit', fail(new Error('no answer'))), { timeoutMs: 500 });
   await expect(failing).rejects.toThrow('the transaction had not ended within 500 ms; credit fails: no answer');
 });
 
-it('gives a step what a resumed run would get', async () => {
+it("returns a step's result after a JSON round trip, as a replay would", async () => {
   const result = await run(async (step) => step('date', () => ({ at: new Date(0), none: undefined })));
   expect(result).toEqual({ at: '1970-01-01T00:00:00.000Z' });
 });
@@ -282,7 +282,7 @@ it.each(['', '~debit', 'debit ', 'x'.repeat(101)])('refuses the name %j for a st
   await expect(run((step) => step(name, () => null))).rejects.toMatchObject({ cause: { code: 'invalid-option' } });
 });
 
-it('a step may fail before its function waits for it, and the process lives on', async () => {
+it('a step that fails before it is awaited causes no unhandled rejection', async () => {
   const unhandled = vi.fn();
   process.on('unhandledRejection', unhandled);
   onTestFinished(() => void process.off('unhandledRejection', unhandled));
@@ -294,16 +294,16 @@ it('a step may fail before its function waits for it, and the process lives on',
   const coordinator = scene.open([kind]);
   const running = coordinator.run(kind, 't1', null);
   await scene.clock.run(100);
-  await new Promise(setImmediate); // by then Node.js has looked for errors that nothing handles
+  await new Promise(setImmediate); // by then Node.js has checked for unhandled rejections
   expect(unhandled).not.toHaveBeenCalled();
   await expect(scene.settle(running)).rejects.toThrow('sold out');
   await scene.settle(coordinator.close());
 });
 
 it.each([
-  ['more than a store takes', 'x'.repeat(1_000_000)],
-  ['what JSON cannot hold', cycle],
-])('aborts when a step or its function returns %s', async (_, value) => {
+  ['a value that is too large to store', 'x'.repeat(1_000_000)],
+  ['a circular value', cycle],
+])('aborts when a step or the saga function returns %s', async (_, value) => {
   const undo = scene.note('undo');
   await expect(run((step) => step('first', () => value, { undo }))).rejects.toThrow('cannot be stored');
   const returning = saga('returning', async (step: Step) => {

@@ -9,11 +9,11 @@ import {
   type TransactionStore,
 } from '../../../../src/entries/transaction.js';
 
-/** Coordinators on virtual time that share a store. */
+/** A test fixture: coordinators that share a store and a virtual clock. */
 export class Scene {
   readonly clock = new VirtualClock();
   readonly store: TransactionStore = new MemoryTransactionStore({ clock: this.clock });
-  /** What steps did, in their order. */
+  /** The actions of the steps, in order. */
   readonly log: string[] = [];
   readonly problems: string[] = [];
 
@@ -24,18 +24,18 @@ export class Scene {
     return openCoordinator({ store, transactions, clock, random, onProblem, ...options });
   }
 
-  /** Opens a coordinator, and lets its process end without a word after so many writes. */
+  /** Opens a coordinator whose process crashes after `writes` store writes. */
   openDying(transactions: readonly AnySaga[], writes: number, options: Partial<CoordinatorOptions> = {}): Coordinator {
     return this.open(transactions, { store: dyingStore(this.store, writes), ...options });
   }
 
-  /** Notes that something was done. */
+  /** Returns a step function that appends `action` to the log. */
   readonly note = (what: string) => (): string => {
     this.log.push(what);
     return what;
   };
 
-  /** Lets time pass until a promise settles. */
+  /** Advances the clock until the promise settles. */
   async settle<Result>(promise: Promise<Result>, limitMs = 3_600_000): Promise<Result> {
     let isSettled = false;
     const end = () => void (isSettled = true);
@@ -47,9 +47,9 @@ export class Scene {
 }
 
 /**
- * A store as a process sees it that ends after so many writes.
+ * Wraps a store to simulate a process crash: after `writes` writes, every call hangs.
  *
- * @param isAnswered - whether it ends only when it wants to write again, and not before the answer to the last write
+ * @param isAnswered - whether the process still receives the response to its last write
  */
 export function dyingStore(store: TransactionStore, writes: number, isAnswered = false): TransactionStore {
   let left = writes;
