@@ -7,7 +7,7 @@ import { World } from './world.js';
 
 const lost = { code: 'foreign-position', message: expect.stringContaining('lost records') as string };
 
-/** A stream whose server has a standby. The positions of groups outlive the failover, which is the worst case. */
+/** A stream whose server has a standby. Group positions survive the failover, which is the worst case. */
 async function setUp(versioned = false) {
   const world = new World();
   const standby = new MemoryStreamEngine(world.clock, world.store);
@@ -38,7 +38,7 @@ async function setUp(versioned = false) {
     ...{ world, stream, info, follow },
     copied: (ids: Iterable<string>) => write([primary, standby], ids),
     uncopied: (ids: Iterable<string>) => write([primary], ids),
-    /** The standby has new records when readers reach it. */
+    /** Appends `ids` to the standby, and then switches readers to it. */
     async failOver(ids: Iterable<string>) {
       await write([standby], ids);
       primary = standby;
@@ -47,18 +47,21 @@ async function setUp(versioned = false) {
   };
 }
 
-describe('after a server has lost records', () => {
-  it.each(['x', 'xyz', 'xcz'])('a reader gets an error, when the new ones are %s', async (ids) => {
-    const { follow, copied, uncopied, failOver } = await setUp();
-    const seen = await follow();
-    await copied('a');
-    await uncopied('bc');
-    const fromEnd = await follow('end');
-    await failOver(ids);
-    expect([seen, fromEnd]).toMatchObject([[...'abc', lost], [lost]]);
-  });
+describe('a failover that loses records', () => {
+  it.each(['x', 'xyz', 'xcz'])(
+    'fails a following reader with `foreign-position` when the new records are %s',
+    async (ids) => {
+      const { follow, copied, uncopied, failOver } = await setUp();
+      const seen = await follow();
+      await copied('a');
+      await uncopied('bc');
+      const fromEnd = await follow('end');
+      await failOver(ids);
+      expect([seen, fromEnd]).toMatchObject([[...'abc', lost], [lost]]);
+    },
+  );
 
-  it('a reader that does not follow gets one too', async () => {
+  it('fails a non-following reader with `foreign-position`', async () => {
     const { world, stream, uncopied, failOver } = await setUp();
     await uncopied(range(3000).map(String));
     const batches = stream.readBatches();
@@ -71,7 +74,7 @@ describe('after a server has lost records', () => {
     [0, 2],
     [67, 2],
     [1, 67],
-  ])('a consumer reports it and handles the new ones, with %i pages kept and %i lost', async (kept, gone) => {
+  ])('a consumer reports the loss and handles the new records (%i pages kept, %i lost)', async (kept, gone) => {
     const { world, stream, copied, uncopied, failOver } = await setUp();
     const seen: string[] = [];
     stream.consume('g', ({ data }) => void seen.push(data));
@@ -82,7 +85,7 @@ describe('after a server has lost records', () => {
     expect([seen.slice(kept + gone), world.reports]).toMatchObject([fresh, [lost]]);
   });
 
-  it('a consumer that knows no record that is left waits for a seek', async () => {
+  it('a consumer waits for a seek if none of the records it has seen survived', async () => {
     const { world, stream, uncopied, failOver } = await setUp();
     await uncopied('a');
     const seen: string[] = [];
@@ -97,7 +100,7 @@ describe('after a server has lost records', () => {
   });
 });
 
-it.each(['trimmed', 'erased'])('a reader goes on when its last record was %s', async (how) => {
+it.each(['trimmed', 'erased'])('a reader continues when its last record was %s', async (how) => {
   const { world, info, follow, copied } = await setUp(how === 'erased');
   const seen = await follow();
   await copied('ab');

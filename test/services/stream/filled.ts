@@ -2,7 +2,7 @@ import type { ConsumeOptions, StreamEngine } from '../../../src/entries/stream.j
 import { range } from '../jobs/world.js';
 import { World } from './world.js';
 
-/** A stream of numbers, which have keys by their remainder. */
+/** Creates a stream of the numbers below `count`, each keyed by its remainder modulo `keys`. */
 export async function filled(count: number, keys: number, partitions = 1) {
   const world = new World();
   const stream = world.open().stream<number>('s', { partitions });
@@ -11,7 +11,7 @@ export async function filled(count: number, keys: number, partitions = 1) {
     world.end(stream.append(range(until - from).map((n) => ({ key: `k${(from + n) % keys}`, data: from + n }))));
   for (let from = 0; from < count; from += 1000) await append(from, Math.min(count, from + 1000));
   const seen: number[] = [];
-  /** A consumer in a process of its own. */
+  /** Starts a consumer in a separate simulated process. */
   const consume = (
     work: (n: number, signal: AbortSignal) => unknown = () => {},
     options: ConsumeOptions = {},

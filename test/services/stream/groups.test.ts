@@ -8,8 +8,8 @@ import { failing, filled } from './filled.js';
 import { infoOf, recordOf } from './samples.js';
 import { overlay, World } from './world.js';
 
-describe('order', () => {
-  it('handles a key in order, and several keys at once', async () => {
+describe('consumer ordering', () => {
+  it("handles each key's records in order, and different keys concurrently", async () => {
     const { world, seen, consume, caughtUp } = await filled(60, 6, 2);
     let [running, most] = [0, 0];
     consume(async (n) => ((most = Math.max(most, ++running)), await world.sleep(100 - n), running--), {
@@ -20,7 +20,7 @@ describe('order', () => {
     for (const key of range(6)) expect(seen.filter((n) => n % 6 === key)).toEqual(range(10).map((n) => 6 * n + key));
   });
 
-  it('gives each group all records', async () => {
+  it('delivers every record to each group', async () => {
     const { world, stream, seen, consume, caughtUp } = await filled(5, 1);
     const other = vi.fn();
     consume();
@@ -29,7 +29,7 @@ describe('order', () => {
     expect([seen, other.mock.calls.length, await world.end(stream.groups())]).toEqual([range(5), 5, ['g', 'other']]);
   });
 
-  it.each([1, 5])('lets %d busy keys starve no other', async (keys) => {
+  it.each([1, 5])('does not let %d busy key(s) starve a rare key', async (keys) => {
     const { world, stream, seen, consume } = await filled(500, keys);
     await world.end(stream.append({ key: 'rare', data: -1 }));
     consume(() => world.sleep(10), { concurrency: 2 });
@@ -37,7 +37,7 @@ describe('order', () => {
     expect(seen.indexOf(-1)).toBe(keys);
   });
 
-  it('handles a backlog in the order of the log with one place', async () => {
+  it('handles a backlog in log order with `concurrency: 1`', async () => {
     const { world, stream, seen, consume, caughtUp } = await filled(0, 1);
     await world.end(stream.append(Array.from('aabacbbad', (key, data) => ({ key, data }))));
     consume(undefined, { concurrency: 1 });
@@ -45,14 +45,14 @@ describe('order', () => {
     expect(seen).toEqual(range(9));
   });
 
-  it('commits only the finished prefix', async () => {
+  it('commits its offset only up to the first unfinished record', async () => {
     const { world, seen, consume, offset } = await filled(10, 10);
     consume((n, signal) => n === 3 && world.sleep(Infinity, signal));
     await world.run(1000);
     expect([seen.length, await offset()]).toEqual([9, 3]);
   });
 
-  it('moves its position over records that are gone', async () => {
+  it('advances its position past erased records', async () => {
     const world = new World();
     const stream = world.open().stream('s', { versioned: true });
     await world.end(stream.append({ key: 'gone', data: 1 }).then(() => stream.erase('gone')));
@@ -61,8 +61,8 @@ describe('order', () => {
   });
 });
 
-describe('failures', () => {
-  it('holds the key of a record that is retried, and no place', async () => {
+describe('consumer failures', () => {
+  it("blocks a record's key during retry backoff, but frees the concurrency slot", async () => {
     const { world, seen, consume, caughtUp } = await filled(6, 2);
     consume(
       failing((n) => n === 0 && world.clock.now() < 5000),
@@ -73,7 +73,7 @@ describe('failures', () => {
     expect(world.reports[1]).toMatchObject({ message: 'a bug', group: 'g', offset: 0, attempt: 2, isDead: false });
   });
 
-  it('keeps a record that fails too often as a dead letter, and goes on with its key', async () => {
+  it('dead-letters a record after `maxAttempts`, and continues with its key', async () => {
     const { world, stream, group, seen, consume, caughtUp } = await filled(0, 1);
     await world.end(
       stream.append([
@@ -102,10 +102,10 @@ describe('failures', () => {
     ]);
   });
 
-  it('gives up at once for a FinalError, and fails an attempt that takes too long', async () => {
+  it('dead-letters at once on a `FinalError`, and counts a timeout as a failed attempt', async () => {
     const { world, group, consume, caughtUp } = await filled(2, 2);
     consume((n) => (n === 0 ? Promise.reject(new FinalError('no')) : never()), { timeoutMs: 50, maxAttempts: 2 });
-    await world.end(world.sleep(2 * 600_000), 2000); // each attempt keeps its key for the default maxStuckMs
+    await world.end(world.sleep(2 * 600_000), 2000); // each attempt blocks its key for the default maxStuckMs
     await caughtUp();
     const letters = await world.end(group.deadLetters());
     expect(letters).toMatchObject([
@@ -114,7 +114,7 @@ describe('failures', () => {
     ]);
   });
 
-  it('does not pass a record whose dead letter cannot be written', async () => {
+  it('does not advance past a record whose dead letter cannot be written', async () => {
     const { world, consume, offset } = await filled(2, 2);
     consume(
       failing((n) => n === 0),
@@ -150,7 +150,7 @@ describe('failures', () => {
     expect(world.reports).toHaveLength(2);
   });
 
-  it('stops a partition that retention has overtaken, until a seek', async () => {
+  it('stops a partition whose unread records were trimmed, until a seek', async () => {
     const { world, stream, group, seen, append, consume, caughtUp } = await filled(2, 1);
     await world.end(group.seek('start').then(() => stream.trim('end')));
     await append(2, 3);
@@ -163,7 +163,7 @@ describe('failures', () => {
     expect([seen, consumer.status().problems]).toEqual([[2], []]);
   });
 
-  it('skips trimmed records if told to, and reports it', async () => {
+  it("skips and reports trimmed records with `whenTrimmed: 'skip'`", async () => {
     const { world, stream, group, seen, append, consume, caughtUp } = await filled(2, 1);
     await world.end(group.seek('start').then(() => stream.trim('end')));
     await append(2, 3);
@@ -172,7 +172,7 @@ describe('failures', () => {
     expect([seen, world.reports]).toMatchObject([[2], [{ code: 'trimmed' }]]);
   });
 
-  it('begins anew on a stream that its server has lost', async () => {
+  it('starts over when the stream is deleted and recreated', async () => {
     const { world, stream, seen, consume, caughtUp } = await filled(2, 1);
     consume();
     await caughtUp();
@@ -182,7 +182,7 @@ describe('failures', () => {
     expect([seen, world.reports]).toMatchObject([[0, 1, 7], [{ code: 'stream-deleted' }]]);
   });
 
-  it('is not confused by a handler that changes the headers', async () => {
+  it('keeps consuming when a handler mutates record headers', async () => {
     const { world, stream, caughtUp } = await filled(0, 1);
     for (const _ of range(2))
       await world.end(stream.append(range(300).map((data) => ({ data, headers: { h: 'x'.repeat(8000) } }))));
@@ -192,7 +192,7 @@ describe('failures', () => {
     await caughtUp();
   });
 
-  it('shows for how long a partition has made no progress', async () => {
+  it('reports in `stalledMs` how long a partition has made no progress', async () => {
     const { world, consume } = await filled(3, 1);
     const consumer = consume((n, signal) => n === 1 && world.sleep(Infinity, signal));
     await world.run(60_000);
@@ -204,7 +204,7 @@ describe('failures', () => {
     expect(partitions[0]!.stalledMs).toBeGreaterThan(59_000);
   });
 
-  it('aborts the signal of each attempt that takes too long, and counts retries and dead letters', async () => {
+  it('aborts the signal of each timed-out attempt, and counts retries and dead letters', async () => {
     const { world, consume, caughtUp } = await filled(1, 1);
     const signals: AbortSignal[] = [];
     const consumer = consume((_, signal) => (signals.push(signal), world.sleep(3000)), {
@@ -218,8 +218,8 @@ describe('failures', () => {
   });
 });
 
-describe('owners', () => {
-  it('repeats nothing when partitions move between live consumers', async () => {
+describe('partition ownership', () => {
+  it('redelivers no records when partitions move between live consumers', async () => {
     const { world, seen, consume, caughtUp } = await filled(400, 20, 4);
     const work = (n: number) => world.sleep(20 + ((n * 37) % 50));
     const first = consume(work, { concurrency: 4 });
@@ -232,7 +232,7 @@ describe('owners', () => {
     expect([...seen].sort((a, b) => a - b)).toEqual(range(400));
   });
 
-  it('stores its position again when the store gives no answer', async () => {
+  it('retries an offset commit when the store does not respond', async () => {
     const { world, consume, offset } = await filled(3, 1);
     let isLost = true;
     const put: typeof world.store.put = (key, text, options) =>
@@ -242,7 +242,7 @@ describe('owners', () => {
     expect([isLost, await offset()]).toEqual([false, 3]);
   });
 
-  it('repeats none of the records that have passed one that waits for its retry', async () => {
+  it('does not redeliver records finished ahead of a retrying record after a handover', async () => {
     const { world, seen, append, consume, offset, caughtUp } = await filled(20, 10);
     for (const more of [20, 30]) {
       const consumer = consume(failing((n) => n === 3));
@@ -256,7 +256,7 @@ describe('owners', () => {
     expect([seen.length, seen.slice(36)]).toEqual([40, [3, 13, 23, 33]]);
   });
 
-  it('hands on what has passed, also from records that it has not read', async () => {
+  it('preserves out-of-order progress across an owner that has not read that far', async () => {
     const { world, seen, consume, caughtUp } = await filled(2000, 1000);
     const bad = failing((n) => n % 1000 === 3);
     const first = consume(bad);
@@ -277,7 +277,7 @@ describe('owners', () => {
   it.each([
     [1000, 0],
     [1001, 0],
-  ])('after %i unfinished records, repeats %i that passed them', async (count, repeated) => {
+  ])('with %i unfinished records at a handover, redelivers %i later finished records', async (count, repeated) => {
     const { world, stream, seen, consume, caughtUp } = await filled(count, 1);
     await world.end(stream.append({ key: 'other', data: -1 }));
     const first = consume(failing((n) => n === 0));
@@ -288,7 +288,7 @@ describe('owners', () => {
     expect(seen).toHaveLength(count + 1 + repeated);
   });
 
-  it('skips no record that has the offset of a lost one that had passed', async () => {
+  it('does not skip a new record that reuses the offset of a lost, already handled record', async () => {
     const { world, seen, consume, caughtUp } = await filled(10, 10);
     const first = consume(failing((n) => n === 0));
     await world.run(500);
@@ -302,7 +302,7 @@ describe('owners', () => {
     expect(seen).toHaveLength(19);
   });
 
-  it('forgets what has passed when it is told to seek', async () => {
+  it('discards out-of-order progress on a seek', async () => {
     const { world, group, seen, consume, caughtUp } = await filled(10, 10);
     const first = consume(failing((n) => n === 0));
     await world.run(500);
@@ -313,7 +313,7 @@ describe('owners', () => {
     expect(seen).toHaveLength(19);
   });
 
-  it('finishes the records that another key has passed before it closes', async () => {
+  it('finishes the records that another key has overtaken before it closes', async () => {
     const { world, stream, consume, offset } = await filled(5, 1);
     await world.end(stream.append({ key: 'quick', data: -1 }));
     const consumer = consume((n) => n >= 0 && world.sleep(100));
@@ -329,7 +329,7 @@ describe('owners', () => {
     expect(seen).toEqual([0]);
   });
 
-  it('lets the event loop turn between handlers that never wait, so that the lease is renewed', async () => {
+  it('yields to the event loop between synchronous handlers, so that the lease is renewed', async () => {
     const { world } = await filled(50, 5);
     let [busyMs, turns] = [0, 0];
     const soon = (callback: () => void) => void setImmediate(() => (turns++, callback()));
@@ -340,7 +340,7 @@ describe('owners', () => {
     expect(seenIn.size).toBe(50);
   });
 
-  it('stops in time, and without a report, when one key is far behind another', async () => {
+  it('closes without a drain timeout when one key is far behind another', async () => {
     const { world, stream, consume } = await filled(900, 1);
     await world.end(stream.append({ key: 'rare', data: -1 }));
     const consumer = consume(() => world.sleep(100), { drainMs: 1000 });
@@ -396,8 +396,8 @@ describe('owners', () => {
   );
 });
 
-describe('operating', () => {
-  it('begins a new group at the end, and keeps that place', async () => {
+describe('consumer group operations', () => {
+  it("starts a new group at the end with `from: 'end'`, and resumes there after a restart", async () => {
     const { world, seen, append, consume, caughtUp } = await filled(3, 1);
     const first = consume(() => {}, { from: 'end' });
     await caughtUp();
@@ -408,7 +408,7 @@ describe('operating', () => {
     expect(seen).toEqual([3]);
   });
 
-  it('begins all partitions at the end that its first consumer saw', async () => {
+  it("starts every partition at the end offset that the group's first consumer saw", async () => {
     const { world, group, seen, append, consume, caughtUp } = await filled(8, 8, 4);
     await world.end(group.pause());
     const first = consume(() => {}, { from: 'end' });
@@ -421,7 +421,7 @@ describe('operating', () => {
     expect(seen.sort((a, b) => a - b)).toEqual(range(16).slice(8));
   });
 
-  it('seeks past a handler that never returns, and has its place again', async () => {
+  it('seeks past a handler that never returns, and frees its concurrency slot', async () => {
     const { world, group, seen, append, consume } = await filled(1, 1);
     let hanging: AbortSignal | undefined;
     consume((n, signal) => n === 0 && ((hanging = signal), never()), { concurrency: 1, drainMs: 500 });
@@ -432,7 +432,7 @@ describe('operating', () => {
     expect([seen, hanging?.aborted, world.reports]).toMatchObject([[1], true, [{ code: 'timeout' }]]);
   });
 
-  it('takes no more after a pause, however far one key is behind another', async () => {
+  it('stops handling records after a pause, even if one key is far behind another', async () => {
     const { world, stream, group, seen, consume } = await filled(900, 1);
     await world.end(stream.append({ key: 'rare', data: -1 }));
     consume(() => world.sleep(100), { drainMs: 1000 });
@@ -444,7 +444,7 @@ describe('operating', () => {
     expect([seen.length, world.reports]).toEqual([length, []]);
   });
 
-  it('seeks once when the answer is lost', async () => {
+  it('applies a seek only once when its response is lost', async () => {
     const { world, seen, consume, caughtUp } = await filled(1, 1);
     consume();
     await caughtUp();
@@ -460,7 +460,7 @@ describe('operating', () => {
     expect([seen, seek.mock.calls.length]).toEqual([[0, 0], 2]);
   });
 
-  it('pauses all consumers, also later ones, and shows the lag', async () => {
+  it('pauses current and future consumers, and reports the lag', async () => {
     const { world, group, seen, append, consume, caughtUp } = await filled(0, 4, 2);
     consume();
     await world.end(group.pause());
@@ -474,7 +474,7 @@ describe('operating', () => {
     expect(seen).toHaveLength(8);
   });
 
-  it('replays from a position while it runs', async () => {
+  it('replays records when a running group seeks to an earlier position', async () => {
     const { world, group, seen, append, consume, caughtUp } = await filled(0, 1);
     const { position } = await append(0, 2);
     await append(2, 4);
@@ -485,7 +485,7 @@ describe('operating', () => {
     expect(seen).toEqual([0, 1, 2, 3, 2, 3]);
   });
 
-  it('lets a writer wait for its own record, for a limited time', async () => {
+  it('`waitFor` resolves once the group has handled a position, or times out', async () => {
     const { world, group, seen, append, consume } = await filled(0, 1);
     const { position } = await append(0, 1);
     await expect(world.end(group.waitFor(position), 1000)).rejects.toMatchObject({
@@ -523,11 +523,11 @@ describe('operating', () => {
     expect(() => stream.consume('g', () => {}, options as never)).toThrow(Object.keys(options)[0]);
   });
 
-  it('refuses a table without a database', () => {
+  it('rejects the `table` option without `database`', () => {
     expect(() => resolveConsumerRules({ table: 'positions' }, 'id')).toThrow('database');
   });
 
-  it('does not cut a first pause that is above the default of the longest', () => {
+  it('raises the default `maxBackoffMs` to a larger `backoffMs`', () => {
     expect(resolveConsumerRules({ backoffMs: 90_000 }, 'id').maxBackoffMs).toBe(90_000);
   });
 
@@ -540,7 +540,7 @@ describe('operating', () => {
     ).toThrow('1 to 48');
   });
 
-  it('drains when it is disposed of', async () => {
+  it('drains running handlers on `Symbol.asyncDispose`', async () => {
     const { world, seen, consume } = await filled(1, 1);
     const consumer = consume(() => world.sleep(500));
     await world.end(world.sleep(200));
@@ -550,7 +550,7 @@ describe('operating', () => {
     expect(seen).toEqual([0]);
   });
 
-  it('is not disturbed by the pause of a group whose name begins with its own', async () => {
+  it('ignores the pause of another group whose name has the same prefix', async () => {
     const { world, stream, consume } = await filled(1, 1);
     consume(
       failing(() => true),
@@ -562,13 +562,13 @@ describe('operating', () => {
     expect(world.reports).toHaveLength(1);
   });
 
-  it('obeys a resume that overtakes the answer that it is paused', async () => {
+  it('honours a resume that arrives before a stale "paused" response', async () => {
     const { world, group, seen, consume } = await filled(1, 1);
     await world.end(group.pause());
     let reads = 0;
     const get: typeof world.store.get = async (key, options) => {
       const entry = await world.store.get(key, options);
-      // The first read is that of the join.
+      // The first read happens during the join.
       if (key.endsWith('/groups/g') && ++reads === 2) await group.resume().then(() => world.sleep(50));
       return entry;
     };
@@ -577,7 +577,7 @@ describe('operating', () => {
     expect(seen).toEqual([0]);
   });
 
-  it('does not show an earlier seek for a position that has seen a later one', async () => {
+  it('ignores a stale seek when the stored position reflects a newer seek', async () => {
     const { world, stream, group, consume, caughtUp } = await filled(3, 1);
     const { id } = await world.end(stream.status());
     await world.end(group.seek('start'));
@@ -593,7 +593,7 @@ describe('operating', () => {
     }
   });
 
-  it('stores the positions of busy groups at the same moments', async () => {
+  it("aligns a busy group's offset commits to 100 ms boundaries", async () => {
     const { world, consume, caughtUp } = await filled(60, 1);
     const times: number[] = [];
     const put: typeof world.store.put = (key, text, options) => {
@@ -606,13 +606,13 @@ describe('operating', () => {
     expect(times.slice(-3).map((time) => time % 100)).toEqual([0, 0, 0]);
   });
 
-  it('does not take a damaged position for none', async () => {
+  it('reports a corrupt position as `state-damaged` instead of treating it as missing', async () => {
     const { world, stream, offset } = await filled(1, 1);
     await world.store.put(`stream/${(await world.end(stream.status())).id}/positions/g/0`, '{');
     await expect(offset()).rejects.toMatchObject({ code: 'state-damaged' });
   });
 
-  it('reports an engine that was closed, and closes too', async () => {
+  it('reports the error and closes the consumer when its engine is closed', async () => {
     const { world, consume } = await filled(0, 1);
     const consumer = consume(undefined, {}, { open: () => Promise.reject(new ClosedError('the engine')) });
     await world.run();
@@ -621,7 +621,7 @@ describe('operating', () => {
 });
 
 describe('dead letters', () => {
-  /** Three that another program has written. */
+  /** Writes three dead letters directly, as a third-party producer would. */
   async function withLetters(data = '1') {
     const all = await filled(0, 1);
     const { world } = all;
@@ -631,24 +631,24 @@ describe('dead letters', () => {
     return { ...all, dead };
   }
 
-  it('count as none before the first, and looking creates no stream', async () => {
+  it('`dropDead` and `replayDead` return 0 without creating a dead-letter stream', async () => {
     const { world, group, consume } = await filled(0, 1);
     expect([await world.end(group.dropDead()), await world.end(consume().replayDead())]).toEqual([0, 0]);
     expect(await world.engine.list()).toHaveLength(1);
   });
 
-  it('show data that is not JSON as text', async () => {
+  it("lists a dead letter's data as a string if it is not valid JSON", async () => {
     const { world, group } = await withLetters('{');
     expect(await world.end(group.deadLetters({ limit: 1 }))).toMatchObject([{ id: 'a', data: '{' }]);
   });
 
-  it('begin after those that retention has removed', async () => {
+  it('omits dead letters that retention has removed', async () => {
     const { world, group, dead } = await withLetters();
     await world.engine.trim(dead, 0, 1);
     expect(await world.end(group.deadLetters())).toMatchObject([{ id: 'b' }, { id: 'c' }]);
   });
 
-  it('are listed up to about 1 MiB', async () => {
+  it('lists at most about 1 MiB of dead letters', async () => {
     const { world, group } = await withLetters(JSON.stringify('x'.repeat(530_000)));
     expect((await world.end(group.deadLetters())).length).toBe(2);
   });
@@ -658,11 +658,14 @@ describe('dead letters', () => {
     ['drop', false],
     ['replay', true],
     ['replay', false],
-  ])('are gone after a %s, and trimmed if the engine can (%s)', async (how, administers) => {
-    const { world, group, dead, consume } = await withLetters();
-    const consumer = consume(undefined, {}, { caps: { ...world.engine.caps, administers } });
-    expect(await world.end(how === 'drop' ? consumer.group.dropDead() : consumer.replayDead())).toBe(3);
-    expect(await world.end(group.deadLetters())).toEqual([]);
-    expect(await world.engine.bounds(dead)).toMatchObject([{ start: administers ? 3 : 0 }]);
-  });
+  ])(
+    'removes dead letters after a %s, and trims them if the engine can (administers: %s)',
+    async (how, administers) => {
+      const { world, group, dead, consume } = await withLetters();
+      const consumer = consume(undefined, {}, { caps: { ...world.engine.caps, administers } });
+      expect(await world.end(how === 'drop' ? consumer.group.dropDead() : consumer.replayDead())).toBe(3);
+      expect(await world.end(group.deadLetters())).toEqual([]);
+      expect(await world.engine.bounds(dead)).toMatchObject([{ start: administers ? 3 : 0 }]);
+    },
+  );
 });

@@ -6,7 +6,7 @@ import { handleInTransactions } from '../../../src/services/stream/groups/in-tra
 import { infoOf } from './samples.js';
 import type { StoredOffset } from '../../../src/services/stream/groups/position-table.js';
 
-/** A page with the offsets 3, 5 and 8 that ends at 11, and a database that notes what each transaction commits. */
+/** Mocks a page with offsets 3, 5 and 8 that ends at 11, and a database that records the writes of each commit. */
 function open(death: string | null = null, offsets = [3, 5, 8]) {
   const clock = new VirtualClock();
   const releasing = new AbortController();
@@ -54,7 +54,7 @@ function open(death: string | null = null, offsets = [3, 5, 8]) {
     write: async (_query: unknown, _claim: unknown, { offset, death }: StoredOffset) =>
       written.push(`${death === null ? 'to' : 'dying'} ${offset}`),
     database: {
-      retryConflicts: async () => [], // no rows of repeats
+      retryConflicts: async () => [], // no replay guard rows
       async transaction(work: () => Promise<void>) {
         written = [];
         await work();
@@ -76,24 +76,24 @@ it('a transaction that runs out of time stores the position of the first unhandl
   expect(run.handling.counts.handled).toBe(3);
 });
 
-it('a release commits the current record and starts no other', async () => {
+it('releasing a partition commits the current record and starts no other', async () => {
   const { releasing, handler, end } = open();
   handler.mockImplementation(() => releasing.abort());
   expect(await end()).toEqual(['3 to 5']);
 });
 
-it('nothing is committed or blamed once the partition is lost', async () => {
+it('commits nothing and counts no failure once the partition is lost', async () => {
   const { lost, handler, judge, end } = open(null, [3]);
   handler.mockImplementationOnce(() => lost.abort());
   expect(await end()).toEqual([]);
   expect(judge).not.toHaveBeenCalled();
 });
 
-it('a page without records moves the position', async () => {
+it('an empty page still advances the position', async () => {
   expect(await open(null, []).end()).toEqual(['to 11']);
 });
 
-it('a dead letter that the last owner began is finished without the handler', async () => {
+it("completes the previous owner's unfinished dead letter without calling the handler", async () => {
   expect(await open('1').end()).toEqual(['dying 3', 'dead 3', 'to 5', '5 8 to 11']);
 });
 
@@ -105,7 +105,7 @@ it('only the record that makes a commit fail becomes a dead letter', async () =>
   expect(await end()).toEqual(['3 to 5', 'dying 5', 'dead 5', 'to 8', '8 to 11']);
 });
 
-it('each record has its own count of attempts', async () => {
+it('counts attempts separately for each record', async () => {
   const { handler, judge, end } = open();
   handler.mockImplementation((offset) => {
     if (offset > 3) throw new Error('failed');
@@ -115,7 +115,7 @@ it('each record has its own count of attempts', async () => {
 });
 
 it.each(['not-held', 'commit-unknown', 'database-unavailable', 'missing-table', 'no-permission'] as const)(
-  'a commit that fails with %s ends the run',
+  'stops processing the partition when a commit fails with %s',
   async (code) => {
     const { commit, end } = open();
     commit.mockImplementationOnce(() => {
@@ -128,7 +128,7 @@ it.each(['not-held', 'commit-unknown', 'database-unavailable', 'missing-table', 
 it.each([
   ['database-unavailable', 0],
   ['missing-table', 1],
-] as const)('a handler that fails because of %s is blamed %i times', async (code, times) => {
+] as const)('a handler error caused by %s counts as %i failed attempt(s)', async (code, times) => {
   const { handler, judge, end } = open();
   handler.mockImplementationOnce(() => {
     throw new Error('wrapped', { cause: new QuorateError(code, 'failed') });
@@ -137,7 +137,7 @@ it.each([
   expect(judge).toHaveBeenCalledTimes(times);
 });
 
-it('a transaction that cannot begin ends the run', async () => {
+it('stops processing the partition when a transaction cannot begin', async () => {
   const { table, end } = open();
   vi.spyOn(table.database, 'transaction').mockRejectedValueOnce(new Error('the pool has ended'));
   expect(await end()).toEqual([]);
@@ -146,7 +146,7 @@ it('a transaction that cannot begin ends the run', async () => {
 it.each([
   ['postgres', 1],
   ['sqlite', Infinity],
-])('a transaction that %s repeats takes one record, and leaves %d batches', async (dialect, limit) => {
+])('a transaction retried on %s handles one record, and leaves the batch limit at %d', async (dialect, limit) => {
   const { table, batching, end } = open();
   vi.spyOn(Object.assign(table.database, { dialect }), 'transaction').mockImplementationOnce((work) =>
     work().then(() => table.database.transaction(work)),
@@ -155,7 +155,7 @@ it.each([
   expect([batching.limit, batching.tryExtend({})]).toEqual([limit, true]);
 });
 
-it('a deadlock is blamed on a record only when there are no batches', async () => {
+it('counts a deadlock against a record only after batching has been disabled', async () => {
   const { handler, report, end } = open();
   handler.mockImplementation((offset) => {
     if (offset === 3) throw Object.assign(new Error('deadlock detected'), { code: '40P01' });
@@ -164,7 +164,7 @@ it('a deadlock is blamed on a record only when there are no batches', async () =
   expect(report.mock.calls).toMatchObject([[{ code: 'conflict' }], [{ code: 'conflict' }]]);
 });
 
-it('a late conflict does not change the limit of batches, which lasts ten minutes', () => {
+it('keeps a lowered batch limit for ten minutes, and ignores a stale conflict', () => {
   const { clock, batching } = open();
   const first = {};
   batching.lower(Infinity);

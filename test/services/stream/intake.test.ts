@@ -6,7 +6,7 @@ import { away, range } from '../jobs/world.js';
 
 const { signal } = new AbortController();
 
-it('a consumer reads eight pages at once, also after reads that failed or were given up', async () => {
+it('allows eight concurrent reads, even after reads have failed or been aborted', async () => {
   const intake = new ReadLimiter(() => true);
   for (const _ of range(3)) {
     const answer = deferred();
@@ -22,7 +22,7 @@ it('a consumer reads eight pages at once, also after reads that failed or were g
   }
 });
 
-it.each([true, false])('a consumer that holds 16 MiB reads on only if it is idle (busy: %s)', async (isBusy) => {
+it.each([true, false])('with 16 MiB buffered, reads more only if the consumer is idle (busy: %s)', async (isBusy) => {
   const intake = new ReadLimiter(() => isBusy);
   const half = 'x'.repeat(2 ** 19);
   const page = [{ id: '', key: null, data: half, headers: { half }, offset: 0, time: 0, version: null }];

@@ -5,8 +5,8 @@ import { RECLAIM_MS } from '../../../../src/services/stream/embedded/service.js'
 import { append, definition, readAll, record, World } from './world.js';
 import { ids, opened, SMALL } from './files-fixtures.js';
 
-describe('a lone member', () => {
-  it('has the records, versions, ids and sizes of each stream and partition from its snapshot', async () => {
+describe('segment files on a single member', () => {
+  it('restores the records, versions, ids and sizes of every partition from a snapshot', async () => {
     await using world = await World.open(['a'], SMALL);
     const { engine } = world.client();
     const places: [StreamInfo, number][] = [];
@@ -45,7 +45,7 @@ describe('a lone member', () => {
     );
   });
 
-  it('reads the records of a key that lie close together in few calls', async () => {
+  it('reads 1,000 adjacent records of a key in fewer than 20 disk reads', async () => {
     await using world = await World.open(['a']);
     const { engine } = world.client();
     const stream = await world.run(engine.open(definition('s', { versioned: true })));
@@ -65,8 +65,8 @@ describe('a lone member', () => {
   });
 });
 
-describe('one of three members', () => {
-  it('fetches a file that was deleted, from a member that needs its vote first', async () => {
+describe('a three-member stream cluster', () => {
+  it("fetches a deleted file from a peer that needs this member's vote first", async () => {
     await using scene = await opened(['a', 'b', 'c']);
     const { world, add, read } = scene;
     await add(0, 20);
@@ -78,7 +78,7 @@ describe('one of three members', () => {
     expect(await read(await world.lead('c'))).toEqual(ids(0, 20));
   });
 
-  it('does without a file that the others have trimmed', async () => {
+  it('recovers without a missing file that the other members have trimmed', async () => {
     await using scene = await opened(['a', 'b', 'c']);
     const { world, engine, stream, add, read } = scene;
     await add(0, 20);
@@ -92,7 +92,7 @@ describe('one of three members', () => {
     expect(await read(await world.lead('c'))).toEqual(ids(15, 20));
   });
 
-  it('wakes a client after the leader has crashed', async () => {
+  it('notifies a watching client of appends after the leader has crashed', async () => {
     await using scene = await opened(['a', 'b', 'c']);
     const { world, engine, stream, add } = scene;
     const woken: unknown[] = [];
@@ -108,7 +108,7 @@ describe('one of three members', () => {
 });
 
 describe('a leader whose disk fails', () => {
-  it('makes way when a read notices that it is full, and another member answers', async () => {
+  it('fails over to another member when a read finds the disk full', async () => {
     await using scene = await opened(['a', 'b', 'c']);
     const { world, add, read } = scene;
     await world.lead('a');
@@ -118,7 +118,7 @@ describe('a leader whose disk fails', () => {
     expect(world.running.get('a')!.member.status().failed?.message).toMatch(/make room on the disk/);
   });
 
-  it("gives a new member, which knows no other yet, a follower's copy of a damaged file", async () => {
+  it("relays a follower's copy of a damaged file to a joining member", async () => {
     await using scene = await opened(['a', 'b', 'c']);
     const { world, add, read } = scene;
     await world.lead('a');

@@ -5,8 +5,8 @@ import { budget } from '../../../support/budget.js';
 import { append, record } from './world.js';
 import { ids, opened } from './files-fixtures.js';
 
-describe('a lone member', () => {
-  it.each([0, 1, 2, 3, 4, 5, 6])('has all after a loss of power at step %d of a snapshot', async (step) => {
+describe('segment files on a single member', () => {
+  it.each([0, 1, 2, 3, 4, 5, 6])('loses no records after a power failure at step %d of a snapshot', async (step) => {
     await using scene = await opened(['a']);
     const { world, add, read } = scene;
     await add(0, 8);
@@ -29,7 +29,7 @@ describe('a lone member', () => {
     expect(await add(19, 21)).toMatchObject({ added: 1, next: 21 });
   });
 
-  it('reads no records at a start, and cuts off what is beyond its snapshot', async () => {
+  it('truncates data beyond the snapshot at startup, without reading any records', async () => {
     await using scene = await opened(['a']);
     const { world, add } = scene;
     await add(0, 18);
@@ -46,7 +46,7 @@ describe('a lone member', () => {
     expect(await volume.contents()).toEqual(before);
   });
 
-  it('deletes trimmed files only after a snapshot, which it takes for that', async () => {
+  it('takes a snapshot before deleting trimmed files', async () => {
     await using scene = await opened(['a']);
     const { world, engine, stream, add, read } = scene;
     await add(0, 20);
@@ -64,7 +64,7 @@ describe('a lone member', () => {
     expect(await world.volume('a').segments()).toEqual([]);
   });
 
-  it('keeps a file that is trimmed while a snapshot with it is being stored', async () => {
+  it('keeps a file that is trimmed while a snapshot that references it is being stored', async () => {
     await using scene = await opened(['a']);
     const { world, engine, stream, add, read } = scene;
     await add(0, 20);
@@ -80,7 +80,7 @@ describe('a lone member', () => {
     expect(await read()).toEqual(ids(17, 20));
   });
 
-  it('never gives a wrong record, whichever byte is damaged', async () => {
+  it('rejects reads with `journal-corrupt`, whichever byte of a record is damaged', async () => {
     await using scene = await opened(['a'], { versioned: true });
     const { world, stream, add } = scene;
     await add(0, 1);
@@ -100,7 +100,7 @@ describe('a lone member', () => {
     await expect(world.run(engine.read(stream, 0, 0))).rejects.toMatchObject(error);
   });
 
-  it('does not start without any of its files', async () => {
+  it('refuses to start when all its segment files are missing', async () => {
     await using scene = await opened(['a']);
     const { world, add } = scene;
     await add(0, 20);
@@ -113,7 +113,7 @@ describe('a lone member', () => {
     await expect(world.start('a')).rejects.toMatchObject({ code: 'journal-missing-file', message });
   });
 
-  it('stops when its disk is full, and has all once there is room', async () => {
+  it('stops when the disk is full, and has every record after a restart with free space', async () => {
     await using scene = await opened(['a']);
     const { world, engine, stream, add, read } = scene;
     await add(0, 5);
@@ -128,7 +128,7 @@ describe('a lone member', () => {
     expect(await read()).toEqual(ids(0, 6));
   });
 
-  it('erases the bytes of a key, also if it crashes before they are synced', async () => {
+  it("erases a key's bytes from disk, even after a crash before the sync", async () => {
     await using scene = await opened(['a'], { versioned: true });
     const { world, engine, stream, add, read } = scene;
     await add(0, 9, 'secret');
@@ -143,8 +143,8 @@ describe('a lone member', () => {
   });
 });
 
-describe('one of three members', () => {
-  /** The member c was away while the others wrote, erased and took a snapshot. */
+describe('a stream cluster with several members', () => {
+  /** Opens a cluster in which c was down while the others appended, erased a key and took a snapshot. */
   async function behind() {
     const scene = await opened(['a', 'b', 'c'], { versioned: true });
     const { world, engine, stream, add } = scene;
@@ -160,7 +160,7 @@ describe('one of three members', () => {
   }
 
   it.each(budget([5], [1, 3, 5, 8, 12, Infinity]))(
-    'fetches what it lacks, with a loss of power after %d writes',
+    'a lagging member catches up despite a power failure after %d writes',
     async (most) => {
       await using scene = await behind();
       const { world, read } = scene;
@@ -178,7 +178,7 @@ describe('one of three members', () => {
     },
   );
 
-  it('joins while others append, and votes only once it has the files, however long that takes', async () => {
+  it('a joining member becomes a voter only after it has fetched all files', async () => {
     await using scene = await opened(['a']);
     const { world, add, read } = scene;
     await add(0, 40);
@@ -198,7 +198,7 @@ describe('one of three members', () => {
     expect(await read(await world.lead('new'))).toEqual(ids(0, 50));
   });
 
-  it('takes no damaged bytes from another', async () => {
+  it('a lagging member does not copy damaged bytes from a peer', async () => {
     await using scene = await behind();
     const { world, read } = scene;
     const names = (await world.volume('a').segments()).filter((name) => name.split('-')[2]!.length > 11);
@@ -208,7 +208,7 @@ describe('one of three members', () => {
     expect(await read(await world.lead('c'))).toEqual(ids(7, 30));
   });
 
-  it('gives no outdated end as a leader that is cut off', async () => {
+  it('a partitioned leader does not return stale bounds', async () => {
     await using scene = await opened(['a', 'b', 'c']);
     const { world, stream } = scene;
     const former = await world.lead('a');

@@ -3,7 +3,7 @@ import { MAX_RECENT_IDS, RecentRecordIds } from '../../../../src/services/stream
 import { digest } from './limits-fixtures.js';
 import { append, definition, record, World } from './world.js';
 
-it('knows an id until so many others have come, and not much longer', () => {
+it('remembers the last `MAX_RECENT_IDS` record ids and evicts older ones', () => {
   const known = new RecentRecordIds();
   const most = 1.25 * MAX_RECENT_IDS;
   for (let n = 0; n <= most; n++) known.add(digest(n), 0, 0);
@@ -11,15 +11,15 @@ it('knows an id until so many others have come, and not much longer', () => {
   expect(known.versionOf(digest(most - MAX_RECENT_IDS - 1))).toBeUndefined();
 });
 
-describe('a member', () => {
-  it('has 1,000 streams at most', async () => {
+describe('an embedded stream member', () => {
+  it('rejects a new stream with `stream-full` once 1,000 exist', async () => {
     await using world = await World.open(['a']);
     const { engine } = world.running.get('a')!;
     await world.run(Promise.all(Array.from({ length: 1000 }, (_, n) => engine.open(definition(`s${n}`)))));
     await expect(world.run(engine.open(definition('more')))).rejects.toMatchObject({ code: 'stream-full' });
   });
 
-  it('reads a page of a long key without walking through all of it', async () => {
+  it("reads one page of a key's long history without scanning all of it", async () => {
     await using world = await World.open(['a']);
     const { engine } = world.running.get('a')!;
     const stream = await world.run(engine.open(definition('s', { versioned: true })));

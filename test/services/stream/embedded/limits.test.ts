@@ -6,7 +6,7 @@ import { KeyIndex, RecentRecordIds } from '../../../../src/services/stream/embed
 import { append, definition, record, World } from './world.js';
 import { digest } from './limits-fixtures.js';
 
-it('knows an id for two minutes', () => {
+it('remembers a record id for the two-minute deduplication window', () => {
   const known = new RecentRecordIds();
   known.add(digest(1), 7, 0);
   known.expire(DEDUPE_WINDOW_MS);
@@ -15,7 +15,7 @@ it('knows an id for two minutes', () => {
   expect(known.versionOf(digest(1))).toBeUndefined();
 });
 
-it('knows each id of the last two minutes while others keep coming, also from what it has saved', () => {
+it('remembers all ids of the last two minutes across saves and reloads', () => {
   let known = new RecentRecordIds();
   for (let n = 0; n < 40; n++) {
     known = new RecentRecordIds(known.save());
@@ -25,7 +25,7 @@ it('knows each id of the last two minutes while others keep coming, also from wh
   }
 });
 
-it('keeps positions beyond 4 GiB, and saves keys as they were at that moment', () => {
+it('`KeyIndex` saves a point-in-time copy, including positions beyond 4 GiB', () => {
   const keys = new KeyIndex();
   const positionOf = (version: number) => version * (2 ** 31 + 7);
   for (let version = 1; version <= 515; version++) keys.extend([1, 2, 3], positionOf(version), 3);
@@ -41,7 +41,7 @@ it('keeps positions beyond 4 GiB, and saves keys as they were at that moment', (
   expect([saved.get([1, 2, 4]).version, saved.get([1, 4, 3]).version]).toEqual([0, 0]);
 });
 
-it('refuses a new key beyond maxKeys, also after a restart, until a stream is deleted', async () => {
+it('rejects keys beyond `maxKeys`, even after a restart, until a stream is deleted', async () => {
   await using world = await World.open(['a'], { maxKeys: 2 });
   const { engine } = world.client();
   const open = (name: string) => world.run(engine.open(definition(name, { versioned: true })));
@@ -67,7 +67,7 @@ it.each([
   { $stream: 'append', appends: [0, -1, 2], records },
   { $stream: 'append', appends: [0, -1, 1], records: records.subarray(0, -1) },
   { $stream: 'append', appends: [0, -1, 1], records: records.map((byte, at) => (at === 20 ? byte + 1 : byte)) },
-])('keeps a malformed request out of the log: %#', (request) => {
+])('`parseRequest` rejects a malformed request (case %#)', (request) => {
   expect(() => parseRequest({ name: 's', id: 's', ...request })).toThrow(
     expect.objectContaining({ code: 'malformed' }),
   );

@@ -9,15 +9,15 @@ import { bareMember, LAYOUT } from './bare-member.js';
 
 const FILE = '1-0-0.records';
 
-describe('erasing', () => {
-  it('removes each key of one batch of commands', async () => {
+describe('erasing a key', () => {
+  it('erases every key when several erase commands are applied in one batch', async () => {
     const { engine, info, stamp, apply, append } = await bareMember({ versioned: true });
     for (const key of 'abcabc') await append(0, key);
     await apply(...['a', 'c'].map((key) => encodeStored({ $stream: 'erase', ...info, ...stamp, partition: 0, key })));
     expect((await engine.read(info, 0, 0)).records.map(({ key }) => key)).toEqual(['b', 'b']);
   });
 
-  it('reports a damaged file, and goes on', async () => {
+  it('succeeds despite a damaged file, and reports the damage', async () => {
     const { engine, info, files, append, report } = await bareMember({ versioned: true });
     await append(0);
     vi.spyOn(files, 'read').mockResolvedValue(new Uint8Array(3));
@@ -32,30 +32,30 @@ describe('erasing', () => {
     await expect(engine.erase(info, 0, 'k')).rejects.toThrow('a bad disk');
   });
 
-  it('counts a key without records towards maxKeys, once', async () => {
+  it('counts an erased key without records once towards `maxKeys`', async () => {
     const { engine, info } = await bareMember({ versioned: true });
     for (const key of 'aabcc') await engine.erase(info, 0, key);
     await expect(engine.erase(info, 0, 'd')).rejects.toMatchObject({ code: 'stream-full' });
   });
 });
 
-describe('a request for a piece of a file', () => {
+describe('serveChunk', () => {
   const request = { index: 2, name: FILE, position: 0, length: 10, relay: 0 };
 
-  it('is refused until the member has reached its index', async () => {
+  it('rejects a request until the member has applied the requested index', async () => {
     const { machine, append } = await bareMember();
     await expect(machine.serveChunk(request)).rejects.toMatchObject({ code: 'unavailable' });
     await append(0);
     expect(await machine.serveChunk(request)).toHaveLength(10);
   });
 
-  it('is relayed to each other member in turn, and no further', async () => {
+  it('relays a request to each other member in turn, for one hop only', async () => {
     const { machine, sources } = await bareMember();
     for (const relay of [1, 2, 3]) await machine.serveChunk({ ...request, relay });
     expect(sources.ask.mock.calls).toEqual(['c', 'b', 'c'].map((member) => [member, request]));
   });
 
-  it('tells a dropped file from a missing one', async () => {
+  it('returns `null` for a dropped file, and no bytes for a missing file', async () => {
     const { machine, engine, info, files, append } = await bareMember();
     await append(0);
     await append(0);
@@ -67,7 +67,7 @@ describe('a request for a piece of a file', () => {
   });
 });
 
-it('keeps the times of records in order when the clock of the leader goes back', async () => {
+it("keeps record times monotonic when the leader's clock moves backwards", async () => {
   const { engine, info, stamp, append } = await bareMember();
   for (const time of [50, 20, 70]) {
     stamp.time = time;
@@ -76,7 +76,7 @@ it('keeps the times of records in order when the clock of the leader goes back',
   expect((await engine.read(info, 0, 0)).records.map(({ time }) => time)).toEqual([50, 50, 70]);
 });
 
-it('reads each partition across the gaps of two restores', async () => {
+it('reads each partition across the offset gaps left by two restores', async () => {
   const { engine, info, machine, append } = await bareMember();
   for (const to of [10, 20]) {
     for (const partition of [0, 1, 1]) await append(partition);
@@ -87,7 +87,7 @@ it('reads each partition across the gaps of two restores', async () => {
   expect(pages.map(({ records }) => records.map(({ offset }) => offset))).toEqual([[0, 10], [0, 1, 10, 11], [20]]);
 });
 
-it('ignores a trim that a later one has overtaken', async () => {
+it('ignores a stale trim that is applied after a newer trim', async () => {
   const { engine, info, node, apply, append } = await bareMember();
   for (const key of 'abc') await append(0, key);
   await engine.trim(info, 0, 1);
@@ -97,18 +97,18 @@ it('ignores a trim that a later one has overtaken', async () => {
   expect((await engine.bounds(info))[0]).toMatchObject({ start: 2, end: 3 });
 });
 
-it('keeps files small when maxBytes is, so that retention frees room', async () => {
+it('uses small segments when `maxBytes` is small, so that retention can free space', async () => {
   const { machine, append } = await bareMember({ maxBytes: 3 * 4 * 70_000 });
   for (const key of 'abcde') await append(0, key, '1'.repeat(36_000));
   expect(machine.state.segments().size).toBe(3);
 });
 
-it('refuses a partition beyond the last', async () => {
+it('rejects an append to a partition that does not exist', async () => {
   const { append } = await bareMember();
   await expect(append(3)).rejects.toMatchObject({ code: 'invalid-option' });
 });
 
-it('refuses a new stream beyond the limit, and still changes the others', async () => {
+it('rejects a new stream at `MAX_STREAMS`, but still updates existing streams', async () => {
   const {
     engine,
     info,
@@ -120,7 +120,7 @@ it('refuses a new stream beyond the limit, and still changes the others', async 
   expect(await engine.open({ ...LAYOUT, maxBytes: 9 })).toMatchObject({ maxBytes: 9 });
 });
 
-it('takes its note of the last sync back when it starts from an older snapshot', async () => {
+it('lowers the synced index when it restores an older snapshot', async () => {
   const { machine, files, append } = await bareMember();
   await append(0);
   const chunks = await toArray(machine.snapshot());
@@ -129,7 +129,7 @@ it('takes its note of the last sync back when it starts from an older snapshot',
   expect(await new Disk(files).readSyncedIndex()).toBe(2);
 });
 
-it('keeps a file that is dropped during a snapshot until the next one is stored', async () => {
+it('keeps a file dropped during a snapshot until the next snapshot is stored', async () => {
   const { machine, engine, info, files, append } = await bareMember();
   await append(0);
   await toArray(machine.snapshot());
@@ -141,7 +141,7 @@ it('keeps a file that is dropped during a snapshot until the next one is stored'
   expect((await files.list()).has(FILE)).toBe(false);
 });
 
-it('erases the keys that were erased while it was away, also when it lacks no record', async () => {
+it('applies missed erasures when it installs a snapshot, even if no records are missing', async () => {
   const [ahead, behind] = [await bareMember({ versioned: true }), await bareMember({ versioned: true })];
   const text = async () => new TextDecoder().decode(await behind.files.read(FILE, 0, Infinity));
   for (const { append } of [ahead, behind]) await append(0, 'k', '"secret"');
@@ -153,7 +153,7 @@ it('erases the keys that were erased while it was away, also when it lacks no re
   expect(await text()).not.toContain('secret');
 });
 
-it('fetches a file again at a start, if it has its size but was not synced', async () => {
+it('refetches an unsynced file at startup, even if its size is correct', async () => {
   const [other, { machine, files, sources, append }] = [await bareMember(), await bareMember()];
   await Promise.all([other.append(0), append(0)]);
   const chunks = await toArray(machine.snapshot());

@@ -2,7 +2,7 @@ import type { Mutant } from '../../../support/mutants.js';
 
 const suite = 'test/services/stream/embedded/files.test.ts';
 
-/** Bugs by which the embedded engine loses records in a crash, gives wrong ones, or keeps erased ones. */
+/** Mutants that make the embedded engine lose records in a crash, return wrong records, or keep erased records. */
 export const embeddedStreamMutants: readonly Mutant[] = [
   {
     name: 'encrypts two appends of a command with the same nonces',
@@ -26,7 +26,7 @@ export const embeddedStreamMutants: readonly Mutant[] = [
     replace: 'this.#files.sync([])',
   },
   {
-    name: 'deletes a file that the last snapshot has',
+    name: 'deletes a file that the last snapshot references',
     suite: 'test/services/stream/embedded/machine.test.ts',
     file: 'services/stream/embedded/machine.ts',
     find: 'dropped.splice(0, this.#deletableCount)',
@@ -40,21 +40,21 @@ export const embeddedStreamMutants: readonly Mutant[] = [
     replace: 'to',
   },
   {
-    name: 'keeps records that were erased while it was away',
+    name: 'keeps records that were erased while the member was down',
     suite: 'test/services/stream/embedded/machine.test.ts',
     file: 'services/stream/embedded/machine.ts',
     find: 'erasedAfter(this.#erasedUpTo)',
     replace: 'erasedAfter(index)',
   },
   {
-    name: 'gives a record whose body is damaged',
+    name: 'returns a record whose body is damaged',
     suite,
     file: 'services/stream/embedded/read.ts',
     find: 'frame.offset !== next || !frame.hasValidBody()',
     replace: 'frame.offset !== next',
   },
   {
-    name: 'leaves erased records that lay behind damage',
+    name: 'does not finish an erasure that file damage interrupted',
     suite: 'test/services/stream/embedded/repairs.test.ts',
     file: 'services/stream/embedded/repairs.ts',
     find: 'await this.#reapplyRemovals(changed);',
@@ -68,7 +68,7 @@ export const embeddedStreamMutants: readonly Mutant[] = [
     replace: 'false &&',
   },
   {
-    name: 'verifies only the heads of records',
+    name: 'verifies only record headers',
     suite: 'test/services/stream/embedded/repairs.test.ts',
     file: 'io/driver/record-files.ts',
     find: 'hasValidChecksum(bytes, body, end, BODY_SEED)',

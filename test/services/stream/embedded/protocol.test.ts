@@ -18,11 +18,11 @@ it.each([
   [0, NaN, 1],
   [0, -1, 0, 0, -1, 1],
   [0, -1, 0.5, 0, -1, 0.5],
-])('refuses an append to partition %d that expects %d and has %d records', (...appends) => {
+])('rejects a malformed append (partition %d, expected version %d, %d records)', (...appends) => {
   const records = encodeRecords([recordOf('1')]);
   expect(() => parseRequest({ $stream: 'append', ...LAYOUT, appends, records })).toThrow('count is wrong');
 });
 
-it.each([0, 1])('refuses stored data whose byte %i is of another format', (at) => {
+it.each([0, 1])('rejects stored data with an unknown format marker at byte %i', (at) => {
   expect(() => decodeStored(encodeStored({}).fill(9, at, at + 1))).toThrow('format 1');
 });

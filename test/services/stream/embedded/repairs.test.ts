@@ -16,7 +16,7 @@ async function flip(files: SegmentFiles, name: string, at: number): Promise<void
   await files.write(name, at, Uint8Array.of((await files.read(name, at, 1))[0]! ^ 1));
 }
 
-/** A running member with nine records of one size, at the times 0, 10, 20 and so on. The others have no copy at first. */
+/** Starts a member with nine equal-sized records at times 0, 10, 20 and so on. Its peers initially have no copy. */
 async function filled(definition: Partial<StreamDefinition> = {}) {
   const member = await bareMember(definition);
   const { machine, files, sources, stamp, engine, info } = member;
@@ -33,26 +33,29 @@ async function filled(definition: Partial<StreamDefinition> = {}) {
   return { ...member, good, size, offer, damage, page };
 }
 
-describe('damage of which no member has a copy', () => {
-  it.each([HEAD, BODY])('at byte %d of records fails only their reads, which name the next offset', async (at) => {
-    const { damage, page, report } = await filled();
-    for (const offset of [2, 3, 6, 8]) await damage(offset, at);
-    expect([await page(0), await page(4), await page(5), await page(7)]).toEqual([[0, 1], [4, 5], [5], [7]]);
-    for (const [from, next] of Object.entries({ 2: 4, 3: 4, 6: 7, 8: 9 })) {
-      const message = expect.stringMatching(`member a.*${FILE}.*offset ${next}$`) as string;
-      await expect(page(Number(from))).rejects.toMatchObject({ code: 'journal-corrupt', message });
-    }
-    expect(report).toHaveBeenCalledOnce();
-  });
+describe('file damage with no intact copy on any member', () => {
+  it.each([HEAD, BODY])(
+    'fails reads only of records damaged at byte %d, and names the next good offset',
+    async (at) => {
+      const { damage, page, report } = await filled();
+      for (const offset of [2, 3, 6, 8]) await damage(offset, at);
+      expect([await page(0), await page(4), await page(5), await page(7)]).toEqual([[0, 1], [4, 5], [5], [7]]);
+      for (const [from, next] of Object.entries({ 2: 4, 3: 4, 6: 7, 8: 9 })) {
+        const message = expect.stringMatching(`member a.*${FILE}.*offset ${next}$`) as string;
+        await expect(page(Number(from))).rejects.toMatchObject({ code: 'journal-corrupt', message });
+      }
+      expect(report).toHaveBeenCalledOnce();
+    },
+  );
 
-  it('fails a search by time that may end in it', async () => {
+  it('fails a search by time whose result may lie in the damaged range', async () => {
     const { damage, engine, info } = await filled();
     await damage(3, HEAD);
     await expect(engine.offsetAt(info, 0, 25)).rejects.toMatchObject({ code: 'journal-corrupt' });
     expect(await engine.offsetAt(info, 0, 45)).toBe(5);
   });
 
-  it('is a problem until it is trimmed, and is reported as lost once', async () => {
+  it('reports the loss once, and lists it as a problem until it is trimmed', async () => {
     const { damage, engine, info, machine, clock, report, size } = await filled();
     const { bytes } = (await engine.bounds(info))[0]!;
     await damage(3, HEAD);
@@ -65,7 +68,7 @@ describe('damage of which no member has a copy', () => {
     expect((await engine.bounds(info))[0]).toMatchObject({ start: 4, bytes: (bytes! / 9) * 5 });
   });
 
-  it('delays retention only until the limit has passed it', async () => {
+  it('delays retention only until the age limit has passed the damaged record', async () => {
     const { damage, engine, info, stamp } = await filled({ maxAgeMs: 100 });
     await damage(3, HEAD);
     for (const [time, start] of [
@@ -78,7 +81,7 @@ describe('damage of which no member has a copy', () => {
     }
   });
 
-  it('is temporary while a member does not answer', async () => {
+  it('rejects reads with `unavailable` while a peer does not respond', async () => {
     const { damage, service, info, sources } = await filled();
     await damage(0, BODY);
     sources.ask.mockRejectedValueOnce(away());
@@ -87,7 +90,7 @@ describe('damage of which no member has a copy', () => {
     });
   });
 
-  it('is not reported as lost while a member that may have a copy is away', async () => {
+  it('does not report data loss while a peer that may have a copy is unavailable', async () => {
     const { damage, sources, clock, report, offer } = await filled();
     await damage(0, BODY);
     sources.ask.mockRejectedValue(away());
@@ -98,7 +101,7 @@ describe('damage of which no member has a copy', () => {
     expect(report.mock.lastCall).toMatchObject([{ code: 'journal-missing-file' }]);
   });
 
-  it('shows in the status of the cluster when only a follower has met it', async () => {
+  it('shows the damage in the cluster status even if only a follower has found it', async () => {
     await using scene = await opened(['a', 'b', 'c']);
     const { world, add } = scene;
     await world.lead('a');
@@ -113,7 +116,7 @@ describe('damage of which no member has a copy', () => {
     expect((await world.run(member.clusterStatus())).problems).toMatchObject([{ reason: 'journal-corrupt' }]);
   });
 
-  it.each([[['a']], [['a', 'b', 'c']]])('lets the members %j start, append and take a new member', async (members) => {
+  it.each([[['a']], [['a', 'b', 'c']]])('still lets members %j start, append and add a new member', async (members) => {
     await using scene = await opened(members);
     const { world, engine, stream, add, read } = scene;
     await add(0, 20);
@@ -133,7 +136,7 @@ describe('damage of which no member has a copy', () => {
   });
 });
 
-describe('a repair', () => {
+describe('repairing a segment file', () => {
   it('fetches only the damaged records, while the read waits', async () => {
     const { damage, offer, good, page, sources, size } = await filled();
     for (const offset of [0, 4, 8]) await damage(offset, HEAD);
@@ -144,7 +147,7 @@ describe('a repair', () => {
     );
   });
 
-  it('makes a whole file of two damaged copies', async () => {
+  it('rebuilds an intact file from two damaged copies', async () => {
     const { files, good, page, sources, size } = await filled();
     await files.remove(FILE);
     sources.ask.mockImplementation(async (member, { position, length }) => {
@@ -158,14 +161,14 @@ describe('a repair', () => {
     expect(await files.read(FILE, 0, Infinity)).toEqual(good);
   });
 
-  it('takes a bad sector for damage', async () => {
+  it('treats an EIO read error as repairable damage', async () => {
     const { files, offer, good, page } = await filled();
     offer(good);
     vi.spyOn(files, 'read').mockRejectedValueOnce({ code: 'EIO' }).mockRejectedValueOnce({ code: 'EIO' });
     expect(await page(0)).toHaveLength(9);
   });
 
-  it('finishes an erasure that the damage stopped', async () => {
+  it('finishes an erasure that the damage interrupted', async () => {
     const { damage, offer, good, engine, info, files, machine } = await filled({ versioned: true });
     await damage(4, HEAD);
     await engine.erase(info, 0, 'k');
@@ -174,7 +177,7 @@ describe('a repair', () => {
     expect(Buffer.from(await files.read(FILE, 0, Infinity)).includes('secret')).toBe(false);
   });
 
-  it('needs no reader: each scan verifies the records and the manifest', async () => {
+  it('repairs records and the manifest in a periodic scan, without any read', async () => {
     const { damage, offer, good, files, clock } = await filled();
     const manifests = manifestsIn([...(await files.list()).keys()]);
     expect(manifests).toEqual(['synced-10.records']);

@@ -4,7 +4,7 @@ import type { KeyPage } from '../../../../src/services/stream/embedded/protocol.
 import { range } from '../../jobs/world.js';
 import { bareMember, LAYOUT } from './bare-member.js';
 
-it('tells each follower once that its stream is deleted, and nothing of a new one with that name', async () => {
+it("notifies each watcher once of a stream's deletion, and not about a recreated stream", async () => {
   const { service, engine, info, machine } = await bareMember();
   const followers = range(3).map(() => vi.fn());
   for (const tell of followers) service.follow(info, 0, tell);
@@ -14,19 +14,22 @@ it('tells each follower once that its stream is deleted, and nothing of a new on
   for (const tell of followers) expect(tell.mock.calls).toEqual([[{ index: 2, partitions: null }]]);
 });
 
-it.each(['maxBytes', 'maxAgeMs'])('stores a new %s, and proposes nothing for the same again', async (limit) => {
-  const { engine, node } = await bareMember({ maxBytes: 5, maxAgeMs: 5 });
-  node.propose.mockClear();
-  for (const value of [7, 7, null])
-    expect(await engine.open({ ...LAYOUT, [limit]: value })).toMatchObject({
-      maxBytes: 5,
-      maxAgeMs: 5,
-      [limit]: value,
-    });
-  expect(node.propose).toHaveBeenCalledTimes(2);
-});
+it.each(['maxBytes', 'maxAgeMs'])(
+  'stores a changed %s, and proposes nothing when the value is unchanged',
+  async (limit) => {
+    const { engine, node } = await bareMember({ maxBytes: 5, maxAgeMs: 5 });
+    node.propose.mockClear();
+    for (const value of [7, 7, null])
+      expect(await engine.open({ ...LAYOUT, [limit]: value })).toMatchObject({
+        maxBytes: 5,
+        maxAgeMs: 5,
+        [limit]: value,
+      });
+    expect(node.propose).toHaveBeenCalledTimes(2);
+  },
+);
 
-it('reads no file while files are being fetched', async () => {
+it('delays reads while segment files are being fetched', async () => {
   const { clock, engine, info, machine, files, append } = await bareMember();
   await append(0);
   const fetched = deferred();
@@ -39,7 +42,7 @@ it('reads no file while files are being fetched', async () => {
   expect(await page).toMatchObject({ next: 1 });
 });
 
-it('does not take a file that is trimmed during a read for damage', async () => {
+it('does not report damage when a file is trimmed during a read', async () => {
   const { engine, info, machine, files, stamp, append, report } = await bareMember();
   await append(0);
   const { end } = machine.state.find(info).partitions[0]!;
@@ -54,7 +57,7 @@ it('does not take a file that is trimmed during a read for damage', async () => 
 it.each([
   ['EDQUOT', 'journal-full'],
   ['EIO', 'journal-failed'],
-])('proposes a command, which ends the member, when a read meets %s', async (system, code) => {
+])('fails the member through a proposed command when a read hits %s', async (system, code) => {
   const { service, info, files, node, append } = await bareMember();
   await append(0);
   vi.spyOn(files, 'write').mockRejectedValue({ code: system });
@@ -64,7 +67,7 @@ it.each([
   await expect(node.propose.mock.results.at(-1)!.value).rejects.toMatchObject({ code });
 });
 
-it('ends a page of a key after the record that passes 1 MiB', async () => {
+it('ends a `readKey` page at the first record that takes it past 1 MiB', async () => {
   const { engine, info, append } = await bareMember({ versioned: true });
   for (const digit of '1234') await append(1, 'k', digit.repeat(350_000));
   const { records, version } = await engine.readKey(info, { partition: 1, key: 'k', afterVersion: 0 });
@@ -72,7 +75,7 @@ it('ends a page of a key after the record that passes 1 MiB', async () => {
 });
 
 it.each(['read', 'readKey'] as const)(
-  '%s gives the records that fit into a message, and one at least',
+  '%s returns as many records as fit in a message, and at least one',
   async ($stream) => {
     const { service, info, append } = await bareMember({ versioned: true });
     const request = { $stream, ...info, partition: 0, from: 0, key: 'k', afterVersion: 0 };

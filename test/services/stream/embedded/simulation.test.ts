@@ -5,9 +5,9 @@ import type { StreamEngine, StreamInfo } from '../../../../src/entries/stream.js
 import { budget, FIRST_SEED } from '../../../support/budget.js';
 import { append, definition, readAll, record, World } from './world.js';
 
-/** What callers were told. */
+/** The results that were acknowledged to callers. */
 class History {
-  /** The offset of each record that was acknowledged as new, or `null` for one that was repeated. */
+  /** The offset of each acknowledged record, or `null` if the append was deduplicated. */
   readonly offsets = new Map<string, number | null>();
   readonly erased = new Set<string>();
   start = 0;
@@ -61,32 +61,35 @@ async function disturb(world: World, random: () => number): Promise<void> {
 
 const SEEDS = Array.from({ length: Number(process.env['STREAM_SEEDS'] ?? budget(1, 10)) }, (_, n) => FIRST_SEED + n);
 
-it.each(SEEDS)('has each acknowledged record at its offset on every member: seed %d', async (seed) => {
-  const state = seedRandom(seed, 0);
-  const random = () => nextRandom(state);
-  const tuning = { snapshotEveryEntries: 15, trailingEntries: 2, maxTrailingEntries: 4, segmentBytes: 600 };
-  await using world = await World.open(['a', 'b', 'c'], { ...tuning, seed, random });
-  const { engine } = world.client({ random });
-  const streams = await world.run(
-    Promise.all([false, true].map((versioned) => engine.open(definition(`${versioned}`, { versioned })))),
-  );
-  for (const id of world.ids) world.volume(id).delay = () => pause(world.clock, random() * 10);
-  const histories = streams.map(() => new History());
-  const writers = Promise.all(streams.map((stream, at) => write(world, engine, stream, histories[at]!)));
-  for (let fault = 0; fault < budget(4, 14); fault++) await disturb(world, random);
-  for (const history of histories) history.isOver = true;
-  await world.run(writers);
+it.each(SEEDS)(
+  'every member keeps each acknowledged record at its offset under random faults (seed %d)',
+  async (seed) => {
+    const state = seedRandom(seed, 0);
+    const random = () => nextRandom(state);
+    const tuning = { snapshotEveryEntries: 15, trailingEntries: 2, maxTrailingEntries: 4, segmentBytes: 600 };
+    await using world = await World.open(['a', 'b', 'c'], { ...tuning, seed, random });
+    const { engine } = world.client({ random });
+    const streams = await world.run(
+      Promise.all([false, true].map((versioned) => engine.open(definition(`${versioned}`, { versioned })))),
+    );
+    for (const id of world.ids) world.volume(id).delay = () => pause(world.clock, random() * 10);
+    const histories = streams.map(() => new History());
+    const writers = Promise.all(streams.map((stream, at) => write(world, engine, stream, histories[at]!)));
+    for (let fault = 0; fault < budget(4, 14); fault++) await disturb(world, random);
+    for (const history of histories) history.isOver = true;
+    await world.run(writers);
 
-  for (const id of world.ids) {
-    await world.lead(id);
-    for (const [at, { offsets, erased, start }] of histories.entries()) {
-      const records = await world.run(readAll(engine, streams[at]!));
-      const kept = [...offsets.keys()].filter((n) => +n >= start && !erased.has(keyOf(streams[at]!, +n)));
-      expect(offsets.size).toBeGreaterThan(40);
-      expect(records.map(({ id, offset, data }) => [id, offset, data])).toEqual(
-        kept.map((n) => [n, offsets.get(n) ?? +n, record(n).data]),
-      );
+    for (const id of world.ids) {
+      await world.lead(id);
+      for (const [at, { offsets, erased, start }] of histories.entries()) {
+        const records = await world.run(readAll(engine, streams[at]!));
+        const kept = [...offsets.keys()].filter((n) => +n >= start && !erased.has(keyOf(streams[at]!, +n)));
+        expect(offsets.size).toBeGreaterThan(40);
+        expect(records.map(({ id, offset, data }) => [id, offset, data])).toEqual(
+          kept.map((n) => [n, offsets.get(n) ?? +n, record(n).data]),
+        );
+      }
+      for (const key of histories[1]!.erased) expect(await world.volume(id).has(key), key).toBe(false);
     }
-    for (const key of histories[1]!.erased) expect(await world.volume(id).has(key), key).toBe(false);
-  }
-});
+  },
+);

@@ -6,7 +6,7 @@ import { bareMember } from './bare-member.js';
 
 const MB = 1e6;
 
-/** Disks of 100 MB with a reserve of 20 MB, and appends that take 2 MB. */
+/** A `DiskGuard` for 100 MB disks with a 20 MB reserve. Each append uses 2 MB. */
 function guarded(usedMb: Record<string, number>) {
   const diskOf = (member: string) => ({ member, used: usedMb[member]! * MB, limit: 100 * MB });
   const machine = { sizes: { snapshot: 5 * MB, log: 0, growth: 0 } };
@@ -30,13 +30,13 @@ it.each(['a', 'c'])('refuses appends until the disk of %s has space again', asyn
   expect(propose).toHaveBeenCalledOnce();
 });
 
-it('counts appends that have not reached the disks yet', async () => {
+it('counts in-flight appends against the free disk space', async () => {
   const { append, propose } = guarded({ a: 0, b: 73 });
   await Promise.allSettled(Array.from({ length: 9 }, append));
   expect(propose).toHaveBeenCalledTimes(3);
 });
 
-it('begins a new file after an eighth of maxAgeMs', async () => {
+it('starts a new segment file after an eighth of `maxAgeMs`', async () => {
   const { append, stamp, machine } = await bareMember({ maxAgeMs: 800_000 });
   for (; stamp.time < 360_000; stamp.time += 40_000) await append(1);
   expect(machine.state.segments().size).toBe(3);

@@ -24,7 +24,7 @@ async function addresses(...ids: string[]): Promise<Record<string, string>> {
 
 const SMALL = { segmentBytes: 2000, snapshotEveryEntries: 20, trailingEntries: 0, maxTrailingEntries: 0 };
 
-it.each(['client', 'directory'])('restores records and groups from a backup by a %s, and adds a member', async (by) => {
+it.each(['client', 'directory'])('restores records and groups from a %s backup, and then adds a member', async (by) => {
   const place = (name: string) => join(folder, `${by}-${name}`);
   const old = await addresses('old');
   await using lone = await openStreams({ id: 'old', members: old, directory: place('old'), ...SMALL });
@@ -53,7 +53,7 @@ it.each(['client', 'directory'])('restores records and groups from a backup by a
 });
 
 it.runIf(isThorough)(
-  'loses nothing when its process is killed during and after snapshots',
+  'loses no records when the process is killed during or after a snapshot',
   async () => {
     const options = { id: 'a', members: await addresses('a'), directory: join(folder, 'killed'), ...SMALL };
     const program = fileURLToPath(new URL('member.ts', import.meta.url));
@@ -70,7 +70,7 @@ it.runIf(isThorough)(
       const writing = (async () => {
         while (!isOver) await stream.append({ data: count++ });
       })();
-      // The first file that a snapshot changes is a checkpoint, then come the records, then the note of their sync.
+      // A snapshot writes the checkpoint first, then the records, then the sync marker.
       for (const moment of [/^checkpoint/, /^\d.*records$/, /^synced/, null]) {
         await once(child.stdout, 'data');
         const watcher = watch(
@@ -96,7 +96,7 @@ it.runIf(isThorough)(
   240_000,
 );
 
-it.skipIf(process.platform !== 'linux')('keeps only so many files open', async () => {
+it.skipIf(process.platform !== 'linux')('keeps at most `MAX_OPEN_FILES` files open', async () => {
   const files = new DirectoryFiles(mkdtempSync(join(folder, 'many')));
   const before = readdirSync('/proc/self/fd').length;
   for (let n = 0; n < 2 * MAX_OPEN_FILES; n++) await files.write(`${n}.records`, 0, Uint8Array.of(n));

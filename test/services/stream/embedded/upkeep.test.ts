@@ -28,7 +28,7 @@ function start(
   return { ...reporting, askLeader };
 }
 
-it('applies stored limits though no process has opened the stream with them', async () => {
+it('enforces stored retention limits in the background without a client', async () => {
   await using world = await World.open(['a']);
   const { engine } = world.running.get('a')!;
   const stream = await world.run(engine.open(definition('s', { maxBytes: 1 })));
@@ -46,7 +46,7 @@ it.each([
   [{ maxAgeMs: 1 }, true, 25],
   [{ maxAgeMs: 16 * 3 * MAINTENANCE_INTERVAL_MS }, true, 9],
   [{ maxAgeMs: 1e9 }, true, 3],
-])('with %o and leading %s, sweeps 68 bytes in %i of 25 rounds', async (limits, isLeader, sweeps) => {
+])('with limits %o and isLeader %s, runs a retention sweep in %i of 25 rounds', async (limits, isLeader, sweeps) => {
   const member = await bareMember({ versioned: 'versioned' in limits });
   await member.append(1, 'k', '1'.repeat(34));
   await member.engine.open({ ...LAYOUT, ...limits });
@@ -55,7 +55,7 @@ it.each([
   expect(askLeader).toHaveBeenCalledTimes(sweeps);
 });
 
-it('asks for a data key in each round, and reports only lasting failures', async () => {
+it('requests a missing data key in each round, and reports only permanent failures', async () => {
   const member = await bareMember();
   const { askLeader, onError } = start(member, false);
   member.missingKeyLabel.mockReturnValue('a 2');
@@ -72,7 +72,7 @@ it.each([
   ['append rekey', 1],
   ['append rekey trim', 0],
   ['append rekey append trim', 1],
-])('after %s, warns %i times of plain records', async (steps, warnings) => {
+])('after the steps "%s", logs %i warning(s) about unencrypted records', async (steps, warnings) => {
   const member = await bareMember();
   for (const step of steps.split(' ')) {
     if (step === 'append') await member.append(1);

@@ -8,17 +8,17 @@ import { drive } from '../../jobs/drive.js';
 
 type Call = keyof Embedded.SegmentFiles;
 
-/** Files that forget in a crash what was not synced. */
+/** A simulated disk that can lose unsynced writes in a crash. */
 class Volume {
-  /** Is told of each call before it is made. It may throw, or wait. */
+  /** A hook that runs before each file operation, and may throw or block. */
   before: (call: Call, name: string) => unknown = () => {};
-  /** How long each call takes. */
+  /** Simulates the latency of each file operation. */
   delay: () => unknown = () => {};
   files = Embedded.memorySegmentFiles();
   readonly #durable = new Map<string, Uint8Array>();
   #run = 0;
 
-  /** For one run of a member. */
+  /** Opens the files for one incarnation of a member. */
   open(): Embedded.SegmentFiles {
     const run = this.#run;
     const made = async <Result>(call: Call, name: string, work: () => Promise<Result>): Promise<Result> => {
@@ -43,13 +43,16 @@ class Volume {
     for (const name of this.#durable.keys()) if (!(await sizes).has(name)) this.#durable.delete(name);
   }
 
-  /** Cuts the member off from its files. */
+  /** Makes all further file operations of the current incarnation fail. */
   halt(): void {
     this.#run++;
     this.before = () => {};
   }
 
-  /** Each file is then as it was synced, as it was written, or has its new size with a mix of both and of zeros. */
+  /**
+   * Simulates a power failure. Each file keeps its synced content, its written content, or a mix of both and zeros at
+   * the new size.
+   */
   async losePower(random: () => number): Promise<void> {
     const written = await this.contents();
     this.files = Embedded.memorySegmentFiles();
@@ -79,7 +82,7 @@ class Volume {
   }
 }
 
-/** Members in memory. */
+/** An in-memory cluster of stream members, on a virtual clock. */
 export class World {
   readonly clock = new VirtualClock(0, 1.8e12);
   readonly network = new MemoryNetwork({ clock: this.clock });
@@ -128,7 +131,7 @@ export class World {
     return { clock: this.clock, onError: (error: unknown) => void this.errors.push(error) };
   }
 
-  /** Ends a member at once. Without `random` its files keep all that was written. */
+  /** Kills a member. With `random`, its disk also loses power; otherwise all writes survive. */
   async crash(id: string, random?: () => number): Promise<void> {
     const streams = this.running.get(id)!;
     this.running.delete(id);
@@ -145,7 +148,7 @@ export class World {
     return this.#clients.at(-1)!;
   }
 
-  /** Has a member lead, so that reads come from its files. */
+  /** Transfers leadership to a member, so that reads come from its files. */
   async lead(id: string, engine: StreamEngine = this.running.get(id)!.engine): Promise<StreamEngine> {
     const { member } = this.running.get(id)!;
     for (let tries = 0; member.status().leader !== id; tries++) {

@@ -11,7 +11,7 @@ export interface Account {
 
 export const accountsIn = (streams: Streams) => streams.stream<Moved>('accounts', { versioned: true, partitions: 4 });
 
-/** A command is a list of amounts. `evolve` changes its state. */
+/** A bank account aggregate. A command is a list of amounts, and `evolve` mutates the state in place. */
 export function bankOf(streams: Streams, more: Partial<AggregateOptions<Account, readonly number[], Moved>> = {}) {
   return new Aggregate(accountsIn(streams), {
     initial: (): Account => ({ balance: 0 }),
@@ -27,7 +27,7 @@ export function bankOf(streams: Streams, more: Partial<AggregateOptions<Account,
   });
 }
 
-/** A process that counts the records which it reads by key. */
+/** Opens streams that count the records read by key. `take` returns the count and resets it. */
 export function counting(world: World): { readonly streams: Streams; readonly take: () => number } {
   let count = 0;
   const readKey: StreamEngine['readKey'] = async (stream, place) => {

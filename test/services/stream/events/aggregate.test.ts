@@ -8,7 +8,7 @@ import { dataIn, World } from '../world.js';
 import { accountsIn, bankOf, type Account, type Moved } from './accounts.js';
 
 describe('an aggregate', () => {
-  it('takes the literal types of its events from the stream', () => {
+  it('infers literal event types from the stream', () => {
     type Event = { type: 'placed'; items: { names: string[] }[] } | { type: 'paid' };
     const stream = new World().open().stream<Event>('orders', { versioned: true });
     const rest = { initial: () => 0, evolve: (count: number) => count + 1 };
@@ -23,7 +23,7 @@ describe('an aggregate', () => {
     new Aggregate(stream, { ...rest, decide: () => ({ type: 'lost' }) });
   });
 
-  it('appends what it decides, and says what came of it', async () => {
+  it('appends the decided events, and returns them with the new state, version and position', async () => {
     const world = new World();
     const [bank, other] = [bankOf(world.open()), world.open()];
     expect(await world.end(bank.load('a'))).toMatchObject({ state: { balance: 0 }, version: 0 });
@@ -57,7 +57,7 @@ describe('an aggregate', () => {
     expect(await world.end(dataIn(accountsIn(streams).read()))).toEqual([]);
   });
 
-  it('refuses wrong arguments', async () => {
+  it('rejects invalid arguments', async () => {
     const world = new World();
     const streams = world.open();
     const rules = { initial: () => 0, decide: () => 1, evolve: () => 1 };
@@ -74,7 +74,7 @@ describe('an aggregate', () => {
     await expect(bank.execute('a', [1], { query: () => [] })).rejects.toMatchObject({ code: 'not-supported' });
   });
 
-  it('refuses a command, and gives no events, only on the newest state', async () => {
+  it('decides on the latest state before rejecting a command or returning no events', async () => {
     const world = new World();
     const [one, two] = [bankOf(world.open()), bankOf(world.open())];
     await world.end(one.execute('a', [1]));
@@ -84,7 +84,7 @@ describe('an aggregate', () => {
     expect((await world.end(one.execute('a', [-20]))).state).toEqual({ balance: 0 });
   });
 
-  it('evolves events as a later reader gets them', async () => {
+  it('passes events to `evolve` after a JSON round trip, as a later reader would see them', async () => {
     const world = new World();
     const aggregate = new Aggregate(world.open().stream<object>('s', { versioned: true }), {
       initial: (): object[] => [],
@@ -96,7 +96,7 @@ describe('an aggregate', () => {
     expect(events).toStrictEqual(state);
   });
 
-  it('keeps its cache from those who change a state or an event', async () => {
+  it('protects its cache from code that mutates a state or an event', async () => {
     const world = new World();
     const streams = world.open();
     const bank = bankOf(streams, {
@@ -118,8 +118,8 @@ describe('an aggregate', () => {
   });
 });
 
-describe('commands for one key', () => {
-  it('take turns in one process, in the order of their calls', async () => {
+describe('concurrent commands for one key', () => {
+  it('runs commands one at a time, in call order, within a process', async () => {
     const world = new World();
     let decisions = 0;
     const bank = bankOf(world.open(), { decide: ([by]) => (decisions++, { by: by! }) });
@@ -128,7 +128,7 @@ describe('commands for one key', () => {
     expect(decisions).toBe(50);
   });
 
-  it('are decided again after a conflict with another process', async () => {
+  it('calls `decide` again after a conflict with another process', async () => {
     const world = new World();
     const banks = range(4).map(() => bankOf(world.open()));
     await world.end(banks[0]!.execute('a', [25]));
@@ -138,7 +138,7 @@ describe('commands for one key', () => {
     expect(await world.end(banks[1]!.load('a'))).toMatchObject({ state: { balance: 0 }, version: 26 });
   });
 
-  it('keep their turns when one fails or stops waiting, and hold up no other key', async () => {
+  it('keeps the order when a command fails or is aborted, and does not block other keys', async () => {
     const world = new World();
     const gate = deferred();
     const leaving = new AbortController();
@@ -160,7 +160,7 @@ describe('commands for one key', () => {
     expect(decide.mock.calls.map(([[by]]) => by)).toEqual([0, 9, 2, 3]);
   });
 
-  it('end after maxAttempts', async () => {
+  it('rejects with `conflict` after `maxAttempts`', async () => {
     const world = new World();
     const rival = bankOf(world.open());
     const bank = bankOf(world.open(), {
@@ -173,7 +173,7 @@ describe('commands for one key', () => {
 });
 
 describe('a command with an expected version', () => {
-  it('runs only at that version, unless it is a repeat', async () => {
+  it('runs only at the expected version, unless it is a duplicate', async () => {
     const world = new World();
     const bank = bankOf(world.open());
     await world.end(bank.execute('a', [1, 2], { expected: 0, id: 'c' }));
@@ -185,7 +185,7 @@ describe('a command with an expected version', () => {
       await expect(bank.execute('a', [1], { expected })).rejects.toThrow('expected is');
   });
 
-  it('wins in only one of several processes', async () => {
+  it('succeeds in only one of several racing processes', async () => {
     const world = new World();
     const calls = range(3).map(() => bankOf(world.open()).execute('a', [1], { expected: 0 }));
     const lost = { reason: { code: 'conflict', outcome: 'failed' } };
@@ -194,7 +194,7 @@ describe('a command with an expected version', () => {
 });
 
 describe('a command with an id', () => {
-  it('is applied once, also an hour later, by another process, and at the same time', async () => {
+  it('is applied once, even if repeated concurrently, by another process or an hour later', async () => {
     const world = new World();
     const banks = range(3).map(() => bankOf(world.open()));
     const results = await world.end(Promise.all([0, 0, 1].map((at) => banks[at]!.execute('a', [3, 4], { id: 'c' }))));
@@ -206,7 +206,7 @@ describe('a command with an id', () => {
     expect((await world.end(banks[0]!.execute('b', [1], { id: 'c' }))).isRepeat).toBe(false);
   });
 
-  it('is answered with its own events, from the cache, a snapshot or the stream', async () => {
+  it('returns the original events for a duplicate, from the cache, a snapshot or the stream', async () => {
     const world = new World();
     const snapshots = { store: new Map<string, string>(), schemaVersion: 1, every: 4 };
     const first = bankOf(world.open(), { snapshots });
@@ -220,7 +220,7 @@ describe('a command with an id', () => {
         });
   });
 
-  it('is known among the last 1,000, with and without a snapshot', async () => {
+  it('is deduplicated against the last 1,000 commands, with or without a snapshot', async () => {
     const world = new World();
     const streams = world.open();
     const snapshots = { store: new Map<string, string>(), schemaVersion: 1 };
@@ -235,7 +235,7 @@ describe('a command with an id', () => {
   });
 });
 
-describe('a lost answer', () => {
+describe('a lost append response', () => {
   const losing = (world: World, isLost: () => boolean): StreamEngine['append'] => {
     return async (stream, appends) => {
       const answers = await world.engine.append(stream, appends);
@@ -244,7 +244,7 @@ describe('a lost answer', () => {
     };
   };
 
-  it('does not double a command, although others have appended since', async () => {
+  it('does not apply the command twice, even if another process has appended since', async () => {
     const world = new World();
     const rival = bankOf(world.open());
     let answers = 0;
@@ -254,7 +254,7 @@ describe('a lost answer', () => {
     expect((await world.end(bank.load('a'))).state).toEqual({ balance: 11 });
   });
 
-  it('stays unknown, and the repeat with the id finds it', async () => {
+  it('reports outcome `unknown`, and detects a retry with the same id as a duplicate', async () => {
     const world = new World();
     let isAway = true;
     const bank = bankOf(world.open({ append: losing(world, () => isAway) }));
@@ -263,7 +263,7 @@ describe('a lost answer', () => {
     expect(await world.end(bank.execute('a', [1], { id: 'c' }))).toMatchObject({ isRepeat: true, version: 1 });
   });
 
-  it('stays unknown if the engine has forgotten the ids when it is back', async () => {
+  it('reports outcome `unknown` if the outage outlasts the deduplication window', async () => {
     const world = new World();
     const append = losing(world, () => world.clock.now() < 130_000);
     const bank = bankOf(world.open({ append }, { timeoutMs: Infinity }));
@@ -272,7 +272,7 @@ describe('a lost answer', () => {
     expect((await world.end(bank.load('a'))).version).toBe(1);
   });
 
-  it('may be the cause of any conflict on an engine that knows no ids', async () => {
+  it('reports a conflict with outcome `unknown` on an engine without deduplication', async () => {
     const world = new World();
     await world.end(bankOf(world.open()).execute('a', [1]));
     const caps = { ...world.engine.caps, deduplicates: false };
@@ -284,7 +284,7 @@ describe('a lost answer', () => {
 describe('a command in a transaction', () => {
   const query = () => [];
 
-  /** Calls with `query` go to `inside`, as if they were not committed. */
+  /** Routes calls with `query` to the `inside` engine, to simulate uncommitted writes. */
   function transacting(world: World, inside: World): Partial<StreamEngine> {
     const engineOf = (options?: { query?: unknown }) => (options?.query === query ? inside : world).engine;
     return {
@@ -295,7 +295,7 @@ describe('a command in a transaction', () => {
     };
   }
 
-  it('sees the earlier ones of it, and leaves no snapshot', async () => {
+  it('sees earlier commands of the same transaction, and stores no snapshot', async () => {
     const [world, inside] = [new World(), new World()];
     const store = { get: never, set: never, delete: never };
     const bank = bankOf(world.open(transacting(world, inside)), { snapshots: { store, schemaVersion: 1, every: 1 } });
@@ -309,7 +309,7 @@ describe('a command in a transaction', () => {
     expect(world.reports).toEqual([]);
   });
 
-  it('ends at once if the transaction cannot see what it conflicts with', async () => {
+  it('fails without retrying if the transaction cannot see the conflicting events', async () => {
     const world = new World();
     await world.end(bankOf(world.open()).execute('a', [1]));
     const caps = { ...world.engine.caps, transactions: true };
@@ -318,8 +318,8 @@ describe('a command in a transaction', () => {
   });
 });
 
-describe('an erased key', () => {
-  it('loses its events and snapshots, and other processes notice', async () => {
+describe('Aggregate.erase', () => {
+  it("deletes the key's snapshot, and makes later calls in any process reject with `erased`", async () => {
     const world = new World();
     const snapshots = { store: new Map<string, string>(), schemaVersion: 1, every: 1 };
     const [one, two] = [bankOf(world.open(), { snapshots }), bankOf(world.open(), { snapshots })];
@@ -331,7 +331,7 @@ describe('an erased key', () => {
     await world.end(one.erase('a'));
   });
 
-  it('loses a snapshot that was on its way', async () => {
+  it('also deletes a snapshot whose write was in flight', async () => {
     const world = new World();
     const [texts, arrival] = [new Map<string, string>(), deferred()];
     const set = async (key: string, text: string) => (await arrival.promise, texts.set(key, text));
@@ -344,14 +344,14 @@ describe('an erased key', () => {
     expect(texts.size).toBe(0);
   });
 
-  it('is an error while its snapshot cannot be deleted', async () => {
+  it("rejects if the key's snapshot cannot be deleted", async () => {
     const world = new World();
     const store = { get: () => null, set: () => {}, delete: () => Promise.reject(away('failed')) };
     const bank = bankOf(world.open(), { snapshots: { store, schemaVersion: 1 } });
     await expect(world.end(bank.erase('a'))).rejects.toMatchObject({ code: 'unavailable', outcome: 'unknown' });
   });
 
-  it('loses a leftover snapshot when it is read, and a failure of that is reported', async () => {
+  it('tries to delete a leftover snapshot on load, and reports the error if that fails', async () => {
     const world = new World();
     await world.end(bankOf(world.open()).erase('a'));
     const store = { get: () => null, set: () => {}, delete: (key: string) => Promise.reject(new Error(key)) };
@@ -361,7 +361,7 @@ describe('an erased key', () => {
   });
 });
 
-it('warns of a Date in an event, which evolve gets as a string', async () => {
+it('warns about a `Date` in an event, which `evolve` would receive as a string', async () => {
   const [world, warnings] = [new World(), catchWarnings()];
   await world.end(bankOf(world.open(), { decide: () => ({ by: 1, at: new Date(0) }) }).execute('a', []));
   expect(warnings).toMatchObject([{ code: 'not-encodable' }]);

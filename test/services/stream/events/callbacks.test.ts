@@ -12,8 +12,8 @@ function* generator() {
 }
 
 it.each<[string, object]>([
-  ['an async initial', { initial: async () => 0 }],
-  ['a generator as evolve', { evolve: generator }],
+  ['an async `initial` function', { initial: async () => 0 }],
+  ['a generator as `evolve`', { evolve: generator }],
 ])('aggregates and projections refuse %s', async (_, changes) => {
   const rules = { initial: () => 0, evolve: () => 1, ...changes };
   const stream = open();
@@ -22,7 +22,7 @@ it.each<[string, object]>([
   await expect(openMemoryProjection(stream, rules)).rejects.toMatchObject(REFUSED);
 });
 
-it('shards refuse a generator as run', async () => {
+it('`openShards` rejects a generator function as `run`', async () => {
   const options = { name: 'r', count: 1, run: generator as never };
   await expect(openShards(new World().store, options)).rejects.toMatchObject(REFUSED);
 });
@@ -35,9 +35,9 @@ it.each([generator, () => [{}, {}]])('an upcaster cannot return several events: 
 const EMPTY = { items: [] as unknown[] };
 
 it.each([
-  ['a first state that keys share', () => ({ ...EMPTY }), [{}], 1],
-  ['nothing else', () => ({ items: [] }), [{}, 0], 0],
-])('an aggregate warns of %s', async (_, initial: () => typeof EMPTY, events, count) => {
+  ['when keys share their initial state', () => ({ ...EMPTY }), [{}], 1],
+  ['only if the initial state is shared', () => ({ items: [] }), [{}, 0], 0],
+])('an aggregate warns %s', async (_, initial: () => typeof EMPTY, events, count) => {
   forgetWarnings();
   const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
   onTestFinished(() => warn.mockRestore());

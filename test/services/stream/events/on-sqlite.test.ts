@@ -9,8 +9,8 @@ import { transactionCases } from './transaction-cases.js';
 
 onSqlite('an aggregate in transactions', transactionCases);
 
-onSqlite('a load without query inside a transaction of SQLite', (here) => {
-  it('gives the committed state, and the position that pending events will get', async () => {
+onSqlite('`load` without `query` inside a SQLite transaction', (here) => {
+  it('returns the committed state, and the position that pending events will get', async () => {
     await using streams = sqlStreams({ database: here.database });
     await using unopened = sqlStreams({ database: here.database });
     const bank = bankOf(streams);
@@ -22,7 +22,7 @@ onSqlite('a load without query inside a transaction of SQLite', (here) => {
     await expect(here.database.transaction(() => bank.load('gone'))).rejects.toMatchObject({ code: 'erased' });
   });
 
-  it('never sees the events of that transaction', async () => {
+  it("never sees the transaction's uncommitted events", async () => {
     await using streams = sqlStreams({ database: here.database });
     const bank = bankOf(streams);
     await bank.execute('h', [1]);
@@ -39,7 +39,7 @@ onSqlite('a load without query inside a transaction of SQLite', (here) => {
   });
 });
 
-it('warns when a call waits for a long transaction of SQLite', async () => {
+it('warns when a call waits more than 3 s for a SQLite transaction', async () => {
   using warning = vi.spyOn(process, 'emitWarning').mockReturnValue();
   const clock = new VirtualClock();
   const database = sqliteDatabase(new Sqlite(':memory:'), { clock });
@@ -51,7 +51,7 @@ it('warns when a call waits for a long transaction of SQLite', async () => {
 });
 
 it.each(['records', 'records WHERE version = 2', 'records WHERE version = 3', 'versions'])(
-  'refuses a key after DELETE FROM %s',
+  'rejects with `state-damaged` after a manual DELETE FROM %s',
   async (rows) => {
     const handle = new Sqlite(':memory:');
     const database = sqliteDatabase(handle);

@@ -10,8 +10,8 @@ import { accountsIn, bankOf, type Moved } from './accounts.js';
 const SUM = { initial: () => 0, evolve: (sum: number, { by }: Moved) => sum + by };
 const ones = (count: number) => range(count).map((at) => ({ key: `k${at % 7}`, data: { by: 1 } }));
 
-describe('a projection in memory', () => {
-  it('begins with all that is there, and follows', async () => {
+describe('an in-memory projection', () => {
+  it('replays all existing records on open, then follows new records', async () => {
     const world = new World();
     const writer = world.open();
     await world.end(accountsIn(writer).append(ones(1000)));
@@ -22,7 +22,7 @@ describe('a projection in memory', () => {
     expect(projection.state).toBe(1005);
   });
 
-  it('lets a reader wait for its own write, without a poll and through an outage', async () => {
+  it('`waitFor` lets a reader see its own write without polling, even after an outage', async () => {
     const world = new World();
     const bank = bankOf(world.open());
     const changes: Partial<StreamEngine> = { watch: () => () => {} };
@@ -40,7 +40,7 @@ describe('a projection in memory', () => {
     await expect(projection.waitFor('a cookie')).rejects.toMatchObject({ code: 'invalid-option' });
   });
 
-  it('passes erased records', async () => {
+  it('skips erased records', async () => {
     const world = new World();
     const streams = world.open();
     const { position } = await world.end(bankOf(streams).execute('a', [2]));
@@ -49,7 +49,7 @@ describe('a projection in memory', () => {
     expect(await world.end(projection.waitFor(position))).toBe(0);
   });
 
-  it('stops at a record that it cannot take, and says so to all', async () => {
+  it('stops when `evolve` fails, and surfaces the error in `waitFor`, `state` and `onError`', async () => {
     const world = new World();
     const stream = accountsIn(world.open());
     const projection = await world.end(openMemoryProjection(stream, { ...SUM, evolve: () => undefined as never }));
@@ -59,7 +59,7 @@ describe('a projection in memory', () => {
     expect(world.reports).toHaveLength(1);
   });
 
-  it('ends with its streams', async () => {
+  it('closes when its `Streams` instance closes', async () => {
     const world = new World();
     const streams = world.open();
     const projection = await world.end(openMemoryProjection(accountsIn(streams), SUM));
@@ -72,7 +72,7 @@ describe('a projection in memory', () => {
 describe('a durable projection', () => {
   const totalsIn = (world: World) => new Projection(accountsIn(world.open()), 'totals');
 
-  it('has each record once in its database, and skips none', async () => {
+  it('applies each record to the database exactly once, despite handler failures', async () => {
     const world = new World();
     const database = sqliteDatabase(new Sqlite(':memory:'), { clock: world.clock });
     await world.end(database.transaction((query) => query('CREATE TABLE seen (id text)')));
@@ -94,7 +94,7 @@ describe('a durable projection', () => {
     expect((await world.end(totals.status())).versions).toMatchObject([{ version: 1, isReady: true, lag: 0, dead: 0 }]);
   });
 
-  it('is rebuilt beside the old version, and readers switch once', async () => {
+  it('builds a new version alongside the old one, and switches readers once it has caught up', async () => {
     const world = new World();
     const [stream, reader] = [accountsIn(world.open()), totalsIn(world)];
     const counts = { 1: 0, 2: 0 };
@@ -129,11 +129,11 @@ describe('a durable projection', () => {
   });
 
   it.each([
-    ['a canary that is removed and comes back', '+1 +2 -2 +2'],
+    ['a canary that is removed and redeployed', '+1 +2 -2 +2'],
     ['a rollback to a stopped version, and a second deploy', '+1 +2 -1 +1 -2 +2'],
-    ['the same without overlap', '+1 -1 +2 -2 +1 -1 +2'],
+    ['a rollback and redeploy without overlap', '+1 -1 +2 -2 +1 -1 +2'],
     ['a restart of the old version after a canary', '+1 +2 -2 -1 +1'],
-  ])('never goes back in time through %s', async (_, changes) => {
+  ])('never shows readers older data during %s', async (_, changes) => {
     const world = new World();
     const [stream, reader] = [accountsIn(world.open()), totalsIn(world)];
     const [counts, running] = [[0, 0, 0], new Map<number, { close(): Promise<void> }>()];
@@ -162,7 +162,7 @@ describe('a durable projection', () => {
     }
   });
 
-  it('does not return to a version that is stuck while the newer one restarts', async () => {
+  it('does not fall back to a stuck older version while the newer version is stopped', async () => {
     const world = new World();
     const totals = totalsIn(world);
     await world.end(totals.run(1, () => Promise.reject(away())).then(() => totals.untilReady(1)));
@@ -172,7 +172,7 @@ describe('a durable projection', () => {
     expect(await world.end(totals.current())).toBe(2);
   });
 
-  it('follows a rollback and the next release, also in a process that only reads', async () => {
+  it('follows a rollback and the next release, even in a read-only process', async () => {
     const world = new World();
     const reader = totalsIn(world);
     for (const versions of [[1], [1, 2], [1, 2, 3], [2, 1], [1], [1, 2]]) {
@@ -186,7 +186,7 @@ describe('a durable projection', () => {
     }
   });
 
-  it('lets no key pass the first three retries of a record, with one place', async () => {
+  it('with `concurrency: 1`, retries a record three times before other keys may overtake it', async () => {
     const world = new World();
     const stream = world.open().stream('s');
     const seen: number[] = [];
@@ -213,7 +213,7 @@ describe('a durable projection', () => {
     await world.end(totals.untilReady(1));
   });
 
-  it('shares nothing with another name, or with a deleted stream', async () => {
+  it('shares no state with a similarly named projection or a deleted stream', async () => {
     const world = new World();
     const stream = accountsIn(world.open());
     const totals = new Projection(stream, 'totals');
@@ -225,7 +225,7 @@ describe('a durable projection', () => {
     expect(await world.end(totals.current())).toBeNull();
   });
 
-  it('takes the longest name and the highest version, and no more', async () => {
+  it('accepts names up to 40 characters and versions up to 999,999', async () => {
     const world = new World();
     const stream = accountsIn(world.open());
     const longest = new Projection(stream, 'n'.repeat(40));
@@ -235,7 +235,7 @@ describe('a durable projection', () => {
     expect(() => new Projection(stream, 'n'.repeat(41))).toThrow('name is');
   });
 
-  it('lists its versions by number', async () => {
+  it('lists its versions in numeric order', async () => {
     const world = new World();
     const stream = accountsIn(world.open());
     for (const version of [9, 10, 2]) await world.end(stream.group(`totals-v${version}`).seek('start'));
@@ -244,7 +244,7 @@ describe('a durable projection', () => {
     );
   });
 
-  it('reads all pages of its marks, and passes those that it does not know', async () => {
+  it('reads every page of its version markers, and ignores unknown markers', async () => {
     const world = new World();
     const key = `${(await world.end(accountsIn(world.open()).status())).id}/totals`;
     const marks = ['ready', 'newer', 'ready'].map((mark, at) => ({ key, data: { mark, version: at + 1 } }));
@@ -256,7 +256,7 @@ describe('a durable projection', () => {
     expect(await world.end(new Projection(accountsIn(world.open({ read })), 'totals').current())).toBe(3);
   });
 
-  it('tells its own onError that it cannot be marked as ready', async () => {
+  it('reports a failure to store the ready marker to its own `onError`', async () => {
     const world = new World();
     const totals = new Projection(
       accountsIn(world.open({ append: () => Promise.reject(away()) }, { timeoutMs: 100 })),

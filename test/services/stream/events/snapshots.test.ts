@@ -20,8 +20,8 @@ async function prepared() {
   return { world, store, snapshots, bank };
 }
 
-describe('snapshots', () => {
-  it('in memory save reading events, up to cacheBytes', async () => {
+describe('aggregate snapshots', () => {
+  it('caches states in memory up to `cacheBytes`, to avoid rereading events', async () => {
     const world = new World();
     const { streams, take } = counting(world);
     const bank = bankOf(streams, { cacheBytes: 800 });
@@ -32,7 +32,7 @@ describe('snapshots', () => {
     expect(counts).toEqual([1, 1, 10, 1, 10]);
   });
 
-  it('in a store serve a new process, and are written after every so many events', async () => {
+  it('stores a snapshot at the `every` interval, which a new process then loads', async () => {
     const world = new World();
     const snapshots = { store: storeSnapshots(world.store), schemaVersion: 1, every: 10 };
     const bank = bankOf(world.open(), { snapshots });
@@ -49,10 +49,10 @@ describe('snapshots', () => {
     ['lost', () => null, []],
     ['changed', (text) => text.replace('balance\\",10', 'balance\\",11'), ['state-damaged']],
     ['cut', (text) => text.slice(0, 40), ['state-damaged']],
-    ['not a text', () => 7 as never, ['other']],
+    ['not a string', () => 7 as never, ['other']],
     ['in a store that fails', () => Promise.reject(new Error('down')), ['other']],
     ['in a store that hangs', never, ['timeout']],
-  ])('change no result if they are %s', async (_, change, reports) => {
+  ])('computes the correct state when the snapshot is %s', async (_, change, reports) => {
     const { world, store, snapshots } = await prepared();
     const faulty = { get: (key: string) => change(store.get(key)!), set: () => {}, delete: () => {} };
     const bank = bankOf(world.open(), { snapshots: { ...snapshots, store: faulty } });
@@ -60,7 +60,7 @@ describe('snapshots', () => {
     expect(world.reports.map(({ code = 'other' }) => code)).toEqual(reports);
   });
 
-  it('of a state with other fields are ignored, though the schemaVersion is the same', async () => {
+  it('ignores a snapshot whose state has different fields, even with the same `schemaVersion`', async () => {
     const { world, snapshots } = await prepared();
     const counts = new Aggregate(accountsIn(world.open()), {
       initial: () => ({ count: 0 }),
@@ -71,14 +71,14 @@ describe('snapshots', () => {
     expect((await world.end(counts.load('a'))).state).toEqual({ count: 10 });
   });
 
-  it('that cannot be stored fail no command', async () => {
+  it('does not fail a command when its snapshot cannot be stored', async () => {
     const world = new World();
     const store = { get: () => null, set: () => Promise.reject(new Error('full')), delete: () => {} };
     await world.end(bankOf(world.open(), { snapshots: { store, schemaVersion: 1, every: 1 } }).execute('a', [1]));
     expect(world.reports).toMatchObject([{ message: 'full' }]);
   });
 
-  it('of another schemaVersion or another key are ignored', async () => {
+  it('ignores a snapshot from another `schemaVersion` or another key', async () => {
     const { world, store, snapshots, bank } = await prepared();
     await world.end(bank.execute('b', range(10)));
     store.set('accounts/b', store.get('accounts/a')!);
@@ -90,7 +90,7 @@ describe('snapshots', () => {
     expect((await world.end(newer.load('a'))).state).toEqual({ balance: 110 });
   });
 
-  it('let a release with another state be rolled back, and deployed again', async () => {
+  it('supports rolling back and redeploying a release with a new `schemaVersion`', async () => {
     const { world, snapshots } = await prepared();
     const newer = { initial: () => ({ balance: 100 }), snapshots: { ...snapshots, schemaVersion: 2 } };
     const balances = [];
@@ -101,7 +101,7 @@ describe('snapshots', () => {
   });
 
   it.each([0, 3, 10, 12])(
-    'of a deleted stream are ignored with a warning when the new one has %i events',
+    "warns and ignores a deleted stream's snapshot when the new stream has %i events",
     async (count) => {
       forgetWarnings();
       using warning = vi.spyOn(process, 'emitWarning').mockReturnValue();
@@ -119,7 +119,7 @@ describe('snapshots', () => {
     },
   );
 
-  it('of events that the server has lost are ignored, and that is reported', async () => {
+  it('reports and ignores a snapshot of events that the server has lost', async () => {
     const { world, snapshots } = await prepared();
     const restored = new World();
     await restored.engine.open((await world.engine.list())[0] as never);
@@ -128,7 +128,7 @@ describe('snapshots', () => {
     expect(restored.reports).toMatchObject([{ code: 'state-damaged' }]);
   });
 
-  it('are not taken of an instance of a class, and that is reported once', async () => {
+  it('takes no snapshot of a class instance, and reports `not-encodable` once', async () => {
     class Sum {
       total = 0;
       add(by: number): this {
@@ -147,7 +147,7 @@ describe('snapshots', () => {
     expect(world.reports).toMatchObject([{ code: 'not-encodable' }]);
   });
 
-  it('above cacheBytes evict no others', async () => {
+  it('does not evict cached states for a snapshot larger than `cacheBytes`', async () => {
     const world = new World();
     const { streams, take } = counting(world);
     const bank = bankOf(streams, { cacheBytes: 500 });
@@ -157,20 +157,20 @@ describe('snapshots', () => {
     expect(take()).toBe(1);
   });
 
-  it('in a newer format are ignored', async () => {
+  it('ignores a snapshot in a newer format', async () => {
     const { world, store, snapshots } = await prepared();
     const body = JSON.stringify({ format: 2, schemaVersion: 1, snapshot: {} });
     store.set('accounts/a', `${crc32(Buffer.from(body))} ${body}`);
     expect((await world.end(bankOf(world.open(), { snapshots }).load('a'))).state).toEqual({ balance: 10 });
   });
 
-  it('fail no command that makes the state impossible to copy', async () => {
+  it('does not fail a command whose resulting state cannot be copied', async () => {
     const world = new World();
     const bank = bankOf(world.open(), { evolve: ({ balance }, { by }) => ({ balance: balance + by, form: /a/ }) });
     expect(await world.end(bank.execute('a', [2]))).toMatchObject({ state: { balance: 2 } });
   });
 
-  it('on their way are given up without a report when the streams close', async () => {
+  it('silently abandons an in-flight snapshot write when the streams close', async () => {
     const world = new World();
     const streams = world.open();
     const store = { get: () => null, set: never, delete: never };
@@ -184,20 +184,20 @@ describe('snapshots', () => {
 describe.each([
   ['text', (state: unknown) => parseState(serializeState(state))],
   ['copy', (state: unknown) => new StateCopy(state).copy()],
-])('the %s of a state', (_, copyOf) => {
+])('cloning a state (%s)', (_, copyOf) => {
   it.each([
     [[null, undefined, true, '\ud800', 1.5, -0, NaN, -Infinity, 2n ** 70n, ['Date', 1]]],
     [{ at: new Date(5), none: undefined, map: new Map([[[1], new Set([{ a: [] }])]]) }],
     [JSON.parse('{"__proto__":{"a":1}}')],
     [Object.assign(Object.create(null) as object, { a: 1 })],
-  ])('gives an equal one: %o', (state) => {
+  ])('returns an equal state for %o', (state) => {
     const copy = copyOf(state);
     expect(copy).toStrictEqual(state);
     expect(Object.getPrototypeOf(copy)).toBe(Object.getPrototypeOf(state));
   });
 
   it.each([[new Date(5)], [new Set([1])], [new Map([[1, 2]])], [[1]], [{ a: 1 }]])(
-    'keeps shared objects that come after %o',
+    'preserves shared references that follow %o',
     (before) => {
       const shared = { count: 1 };
       const copy = copyOf([before, shared, shared, before]) as unknown[];
@@ -206,7 +206,7 @@ describe.each([
     },
   );
 
-  it('keeps an object that is in two places one', () => {
+  it('preserves shared and circular references', () => {
     const line = { at: new Date(0), count: 1 };
     const state = { lines: new Map([['a', line]]), last: line, self: {} };
     state.self = state;
@@ -216,12 +216,12 @@ describe.each([
   });
 
   it.each([[() => {}], [Symbol()], [{ [Symbol()]: 1 }], [new (class extends Map {})()], [/a/], [new Uint8Array(1)]])(
-    'refuses %o',
+    'throws on a state that contains %o',
     (part) => expect(() => copyOf({ part })).toThrow('the value has'),
   );
 });
 
-it('a copy of a state shares no object with the state, or with other copies', () => {
+it('`StateCopy` shares no objects with the original state or with other copies', () => {
   const make = () => ({ list: [[1]], set: new Set([[2]]), map: new Map([[[3], [4]]]), at: new Date(5) });
   const state = make();
   const kept = new StateCopy(state);
@@ -232,6 +232,6 @@ it('a copy of a state shares no object with the state, or with other copies', ()
   expect(kept.copy()).toEqual(make());
 });
 
-it('a copy of a state counts its objects, values, names and texts', () => {
+it('`StateCopy.bytes` counts objects, values, property names and strings', () => {
   expect(new StateCopy({ name: ['abc', 1] }).bytes).toBe(2 * 16 + 4 * 8 + 7);
 });

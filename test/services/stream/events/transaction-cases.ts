@@ -6,7 +6,7 @@ import { dataIn } from '../world.js';
 import { accountsIn, bankOf } from './accounts.js';
 
 export function transactionCases(here: DatabasesHere): void {
-  it('sees its earlier commands, and keeps nothing of a rollback', async () => {
+  it('sees earlier commands of the same transaction, and keeps nothing after a rollback', async () => {
     await using streams = sqlStreams({ database: here.database });
     const bank = bankOf(streams);
     await bank.execute('a', [1]);
@@ -22,7 +22,7 @@ export function transactionCases(here: DatabasesHere): void {
     expect(await bank.load('a')).toMatchObject({ state: { balance: 3 }, version: 2 });
   });
 
-  it('is read with query as the transaction sees it', async () => {
+  it("`load` with `query` sees the transaction's uncommitted events", async () => {
     await using streams = sqlStreams({ database: here.database });
     const bank = bankOf(streams);
     const { position } = await bank.execute('r', [1]);
@@ -49,7 +49,7 @@ export function transactionCases(here: DatabasesHere): void {
     expect(store.set).toHaveBeenCalledTimes(1);
   });
 
-  it('forgets an event that was rolled back, although its id comes again', async () => {
+  it("discards a rolled-back event from its cache, even if the event's id is reused", async () => {
     await using streams = sqlStreams({ database: here.database });
     const bank = bankOf(streams);
     await bank.load('i');
@@ -63,7 +63,7 @@ export function transactionCases(here: DatabasesHere): void {
     expect((await bank.load('i')).state).toEqual({ balance: 2 });
   });
 
-  it('is not overdrawn by transactions and plain commands at once', async () => {
+  it('never overdraws an account under concurrent transactional and plain commands', async () => {
     await using streams = sqlStreams({ database: here.database });
     const bank = bankOf(streams);
     await bank.execute('b', [5]);

@@ -25,7 +25,7 @@ const oldIn = (world: World) => world.open().stream('s', { versioned: true, sche
 const newIn = (world: World) => world.open().stream('s', { versioned: true, schema: NEW });
 
 describe('upcasting', () => {
-  it('gives aggregates, projections and consumers the newest shapes, and leaves the records as they are', async () => {
+  it('upcasts events for aggregates, projections and consumers without changing stored records', async () => {
     const world = new World();
     const stored = [{ type: 'paid', euros: 1 }, { type: 'paid', schemaVersion: 2, cents: 2 }, paid(3, 'USD')];
     const plain = world.open().stream('s', { versioned: true });
@@ -57,7 +57,7 @@ describe('upcasting', () => {
   });
 
   it.each<Event>([paid(1), { type: 'closed' }])(
-    'makes %j an error for an old program, which skips nothing',
+    'makes an old program fail on the newer event %j instead of skipping it',
     async (data) => {
       const world = new World();
       await world.end(newIn(world).append({ key: 'a', data }));
@@ -83,7 +83,7 @@ describe('upcasting', () => {
     },
   );
 
-  it('refuses what is wrong', async () => {
+  it('rejects invalid upcasters and malformed events', async () => {
     // @ts-expect-error: a type is missing
     upcasting<Event>({ closed: [] });
     // @ts-expect-error: the event has upcasters, and no schemaVersion

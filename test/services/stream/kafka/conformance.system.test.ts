@@ -4,11 +4,11 @@ import { streamEngineCases } from '../../../../src/entries/testing.js';
 import { isInstalled } from '../../../support/servers/installed.js';
 import { buildKafkaMock, type KafkaMock } from '../../../support/servers/kafka.js';
 
-// The mock lets each new group wait for three seconds, and a rebalance for most of a session.
+// The mock delays each new group by three seconds, and each rebalance by most of a session timeout.
 vi.setConfig({ maxConcurrency: 9 });
 
 if (isInstalled('kafka'))
-  describe('streams on the mock of Kafka', () => {
+  describe('streams on a mock Kafka broker', () => {
     let mock: KafkaMock;
     beforeAll(async () => {
       const program = await buildKafkaMock();

@@ -18,7 +18,7 @@ it('disconnects a client that could not connect, and connects again for the next
   expect(await connection.use(async () => 2)).toBe(2);
 });
 
-it('keeps the new client when a call of the old one fails late', async () => {
+it('keeps the new client when a call on the previous client fails late', async () => {
   const { client, connection } = open();
   const late = deferred();
   const call = connection.use(() => late.promise);
@@ -30,7 +30,7 @@ it('keeps the new client when a call of the old one fails late', async () => {
   expect(client.connect).toHaveBeenCalledTimes(2);
 });
 
-it('disconnects after its last call, and takes no more', async () => {
+it('`close` waits for in-flight calls before disconnecting, and rejects new calls', async () => {
   const { clock, client, connection } = open();
   for (const ms of [10, 30, 20]) void connection.use(() => pause(clock, ms));
   const closed = connection.close().then(() => client.disconnect.mock.calls.length);
@@ -49,7 +49,7 @@ it.each([
   ['INVALID_RECORD', 'invalid-input'],
   ['TOPIC_DELETION_DISABLED', 'not-supported'],
   ['NOT_ENOUGH_REPLICAS', 'unavailable'],
-])('reads %s as %s, wherever the client has put it', (type, code) => {
+])('maps the Kafka error %s to %s, however it is nested', (type, code) => {
   const error = Object.assign(new Error('inner'), { type });
   for (const holder of [
     { cause: error },

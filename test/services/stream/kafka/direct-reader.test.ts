@@ -47,14 +47,14 @@ test('one fetch serves several pages', async ({ kafka, orders }) => {
   expect(kafka.cluster.fetches).toHaveLength(1);
 });
 
-test('a read gets its turn beside a consumer that waits at the end', async ({ kafka, orders }) => {
+test('a read is not starved by a consumer that is long-polling at the end', async ({ kafka, orders }) => {
   fill(kafka);
   await orders.consume('g', () => {}).group.untilCaughtUp();
   expect(await offsetsOf(orders.read({ partition: 1, from: new Date(5) }))).toEqual([1, 2]);
   expect(await offsetsOf(orders.read({ partition: 1, from: new Date(21) }))).toEqual([]);
 });
 
-test('a partition out of range fails only its own read', async (world) => {
+test("an out-of-range offset fails only that partition's read", async (world) => {
   fill(world.kafka)[1]!.start = 2;
   const { runs } = await world.member();
   const reads = runs.map((run) => run.read!(run.partition === 2 ? 99 : 1, run.signal));
@@ -65,7 +65,7 @@ test('a partition out of range fails only its own read', async (world) => {
   ]);
 });
 
-test('a moved leader is found while another partition has none', async (world) => {
+test("finds a partition's new leader while another partition is leaderless", async (world) => {
   fill(world.kafka);
   await offsetsOf(world.orders.read());
   world.kafka.cluster.leaders = [-1, 2, 1];
@@ -75,7 +75,7 @@ test('a moved leader is found while another partition has none', async (world) =
   expect([world.kafka.callsOf('fetchTopicMetadata').length, world.kafka.callsOf('fetchTopicOffsets')]).toEqual([1, []]);
 });
 
-/** Each letter is a record of that producer, and a capital letter ends its transaction. */
+/** Builds a fetch response. Each letter is a record from that producer, and a capital letter ends its transaction. */
 function fetched(letters: string, lastOffsetDelta = 0) {
   const messages = Array.from(letters, (letter, at) => ({
     offset: `${10 + at}`,
@@ -88,7 +88,7 @@ function fetched(letters: string, lastOffsetDelta = 0) {
   return { partition: 0, highWatermark: '99', messages };
 }
 
-it('leaves out aborted records, also if a fetch begins inside two transactions', () => {
+it('omits aborted records, even if a fetch starts inside two transactions', () => {
   const abortedTransactions = [
     { producerId: 'a', firstOffset: '17' },
     { producerId: 'a', firstOffset: '1' },
@@ -99,6 +99,6 @@ it('leaves out aborted records, also if a fetch begins inside two transactions',
   expect([from(10), from(13)]).toEqual([[12, 15], [15]]);
 });
 
-it('goes on after a batch whose last records were compacted', () => {
+it('advances past a batch whose last records were compacted', () => {
   expect([nextOffsetOf(fetched('ab', 3), 10), nextOffsetOf(fetched('ab'), 20)]).toEqual([15, 21]);
 });

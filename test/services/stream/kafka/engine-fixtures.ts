@@ -15,7 +15,7 @@ class World {
   readonly streams = this.open();
   readonly orders = this.streams.stream<unknown>('orders');
 
-  /** Another process. */
+  /** Opens another `Streams` instance, to simulate a second process. */
   open(options = {}) {
     const { kafka, clock } = this;
     const streams = kafkaStreams({
@@ -41,7 +41,7 @@ class World {
     this.kafka.instead.set(call, () => Promise.reject(error));
   }
 
-  /** A member that keeps each assignment until it is told to finish. */
+  /** Joins a group member that holds each assignment until `finish()` is called. */
   async member() {
     const { engine } = this.streams;
     await this.append(1, 2, 3);
