@@ -1,17 +1,17 @@
 import type { Fetch } from '../../../src/entries/coordination/etcd.js';
 
-/** What `fetch` of Node.js throws when no server listens. */
+/** Creates the error that Node.js `fetch` throws when a connection is refused. */
 export function refused(): TypeError {
   return Object.assign(new TypeError('fetch failed'), { cause: { code: 'ECONNREFUSED' } });
 }
 
-/** A network between `fetch` and servers, which tests can take down. */
+/** A `fetch` wrapper with which tests inject network faults. */
 export class Network {
   /** The paths of all requests that were sent. */
   readonly paths: string[] = [];
   /** Whether new connections are refused. */
   isDown = false;
-  /** Changes a request, or takes its answer away by throwing. */
+  /** Called for each response. Throw to simulate a lost response. */
   onAnswer: (path: string) => void = () => {};
   #connections = new AbortController();
 
@@ -25,7 +25,7 @@ export class Network {
     return response;
   };
 
-  /** Ends all connections. */
+  /** Aborts all open connections. */
   cut(): void {
     this.#connections.abort(new Error('the connection was cut'));
     this.#connections = new AbortController();

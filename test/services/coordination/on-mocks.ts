@@ -12,7 +12,7 @@ import type { FakeZooKeeper } from '../../support/servers/fake-zookeeper.js';
 const ignore = (): void => {};
 const settings = { callTimeoutMs: 60_000, tls: null, report: ignore };
 
-/** A store on a mock of ZooKeeper, below `/apps/shop`. */
+/** Opens a store on a mock ZooKeeper, under `/apps/shop`. */
 export function onFakeZooKeeper(
   library: FakeZooKeeper,
   options?: Partial<ZooKeeperEngineOptions>,
@@ -23,7 +23,7 @@ export function onFakeZooKeeper(
   return startStore(engine, { onError: ignore }, () => engine.prepare());
 }
 
-/** A store on a mock of NATS. */
+/** Opens a store on a mock NATS server. */
 export function onFakeNats(nats: FakeNatsBuckets, options?: Partial<NatsEngineOptions>): Promise<CoordinationStore> {
   const { clock } = nats;
   const link = new NatsLink(nats.connect(), { clock, report: ignore, hints: 'hints' });

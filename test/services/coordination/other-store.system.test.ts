@@ -21,7 +21,7 @@ describe.runIf(isInstalled('postgres'))('two kinds of store in one database', ()
     return { warnings, options: { database: postgresDatabase(pool), log, callTimeoutMs: 60_000 } };
   }
 
-  it('connectPostgres opens beside sqlStore, and gives higher tokens', async () => {
+  it('`connectPostgres` issues higher revisions than an existing `sqlStore`', async () => {
     const { options } = await emptyDatabase();
     await using old = sqlStore(options);
     const last = await old.put('a', '');
@@ -29,7 +29,7 @@ describe.runIf(isInstalled('postgres'))('two kinds of store in one database', ()
     expect(await store.put('a', '')).toBeGreaterThan(last);
   });
 
-  it('sqlStore opens beside connectPostgres, and both warn', async () => {
+  it("`sqlStore` and `connectPostgres` each warn about the other's tables", async () => {
     const { options, warnings } = await emptyDatabase();
     await (await connectPostgres(options)).close();
     await using store = sqlStore(options);
@@ -41,7 +41,7 @@ describe.runIf(isInstalled('postgres'))('two kinds of store in one database', ()
     ]);
   });
 
-  it('a store with another prefix causes a warning, and that of streams none', async () => {
+  it('warns about a `sqlStore` with a custom prefix, but not about stream tables', async () => {
     const { options, warnings } = await emptyDatabase();
     await using streams = sqlStreams({ database: options.database });
     await streams.createTables();

@@ -6,8 +6,8 @@ import { mockDatabase } from '../../io/sql/mock-database.js';
 
 const ROW = { encoding: 'UTF8', format: 1, incarnation: '1', revision: '5' };
 
-describe.each(['connectPostgres', 'sqlStore'])('%s beside a store of the other kind', (opener) => {
-  /** @param found - what the catalog shows at each look */
+describe.each(['connectPostgres', 'sqlStore'])('%s, in a database that has the other kind of store', (opener) => {
+  /** @param found - the rows that each successive catalog query returns */
   async function outcomeOf(isNamed: boolean, ...found: object[][]): Promise<string> {
     const { database } = mockDatabase('postgres', (text) =>
       text.includes('AS place') ? found.shift() : text.includes('quorate_formats') ? [] : [ROW],
@@ -24,11 +24,11 @@ describe.each(['connectPostgres', 'sqlStore'])('%s beside a store of the other k
     [{ isNamed: false, missing: false, usual: true }, 'warn'],
     [{ isNamed: true, missing: true, usual: true }, 'warn'],
     [{ isNamed: true, missing: false, usual: true }, ''],
-  ])('with %j ends in "%s"', async ({ isNamed, ...row }, outcome) => {
+  ])('with %j, logs at level "%s"', async ({ isNamed, ...row }, outcome) => {
     expect(await outcomeOf(isNamed, [{ place: 'there', ...row }])).toBe(outcome);
   });
 
-  it('warns if both are created at once', async () => {
+  it('warns if both stores are created concurrently', async () => {
     expect(await outcomeOf(false, [], [{ place: 'there', usual: true, missing: false }])).toBe('warn');
   });
 });
@@ -36,7 +36,7 @@ describe.each(['connectPostgres', 'sqlStore'])('%s beside a store of the other k
 it.each([
   ['42501', 'created'],
   ['57014', 'failed'],
-])('after the error %s from the catalog, the outcome is: %s', async (code, expected) => {
+])('when the catalog query fails with %s, store creation ends as "%s"', async (code, expected) => {
   const query = () => Promise.reject(Object.assign(new Error('no catalog'), { code }));
   const opening = { opener: 'sqlStore', table: 'store_head', isNamed: false, query } as const;
   let outcome = '';

@@ -4,8 +4,8 @@ import { budget } from '../../support/budget.js';
 import { StoreCluster } from './embedded/store-cluster.js';
 import { short, waits } from './outages-fixtures.js';
 
-describe('a wait that begins while the store is away', () => {
-  it('fails when an embedded store has never answered: its address may be wrong', async () => {
+describe('a wait that starts during a store outage', () => {
+  it('fails if the embedded store has never responded, since its address may be wrong', async () => {
     const cluster = await StoreCluster.start();
     const { id, store } = cluster.client();
     cluster.cut(id);
@@ -13,7 +13,7 @@ describe('a wait that begins while the store is away', () => {
   });
 
   it.each(budget(waits.slice(0, 1), waits))(
-    'outlasts the time limit of calls to an embedded store: %s',
+    "keeps waiting beyond the embedded store's call timeout: %s",
     async (_, wait) => {
       const cluster = await StoreCluster.start();
       const { id, store } = cluster.client();
@@ -27,8 +27,8 @@ describe('a wait that begins while the store is away', () => {
   );
 });
 
-describe('what is given back while the store is away', () => {
-  it('waits no longer than the session of a lock lives', async () => {
+describe('releasing during a store outage', () => {
+  it("`release` returns by the time the lock's session expires", async () => {
     const cluster = await StoreCluster.start();
     const { id, store } = cluster.client();
     const grant = await cluster.settled(new Mutex(store, 'a', short).lock());
@@ -38,7 +38,7 @@ describe('what is given back while the store is away', () => {
     expect(cluster.clock.now()).toBeLessThanOrEqual(validUntil + 10);
   });
 
-  it('waits no longer than the session of a registration lives, and takes to end', async () => {
+  it('`deregister` returns within the session TTL plus five seconds', async () => {
     const cluster = await StoreCluster.start();
     const { id, store } = cluster.client();
     const registration = await cluster.settled(new Registry(store, short).register('a', { address: '10.0.0.1:80' }));

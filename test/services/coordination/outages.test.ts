@@ -12,14 +12,14 @@ const tries = Object.entries<Wait>({
 
 const saying = (text: string): string => expect.stringContaining(text) as string;
 
-/** Answers as an etcd without space. */
+/** Fails like an etcd server that has exceeded its space quota. */
 async function full(): Promise<never> {
   const answer = JSON.stringify({ code: 8, message: 'etcdserver: mvcc: database space exceeded' });
   return readAnswer(answer, 429, 'etcd', () => expect.unreachable());
 }
 
-describe('a wait that begins while the store is away', () => {
-  it.each(waits)('goes on when it is back: %s', async (_, wait) => {
+describe('a wait that starts during a store outage', () => {
+  it.each(waits)('completes once the store is available again: %s', async (_, wait) => {
     const owners = new Owners();
     const { store, cut, mend } = owners.openCuttable();
     cut();
@@ -28,7 +28,7 @@ describe('a wait that begins while the store is away', () => {
     expect(owners.clock.now()).toBeGreaterThanOrEqual(5000);
   });
 
-  it.each(waits)('ends by its time limit, with the last reason: %s', async (_, wait) => {
+  it.each(waits)('times out with the last store error as its cause: %s', async (_, wait) => {
     const owners = new Owners();
     const { store, cut } = owners.openCuttable();
     cut();
@@ -40,7 +40,7 @@ describe('a wait that begins while the store is away', () => {
     });
   });
 
-  it.each(waits)('ends by its signal: %s', async (_, wait) => {
+  it.each(waits)('rejects when its signal aborts: %s', async (_, wait) => {
     const owners = new Owners();
     const { store, cut } = owners.openCuttable();
     const controller = new AbortController();
@@ -54,7 +54,7 @@ describe('a wait that begins while the store is away', () => {
     await expect(wait(store)).rejects.toMatchObject({ code: 'unauthorized' });
   });
 
-  it('does not blame an outage that is over for its timeout', async () => {
+  it('times out without a `cause` if the outage has already ended', async () => {
     const owners = new Owners();
     await new Mutex(owners.open(), 'a').lock();
     const { store, cut, mend } = owners.openCuttable();
@@ -65,30 +65,30 @@ describe('a wait that begins while the store is away', () => {
   });
 });
 
-describe('a try', () => {
-  it.each(tries)('does not wait for a store that is away: %s', async (_, attempt) => {
+describe('a non-blocking acquire', () => {
+  it.each(tries)('fails immediately when the store is unavailable: %s', async (_, attempt) => {
     const { store, cut } = new Owners().openCuttable();
     cut();
     await expect(attempt(store)).rejects.toMatchObject({ code: 'unavailable' });
   });
 
-  it.each(tries)('does not wait for a store that refuses writes: %s', async (_, attempt) => {
+  it.each(tries)('fails immediately when the store rejects writes: %s', async (_, attempt) => {
     await expect(attempt(new Owners().open({ put: full }))).rejects.toThrow('etcd is full');
   });
 
-  it('takes the lock though an answer is lost', async () => {
+  it('acquires the lock even if a response is lost', async () => {
     const owners = new Owners();
     expect(await owners.settled(new Mutex(owners.openLosingAnswer(), 'a').tryLock())).not.toBeNull();
   });
 });
 
 describe('a full etcd', () => {
-  it.each(waits)('is named by the timeout of %s', async (_, wait) => {
+  it.each(waits)('is reported in the timeout error of %s', async (_, wait) => {
     const owners = new Owners();
     await expect(owners.settled(wait(owners.open({ put: full }), { timeoutMs: 3000 }))).rejects.toThrow('etcd is full');
   });
 
-  it('is named at once when it refuses a session', async () => {
+  it('fails `lock` immediately when it rejects the session', async () => {
     await expect(new Mutex(new Owners().open({ openSession: full }), 'a').lock()).rejects.toThrow('etcd is full');
   });
 });

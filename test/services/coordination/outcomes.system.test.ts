@@ -20,9 +20,9 @@ import { startZooKeeper } from '../../support/servers/zookeeper.js';
 
 interface Engine {
   readonly start: () => Promise<EngineServer & { readonly port: number }>;
-  /** Connects with the server at a port of this machine. */
+  /** Connects to the server on a local port. */
   readonly connect: (port: number, clock?: { readonly clock: Clock }) => Promise<CoordinationStore>;
-  /** What is there after the server was killed and started again. */
+  /** How much data survives when the server is killed and restarted. */
   readonly afterRestart: 'all' | 'nothing';
 }
 
@@ -62,7 +62,7 @@ const engines: Readonly<
   },
 };
 
-/** Of an owner that is paused, or dead: nothing is renewed. */
+/** The clock of a paused or dead owner: its sessions are never renewed. */
 const stopped: Clock = { now: () => 0, wall: () => 0, after: () => () => {} };
 
 for (const [name, engine] of Object.entries(engines)) {
@@ -81,20 +81,20 @@ function testOutcomes({ start, connect, afterRestart }: Engine): void {
     await server.stop();
   });
 
-  it('create if absent, twice', async () => {
+  it('rejects a second create-if-absent with `conflict`', async () => {
     await store.put('twice', '1', { ifRevision: 0n });
     await expect(store.put('twice', '2', { ifRevision: 0n })).rejects.toMatchObject({ code: 'conflict' });
     expect((await store.get('twice'))?.text).toBe('1');
   });
 
-  it('put, stale revision', async () => {
+  it('rejects a put with a stale `ifRevision`', async () => {
     const revision = await store.put('stale', '1');
     await store.put('stale', '2');
     await expect(store.put('stale', '3', { ifRevision: revision })).rejects.toMatchObject({ code: 'conflict' });
     expect((await store.get('stale'))?.text).toBe('2');
   });
 
-  it('owner crashes, or is paused past its TTL and writes: only what goes with its session is refused', async () => {
+  it('rejects only session-bound writes from an owner that was paused past its TTL', async () => {
     const owner = await connect(server.port, { clock: stopped });
     const session = await owner.openSession({ ttlMs: 1000 });
     await owner.put('owned', 'by the first', { session });
@@ -102,12 +102,12 @@ function testOutcomes({ start, connect, afterRestart }: Engine): void {
     await store.put('owned', 'by the second');
     await expect(owner.put('owned', 'late', { session })).rejects.toMatchObject({ code: 'session-lost' });
     expect((await store.get('owned'))?.text).toBe('by the second');
-    await owner.put('owned', 'plain'); // a lock does not keep others from this
+    await owner.put('owned', 'plain'); // a lock does not prevent unguarded writes
     expect((await store.get('owned'))?.text).toBe('plain');
     await owner.close();
   });
 
-  it('connection cut: watches go on, and sessions live', async () => {
+  it('keeps watches and sessions when the connection is cut', async () => {
     await using relay = await Relay.open(server.port);
     const behind = await connect(relay.port);
     const session = await behind.openSession({ ttlMs: 10_000 });
@@ -121,13 +121,13 @@ function testOutcomes({ start, connect, afterRestart }: Engine): void {
     await behind.close();
   });
 
-  it('delete, create: revision grows', async () => {
+  it('gives a deleted and recreated key a higher revision', async () => {
     const first = await store.put('again', '');
     await store.delete('again');
     expect(await store.put('again', '')).toBeGreaterThan(first);
   });
 
-  it('bytes, unicode', async () => {
+  it('round-trips binary values and Unicode keys', async () => {
     const bytes = Uint8Array.from({ length: 256 }, (_, byte) => byte);
     await store.put('größe/🙂', bytes);
     const { entries } = await store.list('größe/');
@@ -135,7 +135,7 @@ function testOutcomes({ start, connect, afterRestart }: Engine): void {
     expect(entries[0]!.bytes).toEqual(bytes);
   });
 
-  it(`server restarted: ${afterRestart} is kept`, async () => {
+  it(`after a server restart, the data kept is: ${afterRestart}`, async () => {
     const session = await store.openSession({ ttlMs: 20_000 });
     await store.put('kept', '', { session });
     await server.restart();

@@ -10,40 +10,43 @@ import { MemoryEngine } from '../../../src/services/coordination/memory-engine.j
 import { VirtualTime } from '../../support/virtual-time.js';
 import { SimulatedProcess } from './simulated-process.js';
 
-/** Processes that share a store in memory, on one virtual clock. */
+/** Simulates processes that share an in-memory store and a virtual clock. */
 export class Owners extends VirtualTime {
   readonly #engine = new MemoryEngine(this.clock);
 
   readonly #options: StoreOptions;
 
-  /** @param options - of all stores. Most tests cause failures on purpose, so by default they are not printed. */
+  /**
+   * @param options - options for every store. By default errors are not printed, since most tests cause them on
+   *   purpose.
+   */
   constructor(options: StoreOptions = { onError: () => {} }) {
     super(0);
     this.#options = options;
   }
 
-  /** The engine as another process reaches it. */
+  /** Returns a new client of the shared engine. */
   client(): StoreEngine {
     return clientOf(this.#engine, this.clock);
   }
 
-  /** The store of another process. */
+  /** Opens a store for a new process. `overrides` replaces members of its engine client. */
   open(changes: Partial<StoreEngine> = {}): CoordinationStore {
     return createStore({ ...this.client(), ...changes }, this.#options);
   }
 
-  /** The store of a process that can be paused: then none of its timers fires. */
+  /** Opens a store for a process that can be paused, which stops its timers. */
   openPausing(): { readonly store: CoordinationStore; readonly pause: () => void; readonly resume: () => void } {
     const process = new SimulatedProcess(this.clock);
     return { store: this.open({ clock: process }), pause: () => process.pause(), resume: () => process.resume() };
   }
 
-  /** Moves time in small steps, so that long chains of promises come to rest. */
+  /** Advances time in small steps, so that long promise chains can settle. */
   async run(ms: number, stepMs = 10): Promise<void> {
     for (let passed = 0; passed < ms; passed += stepMs) await this.clock.run(stepMs);
   }
 
-  /** The store of a process that does not get the answer to its first `put`. */
+  /** Opens a store that loses the response to its first `put`. */
   openLosingAnswer(): CoordinationStore {
     const good = this.open();
     let puts = 0;
@@ -56,7 +59,7 @@ export class Owners extends VirtualTime {
     });
   }
 
-  /** The store of a process that can be cut off from the engine. */
+  /** Opens a store that can be disconnected (`cut`) and reconnected (`mend`). */
   openCuttable(): { readonly store: CoordinationStore; readonly cut: () => void; readonly mend: () => void } {
     const gaps = new Set<() => void>();
     let isCut = false;
@@ -79,7 +82,7 @@ export class Owners extends VirtualTime {
     return { store, cut, mend: () => void (isCut = false) };
   }
 
-  /** The store of a process whose requests go through a function. */
+  /** Opens a store whose requests all pass through `intercept`. */
   openOver(
     reach: <Result>(call: () => Promise<Result>) => Promise<Result>,
     subscribe: NonNullable<StoreEngine['subscribe']> = (prefix, push) => this.#engine.subscribe(prefix, push),
@@ -107,7 +110,7 @@ export class Owners extends VirtualTime {
   }
 }
 
-/** A client of an engine that others use, too. */
+/** Wraps a shared engine as a client whose `close` leaves the engine open. */
 export function clientOf(engine: StoreEngine, clock: Clock): StoreEngine {
   const { name, caps } = engine;
   return {

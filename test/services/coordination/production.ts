@@ -6,7 +6,7 @@ const isFullLoad = process.env['TEST_LOAD'] === 'full';
 /** Whether this run starts clusters of servers, and puts them under load. */
 export const hasClusters = isThorough || isFullLoad;
 
-/** The production cases of this run. The gate has those that need neither a cluster nor a load. */
+/** Selects the production cases for this run. The CI gate runs only cases that need neither a cluster nor load. */
 export function productionCasesOfRun(setup: ProductionSetup): readonly ConformanceCase[] {
   const { waiters, tasks, timeoutMs, ...atFullLoad } = setup;
   const { cutFollower, killedLeader, leavingAgent, absentStandby, promotedStandby, load, ...onOneServer } = setup;

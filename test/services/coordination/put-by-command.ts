@@ -5,10 +5,10 @@ import { runCommand } from '../../../src/tools/cli/run.js';
 import { temporaryDirectory } from '../../io/storage/temporary-place.js';
 
 /**
- * Puts the key `greeting` by the command line.
+ * Writes the key `greeting` through the CLI.
  *
- * @param url - of `--store`, with a query
- * @param secrets - each is written to a file, which the url gets as `NAME-file`
+ * @param url - the `--store` URL, which must already have a query string
+ * @param secrets - each is written to a file, whose path is added to the URL as `NAME-file`
  */
 export async function putByCommand(
   url: string,

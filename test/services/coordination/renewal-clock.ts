@@ -4,12 +4,15 @@ import { until } from '../../support/until.js';
 
 const TTL_MS = 600_000;
 
-/** A clock for a store with one session that outlives any test. `renew` runs its next renewal now, and waits for the answer. */
+/**
+ * A clock for a store with one session whose TTL outlasts any test. `renew` triggers the next renewal immediately and
+ * waits for the response.
+ */
 export function renewalClock(): { clock: Clock; ttlMs: number; renew: (grant: Grant) => Promise<void> } {
   let next: (() => void) | null = null;
   const after: Clock['after'] = (ms, action, ...more) => {
     const cancel = systemClock.after(ms, action, ...more);
-    // The time limit of a renewal is exactly a third, and the pause before it is a little less.
+    // A renewal's timeout is exactly a third of the TTL, while the delay before a renewal is slightly less.
     if (ms > TTL_MS / 6 && ms < TTL_MS / 3) next = () => (cancel(), action());
     return cancel;
   };

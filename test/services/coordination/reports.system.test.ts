@@ -15,7 +15,7 @@ import { QuorateError, type ReportOptions } from '../../../src/entries/core.js';
 import { catchWarnings } from '../../support/warnings.js';
 import { Owners } from './owners.js';
 
-/** Keeps the codes of the errors that it gets. */
+/** Creates an `onError` callback that records error codes. */
 function listener(): { readonly codes: string[]; readonly onError: (error: unknown) => void } {
   const codes: string[] = [];
   return { codes, onError: (error) => void codes.push((error as QuorateError).code) };
@@ -56,18 +56,21 @@ async function cutOff(use: Use, ms: number, ofStore: StoreOptions, own: ReportOp
 }
 
 describe('an outage', () => {
-  it.each(holders)('is reported as the store does, and then the loss: %s', async (_, use) => {
+  it.each(holders)("is reported to the store's `onError`, followed by one `session-lost`: %s", async (_, use) => {
     const { codes, onError } = listener();
     await cutOff(use, 16_000, { onError });
     expect(codes[0]).toBe('unavailable');
     expect(codes.filter((code) => code === 'session-lost')).toHaveLength(1);
   });
 
-  it.each([...holders, ...watches])('is reported to its own listener alone: %s', async (_, use) => {
-    const [ofStore, own] = [listener(), listener()];
-    await cutOff(use, 16_000, { onError: ofStore.onError }, { onError: own.onError });
-    expect([ofStore.codes, own.codes[0]]).toEqual([[], 'unavailable']);
-  });
+  it.each([...holders, ...watches])(
+    "is reported only to the caller's own `onError` if there is one: %s",
+    async (_, use) => {
+      const [ofStore, own] = [listener(), listener()];
+      await cutOff(use, 16_000, { onError: ofStore.onError }, { onError: own.onError });
+      expect([ofStore.codes, own.codes[0]]).toEqual([[], 'unavailable']);
+    },
+  );
 
   it.each([...holders, ...watches])('is not reported when it is short: %s', async (_, use) => {
     const { codes, onError } = listener();
@@ -81,7 +84,7 @@ describe('an outage', () => {
     expect(codes).toEqual(['unavailable', 'unavailable', 'unavailable']);
   });
 
-  it('is a warning without a listener, once for all locks, and the loss names the last error', async () => {
+  it('without `onError`, warns once for all locks, and `session-lost` includes the last error', async () => {
     const warnings = catchWarnings();
     const lockTwo: Use = (store) => Promise.all(['a', 'b'].map((name) => new Mutex(store, name).lock()));
     await cutOff(lockTwo, 16_000, { onError: undefined });
@@ -100,7 +103,7 @@ describe('an outage', () => {
     expect([ofStore.codes.at(-1), own.codes]).toEqual(['session-lost', []]);
   });
 
-  it.each([holders[0]!, watches[0]!])('does not make clients try again in step: %s', async (_, use) => {
+  it.each([holders[0]!, watches[0]!])('makes clients retry with jitter: %s', async (_, use) => {
     const owners = new Owners();
     const times: number[] = [];
     let isCut = false;
@@ -121,7 +124,7 @@ describe('an outage', () => {
   });
 });
 
-it('a store that is closed in good order reports nothing', async () => {
+it('closing a store gracefully reports no errors', async () => {
   const { codes, onError } = listener();
   const owners = new Owners({ onError });
   const store = owners.open();
@@ -137,7 +140,7 @@ it('a store that is closed in good order reports nothing', async () => {
   expect(codes).toEqual([]);
 });
 
-it('a release that the store keeps refusing is reported, and goes on', async () => {
+it('a release that the store keeps rejecting is reported and retried until it succeeds', async () => {
   const { codes, onError } = listener();
   const owners = new Owners({ onError });
   const engine = owners.client();
@@ -148,7 +151,7 @@ it('a release that the store keeps refusing is reported, and goes on', async () 
   expect([codes, await mutex.holder()]).toEqual([['unauthorized'], null]);
 });
 
-it('a registration whose key was deleted is reported, each time', async () => {
+it('a registration reports `not-found` each time its key is deleted', async () => {
   const { codes, onError } = listener();
   const owners = new Owners({ onError });
   const store = owners.open();
@@ -160,19 +163,19 @@ it('a registration whose key was deleted is reported, each time', async () => {
   expect(codes).toEqual(['not-found', 'not-found']);
 });
 
-it('an onError that is not a function gets a warning at once', async () => {
+it('a non-function `onError` causes an immediate warning', async () => {
   const warnings = catchWarnings();
   await createStore(new Owners().client(), { onError: 5 as never }).close();
   expect(warnings).toMatchObject([{ code: 'invalid-option' }]);
 });
 
-describe('a task', () => {
+describe('task error reporting', () => {
   const bug = new TypeError('rows is undefined');
   const fail = (): never => {
     throw bug;
   };
 
-  it('that fails is reported with its own error, and so is its last attempt', async () => {
+  it("passes the handler's error to `onError` for each attempt, and flags the last attempt", async () => {
     const [owners, onError] = [new Owners(), vi.fn()];
     const tasks = new Tasks(owners.open(), 'jobs', { maxAttempts: 2, onError });
     await tasks.add('a', 1);
@@ -184,7 +187,7 @@ describe('a task', () => {
     ]);
   });
 
-  it('that is given up is a warning with its stack, without a listener', async () => {
+  it("emits warnings with the error's stack when there is no `onError`", async () => {
     const [owners, warnings] = [new Owners({ onError: undefined }), catchWarnings()];
     const tasks = new Tasks(owners.open(), 'jobs', { maxAttempts: 3 });
     await tasks.add('a', 1);
@@ -196,7 +199,7 @@ describe('a task', () => {
     ]);
   });
 
-  it('whose worker died is reported by one other worker', async () => {
+  it("reports a dead worker's task exactly once across the other workers", async () => {
     const [owners, onError] = [new Owners(), vi.fn()];
     const options = { maxAttempts: 1, ttlMs: 1000 };
     const { store, pause } = owners.openPausing();
@@ -210,7 +213,7 @@ describe('a task', () => {
     expect(onError.mock.calls).toMatchObject([[{ code: 'task-failed' }, { id: 'a', isGivenUp: true }]]);
   });
 
-  it('whose worker is stopped is not reported', async () => {
+  it('does not report a failure while the worker is stopping', async () => {
     const [owners, onError, stop] = [new Owners(), vi.fn(), new AbortController()];
     const tasks = new Tasks(owners.open(), 'jobs', { onError });
     await tasks.add('a', 1);

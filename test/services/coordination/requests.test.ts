@@ -11,7 +11,7 @@ const failure = (code: string): Error =>
 describe.each([
   ['etcd', connectEtcd, () => Response.json({ header: { revision: '5' }, succeeded: true })],
   ['Consul', connectConsul, () => new Response('[]', { headers: { 'x-consul-index': '5' } })],
-])('when the first server of %s fails', (_, connect, answer) => {
+])('when the first %s server fails', (_, connect, answer) => {
   async function open(code: string) {
     const hosts: string[] = [];
     let isDown = false;
@@ -24,14 +24,17 @@ describe.each([
     return { store, hosts };
   }
 
-  it.each(['ECONNREFUSED', 'CERT_HAS_EXPIRED'])('a write that was not sent goes to the next: %s', async (code) => {
-    const { store, hosts } = await open(code);
-    await store.put('a', '');
-    expect(hosts).toEqual(['a.invalid', 'b.invalid']);
-  });
+  it.each(['ECONNREFUSED', 'CERT_HAS_EXPIRED'])(
+    'a write that was never sent is retried on the next server: %s',
+    async (code) => {
+      const { store, hosts } = await open(code);
+      await store.put('a', '');
+      expect(hosts).toEqual(['a.invalid', 'b.invalid']);
+    },
+  );
 
   it.each(['ECONNRESET', 'ERR_SSL_DECRYPTION_FAILED_OR_BAD_RECORD_MAC'])(
-    'a write that may have arrived is not repeated: %s',
+    'a write that may have arrived is not retried: %s',
     async (code) => {
       const { store, hosts } = await open(code);
       await expect(store.put('a', '')).rejects.toMatchObject({ code: 'unavailable', outcome: 'unknown' });
@@ -39,12 +42,12 @@ describe.each([
     },
   );
 
-  it('a read is repeated', async () => {
+  it('a read is retried after a connection reset', async () => {
     expect(await (await open('ECONNRESET')).store.get('a')).toBeNull();
   });
 });
 
-it('a watch on etcd that cannot open its stream again reports that', async () => {
+it('an etcd watch reports an error when it cannot reopen its stream', async () => {
   const [time, onError] = [new VirtualTime(), vi.fn()];
   let isDown = false;
   const fetch: Fetch = async () => {
@@ -59,7 +62,7 @@ it('a watch on etcd that cannot open its stream again reports that', async () =>
   await store.close();
 });
 
-it('a client of etcd gets a new token each time that etcd has forgotten it, and stops at a wrong password', async () => {
+it('an etcd client logs in once per expired token, and fails on a wrong password', async () => {
   let [valid, logins, isRight] = [1, 0, true];
   const fetch: Fetch = async (url, { headers }) => {
     const isLogin = url.endsWith('authenticate');
@@ -76,7 +79,7 @@ it('a client of etcd gets a new token each time that etcd has forgotten it, and 
   expect(await store.get('a')).toBeNull();
 });
 
-it('an answer is refused beyond its limit, and so is a line of it', async () => {
+it('a response body or line over the size limit fails with `too-large`', async () => {
   expect(await readAnswerText(new Response('éé'), 4)).toBe('éé');
   await expect(readAnswerText(new Response('ééa'), 4)).rejects.toMatchObject({ code: 'too-large' });
   const lines = readLines(new Response('a\n\nbcdef'), 4);
@@ -95,19 +98,19 @@ describe('a write on PostgreSQL', () => {
     return time.settled(store.put('a', '').catch((error: unknown) => error));
   }
 
-  it.each(['conflict', 'not-held', 'session-lost'])('that the server refuses is no success: %s', async (refusal) => {
+  it.each(['conflict', 'not-held', 'session-lost'])('rejects when the server returns %s', async (refusal) => {
     const store = await connectPostgres({ query: async () => [{ is_there: true, format: 1, refusal }] });
     const options = { ifRevision: 1n, guard: { key: 'lock', token: 1n } };
     await expect(store.put('a', '', options)).rejects.toMatchObject({ code: refusal });
     await expect(store.delete('a', options)).rejects.toMatchObject({ code: refusal });
   });
 
-  it('is not made into tables of a later format', async () => {
+  it('is prevented at connect time if the tables have a newer format', async () => {
     const connecting = connectPostgres({ query: async () => [{ is_there: true, format: 2 }] });
     await expect(connecting).rejects.toMatchObject({ code: 'unknown-format' });
   });
 
-  it('is sent again after collisions, also when an ORM has wrapped their errors', async () => {
+  it('is retried after serialization failures and deadlocks, even if an ORM wraps the error', async () => {
     expect(await putAfter(failure('40001'), failure('40P01'))).toBe(5n);
   });
 
@@ -117,7 +120,7 @@ describe('a write on PostgreSQL', () => {
     ['ECONNRESET', 'unavailable', 'unknown'],
     ['57P01', 'unavailable', 'unknown'],
     ['42501', 'unauthorized', 'failed'],
-  ])('is not sent again after %s', async (given, code, outcome) => {
+  ])('is not retried after the error %s', async (given, code, outcome) => {
     expect(await putAfter(failure(given))).toMatchObject({ code, outcome });
   });
 });

@@ -8,7 +8,7 @@ import { QuorateError } from '../../../src/entries/core.js';
 import { renewEarly } from '../../../src/services/coordination/session.js';
 
 describe('a session', () => {
-  it('is valid for its time from when a renewal was sent, however late the answer came', async () => {
+  it('counts its TTL from when a renewal was sent, not from when the response arrived', async () => {
     const owners = new Owners();
     const { openSession } = owners.client();
     const slowly = async <Result>(request: () => Promise<Result>): Promise<Result> => {
@@ -23,12 +23,12 @@ describe('a session', () => {
       },
     });
     const session = await owners.settled(store.openSession({ ttlMs: 3000 }));
-    expect(session.validUntil).toBe(2970); // a hundredth less: clocks differ in speed
+    expect(session.validUntil).toBe(2970); // 1% less than the TTL, to allow for clock drift
     await owners.clock.run(1150);
     expect(session.validUntil).toBe(1000 + 2970);
   });
 
-  it('is renewed at once when opening it took most of its time', async () => {
+  it('is renewed immediately if opening it took most of its TTL', async () => {
     const owners = new Owners();
     const { openSession } = owners.client();
     const store = owners.open({
@@ -43,7 +43,7 @@ describe('a session', () => {
     expect(session.signal.aborted).toBe(false);
   });
 
-  it('is valid when opening it took longer than its time, as before the first election', async () => {
+  it('is valid even if opening it took longer than its TTL, as during a first election', async () => {
     const owners = new Owners();
     const { openSession } = owners.client();
     const store = owners.open({
@@ -54,7 +54,7 @@ describe('a session', () => {
     expect(session.signal.aborted).toBe(false);
   });
 
-  it('does not give up a renewal whose answer the process was too busy to read', async () => {
+  it('does not time out a renewal whose response was delayed by a busy event loop', async () => {
     const owners = new Owners();
     let read = (): void => {};
     const signals: AbortSignal[] = [];
@@ -72,7 +72,7 @@ describe('a session', () => {
   });
 });
 
-describe('a session on an engine that has as many calls as it takes', () => {
+describe('a session on an engine at its limit of concurrent calls', () => {
   it('is renewed, while other calls are refused', async () => {
     const owners = new Owners();
     const calls = new EngineCalls({ engine: 'memory', clock: owners.clock, timeoutMs: Infinity });
@@ -87,7 +87,7 @@ describe('a session on an engine that has as many calls as it takes', () => {
   });
 });
 
-describe('a session of 3 s', () => {
+describe('a session with a 3 s TTL', () => {
   async function open(renew: () => Promise<boolean>) {
     const owners = new Owners();
     const end = vi.fn(async () => {});
@@ -95,7 +95,7 @@ describe('a session of 3 s', () => {
     return { owners, store, end, session: await store.openSession({ ttlMs: 3000 }) };
   }
 
-  it('outlasts renewals that fail or hang, again and again', async () => {
+  it('survives repeated renewals that fail or hang', async () => {
     let renewals = 0;
     const { owners, session } = await open(async () => {
       if (++renewals % 3 === 1) throw unavailableError('memory', 'it is away');
@@ -105,7 +105,7 @@ describe('a session of 3 s', () => {
     expect(session.signal.aborted).toBe(false);
   });
 
-  it('is lost when its time is over, is ended at the engine, and is not revived by a late answer', async () => {
+  it('is lost and closed at the engine when it expires, and a late renewal does not revive it', async () => {
     let answer = (_: boolean): void => {};
     const { owners, session, end } = await open(() => new Promise((resolve) => (answer = resolve)));
     await owners.clock.run(2969);
@@ -117,14 +117,14 @@ describe('a session of 3 s', () => {
     expect([session.validUntil, end.mock.calls.length]).toEqual([2970, 1]);
   });
 
-  it.each(['put', 'enqueue'])('is lost at once when the engine does not know it at a %s', async (call) => {
+  it.each(['put', 'enqueue'])('is lost immediately when %s finds that the engine does not know it', async (call) => {
     const { store, session } = await open(async () => true);
     const writing = call === 'put' ? store.put('a', '', { session }) : store.enqueue('q/', 'a', '', { session });
     await expect(writing).rejects.toMatchObject({ code: 'session-lost' });
     expect([session.signal.aborted, session.validUntil]).toEqual([true, 0]);
   });
 
-  it('ends with its store, as do others that are open or still opening', async () => {
+  it('is closed with its store, along with other open or opening sessions', async () => {
     const { store, end } = await open(async () => true);
     await store.openSession();
     await Promise.all([store.openSession(), store.close()]);
@@ -133,22 +133,19 @@ describe('a session of 3 s', () => {
 });
 
 it.each([
-  ['finds it ended', async () => false, null],
+  ['finds the session expired', async () => false, null],
   ['fails', () => Promise.reject(new Error('away')), null],
   ['succeeds', async () => true, 40],
-])(
-  'a late session counts from the time that its engine names, or not at all: the renewal %s',
-  async (_, renew, time) => {
-    const session = { id: 'a', ttlMs: 3000, renew, countedAt: () => 40, end: async () => {} };
-    expect(await renewEarly(session, new Owners().clock)).toBe(time);
-  },
-);
+])("`renewEarly` returns the engine's `countedAt` only on success (the renewal %s)", async (_, renew, time) => {
+  const session = { id: 'a', ttlMs: 3000, renew, countedAt: () => 40, end: async () => {} };
+  expect(await renewEarly(session, new Owners().clock)).toBe(time);
+});
 
 it.each([
   ['unauthorized', 1],
   ['unavailable', 0],
   ['session-lost', 0],
-])('a session whose end fails as %s makes %i reports', async (code, reports) => {
+])('when closing a session fails with %s, `onError` is called %i times', async (code, reports) => {
   const onError = vi.fn();
   const end = () => Promise.reject(new QuorateError(code, 'refused'));
   const store = new Owners().open({ openSession: async (ttlMs) => ({ id: 'a', ttlMs, renew: async () => true, end }) });

@@ -20,10 +20,10 @@ async function readOne(source: AsyncIterable<unknown>): Promise<void> {
 
 const uses: Record<string, Use> = {
   'a watch': (store, signal) => readOne(store.watch('', { signal })),
-  'a watch of a service': (store, signal) => readOne(new Registry(store).watch('api', { signal })),
-  'several locks': async (store, signal) => (await lockAll([new Mutex(store, 'a')], { signal })).release(),
-  'a number': async (store, signal) => (await new NodeNumbers(store, 'a').take({ signal })).release(),
-  async 'a change of a registration'(store, signal) {
+  'a service watch': (store, signal) => readOne(new Registry(store).watch('api', { signal })),
+  '`lockAll`': async (store, signal) => (await lockAll([new Mutex(store, 'a')], { signal })).release(),
+  'a node number': async (store, signal) => (await new NodeNumbers(store, 'a').take({ signal })).release(),
+  async 'a registration update'(store, signal) {
     await using registration = await new Registry(store).register('api', { address: 'a:1' });
     await registration.drain({ signal });
   },
@@ -34,11 +34,11 @@ const uses: Record<string, Use> = {
   },
 };
 
-describe('nothing stays with a signal that lives on', () => {
+describe('a long-lived abort signal', () => {
   afterEach(() => void vi.restoreAllMocks());
 
-  it.each(Object.entries(uses))('of %s', async (_, use) => {
-    const any = vi.spyOn(AbortSignal, 'any'); // Node.js keeps something of each with its sources
+  it.each(Object.entries(uses))('retains no listeners or dependent signals after use by %s', async (_, use) => {
+    const any = vi.spyOn(AbortSignal, 'any'); // Node.js retains memory on the source signals for every call
     const owners = new Owners();
     const { signal } = new AbortController();
     await owners.settled(use(owners.open(), signal));

@@ -3,18 +3,18 @@ import type { VirtualClock } from '../../../src/entries/testing.js';
 
 /** A process in a simulated world: it can be paused, cut off from the network, and its clock can be wrong. */
 export class SimulatedProcess implements Clock {
-  /** Whether nothing that it sends arrives, nor what is sent to it. */
+  /** Whether all messages to and from the process are dropped. */
   isCutOff = false;
   readonly #world: VirtualClock;
-  /** How fast its clock runs. */
+  /** The clock rate, relative to world time. */
   readonly #speed: number;
-  /** What its clock shows beyond the time of the world. */
+  /** The clock's offset from world time. */
   #offsetMs = 0;
-  /** Since when its clock stands, by the clock of the world. */
+  /** The world time at which the clock was stopped; `null` while it runs. */
   #standsAt: number | null = null;
-  /** Starts the timers that wait for a clock that stands. */
+  /** Callbacks that reschedule timers when the clock restarts. */
   #standing: (() => void)[] = [];
-  /** What has happened while it was paused; `null` while it runs. */
+  /** Events deferred while the process is paused; `null` while it runs. */
   #missed: (() => void)[] | null = null;
 
   constructor(world: VirtualClock, speed = 1) {
@@ -51,30 +51,30 @@ export class SimulatedProcess implements Clock {
     };
   }
 
-  /** Lets something happen in this process: now, or when it goes on. */
+  /** Runs `event` now, or on `resume` if the process is paused. */
   receive(event: () => void): void {
     if (this.#missed === null) event();
     else this.#missed.push(event);
   }
 
-  /** Stops everything but its clock. */
+  /** Defers all timers and events. The clock keeps running. */
   pause(): void {
     this.#missed ??= [];
   }
 
-  /** Goes on with what has happened meanwhile. */
+  /** Resumes the process and runs the deferred events. */
   resume(): void {
     const missed = this.#missed ?? [];
     this.#missed = null;
     for (const event of missed) this.receive(event);
   }
 
-  /** Stops the clock, and nothing else. */
+  /** Stops the clock without pausing the process. */
   stopClock(): void {
     this.#standsAt ??= this.#world.now();
   }
 
-  /** Lets the clock go on from where it stood. */
+  /** Restarts the clock from the time at which it stopped. */
   startClock(): void {
     if (this.#standsAt === null) return;
     this.#offsetMs -= (this.#world.now() - this.#standsAt) * this.#speed;
@@ -82,7 +82,7 @@ export class SimulatedProcess implements Clock {
     for (const wait of this.#standing.splice(0)) wait();
   }
 
-  /** Lets the clock show a later time. */
+  /** Moves the clock forward by `ms`. */
   jump(ms: number): void {
     this.#offsetMs += ms;
   }

@@ -6,7 +6,7 @@ import { StoreFixture } from '../../../src/tools/testing/conformance/store-fixtu
 
 const LASTING = { ttlMs: 60_000 };
 
-/** The keys of a listing. */
+/** Lists the keys under `prefix`. */
 export async function keysOf(store: CoordinationStore, prefix = '', limit?: number): Promise<string[]> {
   return (await store.list(prefix, limit === undefined ? {} : { limit })).entries.map(({ key }) => key);
 }
@@ -69,7 +69,7 @@ const ownCases: Readonly<Record<string, (store: CoordinationStore, bench: StoreF
       last = place.revision;
     }
     expect(before).toEqual([undefined, 'q/b', 'q/d', 'q/a']);
-    expect((await countKeys(store, 'q/')) ?? 4).toBe(4); // an engine need not count
+    expect((await countKeys(store, 'q/')) ?? 4).toBe(4); // counting is optional for engines
     await store.put('q/a', 'now the last');
     expect((await store.previous('q/', last))?.key).toBe('q/d');
     expect((await store.previous('q', last))?.key).toBe('q2/c');
@@ -86,7 +86,7 @@ const ownCases: Readonly<Record<string, (store: CoordinationStore, bench: StoreF
   },
 };
 
-/** The cases of the exported kit, and further ones that all our engines pass. */
+/** The public conformance cases, plus extra cases that all built-in engines pass. */
 export function allStoreCases(setup: StoreSetup): readonly ConformanceCase[] {
   const own = Object.entries(ownCases).map(([name, check]) => ({
     name,

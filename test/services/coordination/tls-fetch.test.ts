@@ -12,7 +12,7 @@ import { Authority } from '../../io/transport/certificates.js';
 const authority = await Authority.create('engines');
 const tls = { ...(await authority.identity('client')), servername: 'engine' };
 
-/** A server that demands a certificate. */
+/** Starts an HTTPS server that requires a client certificate. */
 async function serve(answer: RequestListener, issuer = authority) {
   const server = createServer({ ...(await issuer.identity('engine')), ca: tls.ca, requestCert: true }, answer);
   const sockets: Socket[] = [];
@@ -28,7 +28,7 @@ describe.each([
 ])('%s with tls', (_, connect, body) => {
   const answer: RequestListener = (_, response) => response.setHeader('x-consul-index', 5).end(body);
 
-  it('shows its certificate, keeps its connection, and closes it with the store', async () => {
+  it('presents a client certificate, reuses connections, and closes them with the store', async () => {
     const { address, sockets } = await serve(answer);
     const store = await connect({ endpoints: address, tls });
     for (let read = 0; read < 4; read++) expect(await store.get('a')).toBeNull();
@@ -36,7 +36,7 @@ describe.each([
     await Promise.all([...sockets.map((socket) => once(socket, 'close')), store.close()]);
   });
 
-  it('trusts an intermediate authority without its root', async () => {
+  it('trusts an intermediate CA without its root', async () => {
     const issuer = await authority.intermediate('servers');
     await using store = await connect({
       endpoints: (await serve(answer, issuer)).address,
@@ -45,7 +45,7 @@ describe.each([
     expect(await store.get('a')).toBeNull();
   });
 
-  it('sends nothing to a server with another name', async () => {
+  it('sends nothing if the certificate does not match `servername`', async () => {
     const connecting = connect({ endpoints: (await serve(answer)).address, tls: { ...tls, servername: 'other' } });
     await expect(connecting).rejects.toMatchObject({
       outcome: 'failed',
@@ -53,16 +53,16 @@ describe.each([
     });
   });
 
-  it('refuses an address without encryption', async () => {
+  it('rejects an `http://` endpoint', async () => {
     await expect(connect({ endpoints: 'http://a.invalid', tls: true })).rejects.toThrow(/endpoints.*tls is given/);
   });
 
-  it('refuses a fetch that would not get the certificates', async () => {
+  it('rejects a custom `fetch`, which would ignore the certificates', async () => {
     await expect(connect({ endpoints: 'a.invalid', tls, fetch })).rejects.toThrow(/fetch.*left out/);
   });
 });
 
-describe('a fetch with certificates', () => {
+describe('createTlsFetch', () => {
   async function openStream() {
     const responses: ServerResponse[] = [];
     const { address } = await serve((_, response) => responses.push(response) && response.write('first\n'));
@@ -72,25 +72,25 @@ describe('a fetch with certificates', () => {
     return { lines, stop, response: responses[0]! };
   }
 
-  it('ends an answer on both sides when its signal aborts', async () => {
+  it('closes the response on both sides when the signal aborts', async () => {
     const { lines, stop, response } = await openStream();
     stop.abort();
     await Promise.all([expect(lines.next()).rejects.toThrow(/abort/), once(response, 'close')]);
   });
 
-  it('ends an answer that is no longer read', async () => {
+  it('closes the response when the consumer stops reading', async () => {
     const { lines, response } = await openStream();
     await Promise.all([once(response, 'close'), lines.return()]);
     expect(response.destroyed).toBe(true);
   });
 
-  it('does not take an answer that breaks off for a whole one', async () => {
+  it('throws when the response is truncated', async () => {
     const { lines, response } = await openStream();
     response.destroy();
     await expect(lines.next()).rejects.toMatchObject({ code: 'ECONNRESET' });
   });
 
-  it('refuses the key of another certificate', async () => {
+  it('rejects a key that does not match the certificate', async () => {
     const { key } = await authority.identity('engine');
     expect(() => createTlsFetch({ ...tls, key })).toThrow(/tls.*its matching, unencrypted key/);
   });

@@ -45,11 +45,11 @@ function jwtOf(issuer: KeyPair, subject: KeyPair, nats: object): string {
   return `${signed}.${Buffer.from(issuer.sign(Buffer.from(signed))).toString('base64url')}`;
 }
 
-describe.runIf(isInstalled('nats'))('access to NATS', () => {
+describe.runIf(isInstalled('nats'))('connecting to NATS', () => {
   const tlsOf = ({ ca, cert, key }: Record<string, string>): string =>
     `tls { ca_file: "${ca}", cert_file: "${cert}", key_file: "${key}", verify: true, timeout: 20 }`;
 
-  it('takes certificates and an NKey, in code and on the command line', async () => {
+  it('authenticates with certificates and an NKey, from code and from the CLI', async () => {
     await using files = await writeTlsFiles();
     const user = nkeys.createUser();
     const { servers } = await start(
@@ -69,7 +69,7 @@ describe.runIf(isInstalled('nats'))('access to NATS', () => {
     await expect(connectNats({ servers: plain.servers, tls: true })).rejects.toMatchObject({ code: 'wrong-server' });
   });
 
-  it('takes a file of credentials, also with the line ends of Windows', async () => {
+  it('accepts a credentials file, even with Windows line endings', async () => {
     const [operator, system, account] = [nkeys.createOperator(), nkeys.createAccount(), nkeys.createAccount()];
     const user = nkeys.createUser();
     const free = { subs: -1, data: -1, payload: -1 };
@@ -91,7 +91,7 @@ describe.runIf(isInstalled('nats'))('access to NATS', () => {
     await expect(connectNats({ servers, credentials: 'app.creds' })).rejects.toMatchObject({ option: 'credentials' });
   });
 
-  it('leaves no socket open to a server that stays mute', async () => {
+  it('closes the socket when the server never responds', async () => {
     const mute = createServer().listen(0, '127.0.0.1');
     onTestFinished(() => void mute.close());
     await once(mute, 'listening');
@@ -102,8 +102,8 @@ describe.runIf(isInstalled('nats'))('access to NATS', () => {
   });
 });
 
-describe.runIf(isInstalled('nats'))('a bucket of NATS', () => {
-  it('does not bring a deleted key back after an operator has turned on a history', async () => {
+describe.runIf(isInstalled('nats'))('a NATS bucket', () => {
+  it('does not resurrect a deleted key after an operator enables history', async () => {
     const { servers } = await start();
     await using store = await connectNats({ servers });
     const { update, messages } = await manage(servers);
@@ -136,7 +136,7 @@ describe.runIf(isInstalled('nats'))('a bucket of NATS', () => {
     expect([await store.delete('0'), await store.get('0')]).toEqual([true, null]);
   });
 
-  it('keeps its identity through restarts and changes, and tells watches and onError of a new one', async () => {
+  it('keeps its id across restarts and updates, and notifies watches and `onError` when replaced', async () => {
     const { server, servers } = await start();
     const errors: unknown[] = [];
     await using store = await connectNats({ servers, pollMs: 100, onError: (error) => errors.push(error) });
@@ -157,23 +157,26 @@ describe.runIf(isInstalled('nats'))('a bucket of NATS', () => {
     expect(errors).toContainEqual(expect.objectContaining({ code: 'went-back' }));
   });
 
-  it.runIf(isThorough)('hands a lock over at the same cost among ten times as many clients', async () => {
-    const { server, servers } = await start();
-    const open = () => connectNats({ servers, pollMs: 10_000, callTimeoutMs: 60_000 });
-    const requests = async () => (await server.monitor<{ in_msgs: number }>('varz')).in_msgs;
-    const cost = async (clients: number): Promise<number> => {
-      const stores = await Promise.all(Array.from({ length: clients }, open));
-      const before = await requests();
-      await Promise.all(stores.map((store) => new Mutex(store, 'job', { ttlMs: 600_000 }).run(() => {})));
-      const each = ((await requests()) - before) / clients;
-      await Promise.all(stores.map((store) => store.close()));
-      return each;
-    };
-    const [few, many] = [await cost(10), await cost(100)];
-    expect(many).toBeLessThan(2 * few);
-  });
+  it.runIf(isThorough)(
+    'needs less than twice the requests per lock handover with ten times as many clients',
+    async () => {
+      const { server, servers } = await start();
+      const open = () => connectNats({ servers, pollMs: 10_000, callTimeoutMs: 60_000 });
+      const requests = async () => (await server.monitor<{ in_msgs: number }>('varz')).in_msgs;
+      const cost = async (clients: number): Promise<number> => {
+        const stores = await Promise.all(Array.from({ length: clients }, open));
+        const before = await requests();
+        await Promise.all(stores.map((store) => new Mutex(store, 'job', { ttlMs: 600_000 }).run(() => {})));
+        const each = ((await requests()) - before) / clients;
+        await Promise.all(stores.map((store) => store.close()));
+        return each;
+      };
+      const [few, many] = [await cost(10), await cost(100)];
+      expect(many).toBeLessThan(2 * few);
+    },
+  );
 
-  it('lists the first of many keys at the cost of those, with what was added and deleted since', async () => {
+  it('serves an up-to-date limited listing without transferring all keys', async () => {
     const { server, servers } = await start();
     await using store = await connectNats({ servers, callTimeoutMs: 60_000 });
     await Promise.all(Array.from({ length: 1200 }, (_, n) => store.put(`due/${2000 + n}`, '')));

@@ -18,7 +18,7 @@ const placeOf = (server: NatsServer, options: Partial<NatsOptions> = {}) => ({
   remove: () => server.stop(),
 });
 
-/** Only the first process asks for replicas. */
+/** Starts a three-server cluster. Only the first client sets `replicas`. */
 async function startCluster() {
   const cluster = await startNatsCluster();
   const openWhenUp = async (servers: readonly NatsServer[], options?: Partial<NatsOptions>) => {
@@ -48,7 +48,7 @@ async function killedLeader() {
   return { open: without(leader), openExposed: at(leader), disrupt, remove: stop };
 }
 
-/** As in the guide, without those that are optional. */
+/** Grants the permissions listed in the guide, except the optional ones. */
 async function leastRights() {
   const streams = ['quorate', 'quorate_sessions_5'];
   const verbs = ['INFO', 'CREATE', 'MSG.GET', 'MSG.DELETE'];
@@ -63,7 +63,7 @@ async function leastRights() {
   return placeOf(server, { username: 'app', password: 'secret' });
 }
 
-/** A bucket as the tools of NATS make it, with a history and limits. */
+/** Creates a bucket as the NATS CLI would, with history and size limits. */
 async function operatorSettings() {
   const server = await startNatsWith('max_payload: 65536');
   const connection = await connect({ servers: addressOf(server) });
@@ -93,6 +93,6 @@ describe.runIf(isInstalled('nats'))(
     runCases(productionCasesOfRun({ ...places, ttlMs: 5000, waiters: 100, tasks: 1500 }), it.concurrent);
 
     const [cutLeader] = productionCases({ cutFollower: () => cutOff(0), ttlMs: 5000, maxExpiryDelayMs: 15_000 });
-    if (hasClusters) it.concurrent('keeps its promises when the leader is cut off', cutLeader!.run);
+    if (hasClusters) it.concurrent('keeps its guarantees when the leader is cut off', cutLeader!.run);
   },
 );

@@ -12,15 +12,15 @@ async function search(sequences: readonly number[], before: number) {
   return { found: found && found.sequence, requests };
 }
 
-describe('the search for the message before', () => {
-  it('finds it in every set of nine sequences', async () => {
+describe('lastBefore', () => {
+  it('finds the preceding message for every subset of nine sequence numbers', async () => {
     for (let bits = 0; bits < 512; bits++) {
       const earlier = [1, 2, 3, 4, 5, 6, 7, 8, 9].filter((n) => (bits >> (n - 1)) & 1);
       expect((await search([...earlier, 10], 10)).found).toBe(earlier.at(-1) ?? null);
     }
   });
 
-  it('takes as many requests in a queue of ten times the length', async () => {
+  it('needs no more requests when the queue is ten times as long', async () => {
     const cost = async (length: number) =>
       (
         await search(
@@ -31,7 +31,7 @@ describe('the search for the message before', () => {
     expect(await cost(1000)).toBe(await cost(100));
   });
 
-  it('does not believe a server that has not seen the sequence itself', async () => {
+  it('returns `undefined` if the server has not yet seen the starting sequence number', async () => {
     for (const seen of [[], [1], [1, 2, 3]]) expect((await search(seen, 10)).found).toBeUndefined();
   });
 });

@@ -43,7 +43,7 @@ describe.runIf(isInstalled('postgres'))('concurrent writes on PostgreSQL', () =>
     expect(await scans()).toEqual(before);
   });
 
-  it('are prepared on a direct connection', async () => {
+  it('use prepared statements on a direct connection', async () => {
     await using store = await connectPostgres({ url: postgresUrl(server.port), schema: 'planned', log: () => {} });
     await store.put('first', '');
     await administer(
@@ -56,7 +56,7 @@ describe.runIf(isInstalled('postgres'))('concurrent writes on PostgreSQL', () =>
   });
 
   it.runIf(isInstalled('pgbouncer')).each(['url', 'database'])(
-    'apply once behind PgBouncer, with %s',
+    'are applied exactly once behind PgBouncer, with the %s option',
     async (option) => {
       const pooler = await startPgbouncer(server.port);
       const url = postgresUrl(pooler.port);
@@ -110,7 +110,7 @@ describe.runIf(isInstalled('postgres'))('concurrent writes on PostgreSQL', () =>
       expect((await transactions()) - before).toBeLessThanOrEqual(8);
     });
 
-    it('apply in order, each with its own conditions and session', async () => {
+    it('batched writes apply in order, each with its own conditions and session', async () => {
       const { store, contents } = await open();
       const session = await store.openSession({ ttlMs: 600_000 });
       const guard = { key: 'lock', token: await store.put('lock', '') };
@@ -129,7 +129,7 @@ describe.runIf(isInstalled('postgres'))('concurrent writes on PostgreSQL', () =>
       expect(await contents()).toEqual(['a"\\é\0', 'lock']);
     });
 
-    it('each enqueue finds the one before it', async () => {
+    it('each batched `enqueue` returns the preceding entry', async () => {
       const { store } = await open();
       const queued = await Promise.all([...'cab'].map((name) => store.enqueue('q/', name, name)));
       expect(queued.map(({ previous }) => previous)).toMatchObject([
@@ -139,7 +139,7 @@ describe.runIf(isInstalled('postgres'))('concurrent writes on PostgreSQL', () =>
       ]);
     });
 
-    it('a write that the database rejects fails alone', async () => {
+    it('a write that the database rejects does not fail the rest of its batch', async () => {
       const { store, pool, table, column, contents } = await open();
       await pool.query(`ALTER TABLE ${table} ADD CHECK (${column} NOT IN ('b', 'e'))`);
       const writes = await Promise.allSettled([...'abcde'].map((key) => store.put(key, '', { ifRevision: 0n })));
@@ -161,7 +161,7 @@ describe.runIf(isInstalled('postgres'))('concurrent writes on PostgreSQL', () =>
     });
   });
 
-  it('a batch that meets a restarted server is applied once', async () => {
+  it('a batch sent after a server restart is applied exactly once', async () => {
     await using store = await connectPostgres({
       async query(text, values) {
         const client = new pg.Client(postgresUrl(server.port));

@@ -10,7 +10,7 @@ import { Statements } from '../../../../src/services/coordination/postgres/state
 const { signal } = new AbortController();
 const failure = (code: string, message = 'refused'): Error => Object.assign(new Error(message), { code });
 
-/** A mock of a pool of the driver. */
+/** A mock of the driver's connection pool. */
 function driverPool(url: string, options: { max: number; onclose: () => void; onnotice: (notice: object) => void }) {
   return {
     url,
@@ -25,7 +25,7 @@ function driverPool(url: string, options: { max: number; onclose: () => void; on
 function open(changes?: Partial<PoolOptions>) {
   const pools: ReturnType<typeof driverPool>[] = [];
   const driver = (...args: Parameters<typeof driverPool>) => {
-    if (typeof args[0] !== 'string') return {}; // asks for the driver's version
+    if (typeof args[0] !== 'string') return {}; // this call only probes the driver's version
     pools.push(driverPool(...args));
     return pools.at(-1);
   };
@@ -45,16 +45,16 @@ function open(changes?: Partial<PoolOptions>) {
   return { ...settings, pool, pools, usual: pools[0]!, demote, statements };
 }
 
-describe('a pool', () => {
+describe('the PostgreSQL connection pool', () => {
   it.each([
     [2, [1]],
     [3, [1, 1]],
     [7, [5, 1]],
-  ])('divides %i connections into %j and one that listens', (maxConnections, sizes) => {
+  ])('splits %i connections into pools of %j, plus one for LISTEN', (maxConnections, sizes) => {
     expect(open({ maxConnections }).pools.map(({ options }) => options.max)).toEqual(sizes);
   });
 
-  it('looks for the primary within the time of a call, and checks its certificate', () => {
+  it('targets the primary, splits the call timeout among hosts, and verifies the certificate', () => {
     expect(open({ url: 'postgres://a,b', tls: { ca: 'ours' } }).usual.options).toMatchObject({
       target_session_attrs: 'primary',
       connect_timeout: 3,
@@ -62,13 +62,13 @@ describe('a pool', () => {
     });
   });
 
-  it('gives each parameter its type', async () => {
+  it('sends each parameter with an explicit type', async () => {
     const { pool, usual } = open();
     await pool.query('q', ['', null, Uint8Array.of(1)], signal);
     expect(usual.unsafe).toHaveBeenCalledWith('q', [['', 25], null, [Uint8Array.of(1), 17]]);
   });
 
-  it('sends nothing for a call that was given up', async () => {
+  it('sends nothing for a call that is already aborted', async () => {
     await expect(open().pool.query('', [], AbortSignal.abort())).rejects.toThrow();
   });
 
@@ -80,7 +80,7 @@ describe('a pool', () => {
     expect(usual.end.mock.calls).toEqual([[{ timeout: 6 }]]);
   });
 
-  it('listens once, and again on the new primary', async () => {
+  it('runs LISTEN once, and again on a new primary', async () => {
     const { pool, pools, hint, demote } = open();
     pool.listen();
     pool.listen();
@@ -92,7 +92,7 @@ describe('a pool', () => {
     ]);
   });
 
-  it('reports a failure to listen, and tries again', async () => {
+  it('reports a failed LISTEN, and retries on the next call', async () => {
     const { pool, usual, clock, report } = open();
     usual.listen.mockRejectedValueOnce(failure('42501'));
     pool.listen();
@@ -104,7 +104,12 @@ describe('a pool', () => {
 
   it.each([
     ['cancels a statement that is still queued', null, new Error('given up'), [1, 2]],
-    ['reconnects after a timeout, without cancelling what was sent', {}, new TimeoutError('it', 1), [0, 3]],
+    [
+      'reconnects after a timeout, without cancelling a statement that was already sent',
+      {},
+      new TimeoutError('it', 1),
+      [0, 3],
+    ],
   ])('%s', (_, state, reason, expected) => {
     const { pool, pools, usual } = open();
     const cancel = vi.fn();
@@ -115,7 +120,7 @@ describe('a pool', () => {
     expect([cancel.mock.calls.length, pools.length]).toEqual(expected);
   });
 
-  it('acknowledges no write whose wait for the standby was cancelled', async () => {
+  it("reports an unknown outcome when a write's wait for the standby is cancelled", async () => {
     const { pool, usual } = open();
     for (let times = 0; times < 3; times++) {
       const writing = pool.query('', [], signal);
@@ -125,14 +130,14 @@ describe('a pool', () => {
     }
   });
 
-  it('sends renewals on the usual connections only until their own one works', async () => {
+  it('also sends renewals on the main pool until their dedicated connection works', async () => {
     const { pools, statements } = open();
     pools[1]!.unsafe.mockRejectedValueOnce(failure('53300'));
     for (let times = 0; times < 3; times++) await statements.run('renewal', undefined, (send) => send(''));
     expect(pools.map(({ unsafe }) => unsafe.mock.calls.length)).toEqual([2, 3]);
   });
 
-  it('sends renewals on both again after their connection closed, and fails with its error', async () => {
+  it('falls back to the main pool when the renewal connection closes, and fails only if both fail', async () => {
     const { pool, pools, usual } = open();
     await pool.urgentQuery('', [], signal);
     pools[1]!.options.onclose();
@@ -142,14 +147,14 @@ describe('a pool', () => {
     await expect(pool.urgentQuery('', [], signal)).rejects.toMatchObject({ code: '53300' });
   });
 
-  it('acknowledges a write in spite of other notices', async () => {
+  it('acknowledges a write despite unrelated server notices', async () => {
     const { pool, usual } = open();
     const writing = pool.query('', [], signal);
     usual.options.onnotice({ routine: 'exec_stmt_raise' });
     expect(await writing).toEqual([]);
   });
 
-  it('does not begin to listen once it is closed', async () => {
+  it('does not run LISTEN after it is closed', async () => {
     const { pool, usual } = open();
     await pool.close();
     pool.listen();
@@ -164,7 +169,7 @@ describe('a pool', () => {
   });
 });
 
-describe('a connection of the program', () => {
+describe("a connection from the user's pool", () => {
   const lend = (code: string, discard: () => void) => {
     const connection = (work: (...args: unknown[]) => unknown) => work(() => Promise.reject(failure(code)), discard);
     return queryOf({ dialect: 'postgres', connection } as never);
@@ -173,7 +178,7 @@ describe('a connection of the program', () => {
   it.each([
     ['25006', 1],
     ['40001', 0],
-  ])('is discarded only if it leads to a standby: %s', async (code, times) => {
+  ])('is discarded only after a read-only error from a standby: %s', async (code, times) => {
     const discard = vi.fn();
     await expect(lend(code, discard)('', [], signal)).rejects.toMatchObject({ code });
     expect(discard).toHaveBeenCalledTimes(times);
@@ -188,7 +193,7 @@ describe('a connection of the program', () => {
     });
   });
 
-  it('is not used by a call that was given up', async () => {
+  it('is not used for a call that is already aborted', async () => {
     await expect(lend('', () => {})('', [], AbortSignal.abort(new Error('late')))).rejects.toThrow('late');
   });
 });
@@ -206,17 +211,17 @@ it.each([
   ['08P01', 'query_wait_timeout', 'unavailable', 'failed'],
   ['08P01', 'server conn crashed', 'unavailable', 'unknown'],
   ['ECONNRESET', '', 'unavailable', 'unknown'],
-])('the error %s "%s" is %s with outcome %s', (state, message, code, outcome) => {
+])('`postgresError` maps %s "%s" to %s with outcome %s', (state, message, code, outcome) => {
   expect(postgresError(new Error('wrapped', { cause: failure(state, message) }))).toMatchObject({ code, outcome });
 });
 
-it('a statement is repeated only after a collision, or when the schema is missing', () => {
+it('only collisions and missing-schema errors are classified as retryable', () => {
   const codes = ['40001', '40003', '40P01', '23505', '57P01', '3F000', '42P01', '42883', '55000'];
   expect(codes.filter((code) => isCollision(failure(code)))).toEqual(['40001', '40P01', '23505']);
   expect(codes.filter((code) => isUnprepared(failure(code)))).toEqual(['3F000', '42P01', '42883']);
 });
 
-it('a name that stays taken is no collision, but the wrong schema', () => {
+it('a persistent "already exists" error is reported as a wrong schema, not a collision', () => {
   const taken = failure('42P07', 'relation "sessions" already exists');
   expect([isCollision(taken, 5), isCollision(taken, 6), isCollision(failure('40001'), 6)]).toEqual([true, false, true]);
   expect(postgresError(taken).message).toMatch(/"sessions".*choose another schema/);

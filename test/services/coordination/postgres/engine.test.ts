@@ -3,7 +3,10 @@ import { connectPostgres, type PostgresRow } from '../../../../src/entries/coord
 import { WatchRecorder } from '../../../../src/tools/testing/conformance/store-fixture.js';
 import { VirtualTime } from '../../../support/virtual-time.js';
 
-/** A store whose statements all get `row`. `calls` has the name and the values of each function that a server would run. */
+/**
+ * Opens a store on a mock that returns `row` for every statement. `calls` records the name and arguments of each SQL
+ * function that a server would run.
+ */
 async function open() {
   const time = new VirtualTime();
   const row: Record<string, unknown> = {
@@ -30,7 +33,7 @@ async function open() {
   return { time, store, row, texts, calls, onError };
 }
 
-it('a write sends its session, revision and guard, also the revision 0', async () => {
+it('a write sends its session, guard and `ifRevision`, including `ifRevision: 0n`', async () => {
   const { store, calls } = await open();
   const session = await store.openSession({ ttlMs: 1500.2 });
   const guard = { key: 'lock', token: 4n };
@@ -45,7 +48,7 @@ it('a write sends its session, revision and guard, also the revision 0', async (
   ]);
 });
 
-it('a place in a queue belongs to its session, and has a revision other than the place before', async () => {
+it("`enqueue` binds the entry to its session, and returns its revision and its predecessor's", async () => {
   const { store, row, calls } = await open();
   Object.assign(row, { place: '9', key: 'q/a', value: new Uint8Array() });
   const place = await store.enqueue('q/', 'b', Uint8Array.of(1), { session: await store.openSession() });
@@ -53,14 +56,14 @@ it('a place in a queue belongs to its session, and has a revision other than the
   expect(calls.at(-1)!.slice(0, 5)).toEqual(['put', 'q/b', Uint8Array.of(1), 's', 'q/']);
 });
 
-it('a read of one key asks for no longer key, and a row without a key is not an entry', async () => {
+it('`get` queries exactly one key, and treats a row with a null key as not found', async () => {
   const { store, calls } = await open();
   expect(await store.get('k')).toBeNull();
   expect(calls).toEqual([['list', 'k', 'k\u0001', '1']]);
   expect(await store.previous('q/', 3n)).toBeNull();
 });
 
-it('a session is renewed for its whole TTL, until the server says that it is over', async () => {
+it('a session is renewed with its full TTL until the server reports it expired', async () => {
   const { time, store, row, calls } = await open();
   const { signal } = await store.openSession({ ttlMs: 3000 });
   await time.until(() => calls.length === 3);
@@ -72,21 +75,24 @@ it('a session is renewed for its whole TTL, until the server says that it is ove
 it.each([
   ['9', []],
   ['8', ['1000009']],
-])('after revision 9, a server that restarts at %s skips to %j, and gets the write once', async (revision, leaps) => {
-  const { store, row, texts, calls, onError } = await open();
-  for (const seen of ['9', '7']) {
-    row['revision'] = seen;
-    await store.list('');
-  }
-  Object.assign(row, { incarnation: '2', revision, comment: 'quorate store other' });
-  await store.put('k', '');
-  expect(calls.map(([name]) => name)).toEqual(['list', 'list', 'put']);
-  expect(texts.flatMap((text) => /greatest\(revision, (\d+)/.exec(text)?.[1] ?? [])).toEqual(leaps);
-  expect(onError.mock.calls).toMatchObject(leaps.map(() => [{ code: 'went-back' }]));
-  expect(store.cluster).toBe('other');
-});
+])(
+  'after revision 9, a server restarted at %s is advanced to %j and receives the write once',
+  async (revision, leaps) => {
+    const { store, row, texts, calls, onError } = await open();
+    for (const seen of ['9', '7']) {
+      row['revision'] = seen;
+      await store.list('');
+    }
+    Object.assign(row, { incarnation: '2', revision, comment: 'quorate store other' });
+    await store.put('k', '');
+    expect(calls.map(([name]) => name)).toEqual(['list', 'list', 'put']);
+    expect(texts.flatMap((text) => /greatest\(revision, (\d+)/.exec(text)?.[1] ?? [])).toEqual(leaps);
+    expect(onError.mock.calls).toMatchObject(leaps.map(() => [{ code: 'went-back' }]));
+    expect(store.cluster).toBe('other');
+  },
+);
 
-it('no write is sent while one that was given up still waits for the standby', async () => {
+it('no write is sent while a timed-out write is still waiting for the standby', async () => {
   const { time, store, row, calls } = await open();
   row['wait_event'] = 'SyncRep';
   expect(await time.rejection(store.put('a', ''))).toMatchObject({ code: 'timeout', outcome: 'unknown' });
@@ -97,7 +103,7 @@ it('no write is sent while one that was given up still waits for the standby', a
   expect(calls.map(([, key]) => key)).toEqual(['a', 'd', 'e']);
 });
 
-it('reads return the entry of a row', async () => {
+it('`get` and `previous` convert a row to an entry', async () => {
   const { store, row, calls } = await open();
   Object.assign(row, { key: 'q/a', value: Uint8Array.of(120) });
   const entry = { key: 'q/a', text: 'x', revision: 5n };
@@ -105,13 +111,13 @@ it('reads return the entry of a row', async () => {
   expect(calls.at(-1)).toEqual(['previous', 'q/', 'q0', '7']);
 });
 
-it('the first place in a queue has none before it', async () => {
+it('`enqueue` returns `previous: null` for the first entry in a queue', async () => {
   const { store, row } = await open();
   row['place'] = '9';
   expect(await store.enqueue('q/', 'a', '')).toEqual({ revision: 9n, previous: null });
 });
 
-it('writes pass on the refusals of the server', async () => {
+it("writes report the server's `missing` and `conflict` results to the caller", async () => {
   const { store, row } = await open();
   row['refusal'] = 'missing';
   expect(await store.delete('a')).toBe(false);
@@ -137,6 +143,6 @@ it.each([
   ['tls', { tls: true }],
   ['database', { database: { dialect: 'postgres' } }],
   ['database', { query: undefined, database: { dialect: 'mysql' } }],
-])('the option %s is refused with a pool of the program: %j', async (option, options) => {
+])('rejects an invalid %s option when the user supplies the pool: %j', async (option, options) => {
   await expect(connectPostgres({ query: vi.fn(), ...options } as never)).rejects.toMatchObject({ option });
 });

@@ -20,7 +20,7 @@ describe.runIf(isInstalled('postgres'))('a store on PostgreSQL', () => {
   const open = (options: PostgresOptions = {}) => connectPostgres({ url: urlOf(server.port), pollMs: 100, ...options });
   const admin = () => postgres(urlOf(server.port), { max: 1 });
 
-  /** Waits until the server has a connection like that. */
+  /** Waits until a connection in `pg_stat_activity` matches `condition`. */
   const untilActive = async (condition: string): Promise<void> => {
     const sql = admin();
     const connections = `SELECT FROM pg_stat_activity WHERE pid <> pg_backend_pid() AND ${condition}`;
@@ -42,7 +42,7 @@ describe.runIf(isInstalled('postgres'))('a store on PostgreSQL', () => {
       const store = await connectPostgres({ url: '${urlOf(port)}' });`,
   });
 
-  it.concurrent('gives higher revisions after a restore that no process has seen', async () => {
+  it.concurrent('keeps revisions increasing after a restore that no client observed', async () => {
     const schema = newSchema();
     const write = async () => {
       await using store = await open({ schema });
@@ -62,7 +62,7 @@ describe.runIf(isInstalled('postgres'))('a store on PostgreSQL', () => {
     await Promise.all(stores.map((store) => store.close()));
   });
 
-  it.concurrent('lets a write wait until those before it are committed, so that none appears behind it', async () => {
+  it.concurrent('blocks a write until earlier writes commit, so that revisions appear in order', async () => {
     const schema = newSchema();
     await using store = await open({ schema });
     const sql = admin();
@@ -77,7 +77,7 @@ describe.runIf(isInstalled('postgres'))('a store on PostgreSQL', () => {
     await sql.end();
   });
 
-  it.concurrent('tells watches at once, without waiting for the next look', async () => {
+  it.concurrent('notifies watches immediately, without waiting for the next poll', async () => {
     const schema = newSchema();
     await using store = await open({ schema, pollMs: 86_400_000 });
     await using other = await open({ schema });
@@ -89,7 +89,7 @@ describe.runIf(isInstalled('postgres'))('a store on PostgreSQL', () => {
     expect((await next).value).toMatchObject({ type: 'put', entry: { key: 'a' } });
   });
 
-  it.concurrent('works on a pool of your own, also with the strictest isolation', async () => {
+  it.concurrent('works on a user-supplied pool, even with serializable isolation', async () => {
     const sql = postgres(urlOf(server.port), { connection: { default_transaction_isolation: 'serializable' } });
     const schema = newSchema();
     const own = {
@@ -104,7 +104,7 @@ describe.runIf(isInstalled('postgres'))('a store on PostgreSQL', () => {
     await sql.end();
   });
 
-  it.concurrent('says what is wrong with a database, a user or the tables', async () => {
+  it.concurrent('has distinct errors for a missing database, missing permissions and an unknown format', async () => {
     await expect(open({ url: `${urlOf(server.port)}s` })).rejects.toMatchObject({ code: 'wrong-server' });
     const sql = admin();
     await sql`CREATE ROLE guest LOGIN`;
@@ -117,7 +117,7 @@ describe.runIf(isInstalled('postgres'))('a store on PostgreSQL', () => {
     await sql.end();
   });
 
-  it.concurrent('refuses options that it cannot use, and does not show passwords', async () => {
+  it.concurrent('rejects invalid options without revealing passwords', async () => {
     const wrong = connectPostgres({ url: 'mysql://me:secret@host/db' });
     await expect(wrong).rejects.toMatchObject({ code: 'invalid-option', option: 'url' });
     await expect(wrong).rejects.not.toThrow(/secret/);

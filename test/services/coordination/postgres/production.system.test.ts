@@ -22,7 +22,10 @@ import { putByCommand } from '../put-by-command.js';
 
 const QUIET = { pollMs: 100, log: () => {} };
 
-/** As an operator may have it: fast commits, the strictest isolation, all tables published, and TLS for the user `secure`. */
+/**
+ * Settings that an operator might choose: asynchronous commit, serializable isolation, logical replication of all
+ * tables, and TLS for the user `secure`.
+ */
 const SETTINGS = [
   'synchronous_commit = off',
   "default_transaction_isolation = 'serializable'",
@@ -55,7 +58,7 @@ describe.runIf(isInstalled('postgres'))(
       open: (clock?: Clock) => connectPostgres({ ...QUIET, ...options, ...(clock && { clock }) }),
     });
 
-    /** A schema, and the url of a role that may only use its rows. */
+    /** Creates a schema, and returns it with the URL of a role that may only read and write its rows. */
     async function prepared(): Promise<{ schema: string; url: string }> {
       const schema = newSchema();
       await (await open({ schema })).close();
@@ -67,7 +70,7 @@ describe.runIf(isInstalled('postgres'))(
       return { schema, url: postgresUrl(server.port, schema) };
     }
 
-    /** A connection in a transaction that has run a statement. */
+    /** Opens a connection, begins a transaction and runs `statement` in it. */
     async function holding(statement: string): Promise<pg.Client> {
       const client = new pg.Client(postgresUrl(server.port));
       onTestFinished(() => client.end());
@@ -99,7 +102,7 @@ describe.runIf(isInstalled('postgres'))(
       await admin(
         'CREATE ROLE busy LOGIN SUPERUSER',
         "ALTER ROLE busy SET default_transaction_isolation = 'read committed'",
-      ).catch(() => {}); // it is there
+      ).catch(() => {}); // the role already exists
       const options = {
         url: postgresUrl(relay.port, 'busy'),
         schema: newSchema(),
@@ -159,7 +162,7 @@ describe.runIf(isInstalled('postgres'))(
       expect(await query(settings, [])).toEqual([{ commit: 'off', lock: '0' }]);
     });
 
-    it('leaves no write waiting behind a long lock, and renews meanwhile', async () => {
+    it('leaves no writes waiting on a long-held row lock, and keeps renewing sessions', async () => {
       const schema = newSchema();
       await using store = await open({ schema, callTimeoutMs: 1500 });
       const session = await store.openSession({ ttlMs: 3000 });
@@ -172,14 +175,14 @@ describe.runIf(isInstalled('postgres'))(
       expect(session.validUntil).toBeGreaterThan(before);
     });
 
-    describe('with tables that lack their identities', () => {
+    describe('with old tables that have no replica identity or cluster id', () => {
       async function oldTables(): Promise<{ schema: string; url: string }> {
         const { schema, url } = await prepared();
         await admin(`ALTER TABLE ${schema}.store REPLICA IDENTITY DEFAULT`, `COMMENT ON TABLE ${schema}.store IS NULL`);
         return { schema, url };
       }
 
-      it('gives them one id when many processes start', { repeats: 9 }, async () => {
+      it('assigns a single cluster id when several processes start concurrently', { repeats: 9 }, async () => {
         const { schema } = await oldTables();
         const stores = await Promise.all([1, 2, 3, 4].map(() => open({ schema })));
         await Promise.all(stores.map((store) => store.put('a', '').finally(() => store.close())));
@@ -187,7 +190,7 @@ describe.runIf(isInstalled('postgres'))(
         expect(new Set([...stores, last].flatMap(({ cluster }) => cluster ?? [])).size).toBe(1);
       });
 
-      it('opens while they are in use, and upgrades them when a write needs it', async () => {
+      it('opens while the tables are in use, and upgrades them when a write requires it', async () => {
         const { schema } = await oldTables();
         const reader = await holding(`SELECT FROM ${schema}.store`);
         await using store = await open({ schema });
@@ -195,7 +198,7 @@ describe.runIf(isInstalled('postgres'))(
         expect(await store.put('a', '')).toBeGreaterThan(0n);
       });
 
-      it('tells a role that may not upgrade them what the publication needs', async () => {
+      it('suggests REPLICA IDENTITY FULL when the role may not upgrade the tables', async () => {
         await using store = await open(await oldTables());
         expect(await store.get('a')).toBeNull();
         await expect(store.put('a', '')).rejects.toMatchObject({
@@ -208,14 +211,14 @@ describe.runIf(isInstalled('postgres'))(
     describe('with TLS', () => {
       beforeAll(() => admin("CREATE ROLE secure LOGIN SUPERUSER PASSWORD 'secret'"));
 
-      it('is written by the command line, with a certificate and a password', async () => {
+      it('accepts a write from the CLI with a client certificate and a password', async () => {
         const [schema, tls] = [newSchema(), await authority.identity('client')];
         await putByCommand(`${postgresUrl(server.port, 'secure')}?prefix=${schema}`, { ...tls, password: 'secret' });
         await using store = await open({ url: postgresUrl(server.port, 'secure:secret'), tls, schema });
         expect((await store.get('greeting'))?.text).toBe('hello');
       });
 
-      it('checks the certificate of the server, whatever the url says', async () => {
+      it('verifies the server certificate, even with `sslmode=require` in the URL', async () => {
         const connecting = open({ url: `${postgresUrl(server.port)}?sslmode=require`, tls: true });
         await expect(connecting).rejects.toMatchObject({
           outcome: 'failed',

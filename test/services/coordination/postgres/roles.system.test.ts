@@ -9,7 +9,7 @@ import { renewalClock } from '../renewal-clock.js';
 
 const PATIENT = { callTimeoutMs: 60_000, log: () => {} };
 
-describe.runIf(isInstalled('postgres'))('a store whose role has settings of its own', () => {
+describe.runIf(isInstalled('postgres'))('a PostgreSQL store with role-specific settings', () => {
   let server: PostgresServer;
   beforeAll(async () => void (server = await startPostgres()));
   afterAll(() => server.stop());
@@ -21,7 +21,7 @@ describe.runIf(isInstalled('postgres'))('a store whose role has settings of its 
     return { ...PATIENT, url: postgresUrl(server.port, name), schema: name };
   }
 
-  it('renews while the server takes no further connection', async () => {
+  it("renews sessions when the role's connection limit is reached", async () => {
     const { clock, ttlMs, renew } = renewalClock();
     await using store = await connectPostgres({ ...(await role('single', 'CONNECTION LIMIT 1')), clock });
     const grant = await new Mutex(store, 'a', { ttlMs }).lock();
@@ -30,7 +30,7 @@ describe.runIf(isInstalled('postgres'))('a store whose role has settings of its 
     expect(grant.validUntil).toBeGreaterThan(validUntil);
   });
 
-  it('reads values with a driver that knows only hex, as postgres 3 does', async () => {
+  it('reads values under `bytea_output = escape` with a hex-only driver such as postgres 3', async () => {
     const { url, ...options } = await role('escaped', 'SET bytea_output = escape');
     const client = new pg.Client(url);
     client.setTypeParser(pg.types.builtins.BYTEA, (text: string) => Buffer.from(text.slice(2), 'hex'));
@@ -52,7 +52,7 @@ describe.runIf(isInstalled('postgres'))('a store whose role has settings of its 
     await waitFor('away');
     const cancel = "SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE wait_event = 'SyncRep'";
     let result: unknown;
-    // Writes pass until the server has read the setting.
+    // Writes succeed until the server has reloaded the setting.
     for (let isCancelled = false; !isCancelled;) {
       result = undefined;
       const keep = (ending: unknown): void => void (result = ending);

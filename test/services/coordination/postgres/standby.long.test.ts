@@ -36,8 +36,8 @@ describe.runIf(isInstalled('postgres'))('a store on PostgreSQL with a synchronou
 
   it.each([
     ['a url', () => ({ url: url() })],
-    ['a pool of its own', onPool],
-  ])('stops sending writes while it is away, as do processes that start meanwhile: on %s', async (_, optionsOf) => {
+    ['a user-supplied pool', onPool],
+  ])('stops sending writes while the standby is down, even from new clients (with %s)', async (_, optionsOf) => {
     const options = optionsOf();
     await using store = await open(options);
     await takeStandbyAway();
@@ -54,7 +54,7 @@ describe.runIf(isInstalled('postgres'))('a store on PostgreSQL with a synchronou
     expect(await countWaiting()).toBe(waiting);
   });
 
-  it('does not show a write that was given up before the standby has it', async () => {
+  it('does not expose a timed-out write before the standby has received it', async () => {
     await using store = await open({ url: url() });
     await takeStandbyAway();
     await expect(store.put('given up', '')).rejects.toMatchObject({ code: 'timeout', outcome: 'unknown' });
@@ -67,7 +67,7 @@ describe.runIf(isInstalled('postgres'))('a store on PostgreSQL with a synchronou
     expect(await store.get('given up')).toBeNull();
   });
 
-  it('does not take a commit for done whose wait an operator has cancelled', async () => {
+  it("reports an unknown outcome when an operator cancels a commit's wait for the standby", async () => {
     await using store = await open({ url: url(), callTimeoutMs: 60_000 });
     await takeStandbyAway();
     const writing = store.put('cancelled', '').catch((error: unknown) => error);
@@ -77,14 +77,14 @@ describe.runIf(isInstalled('postgres'))('a store on PostgreSQL with a synchronou
     expect(await writing).toMatchObject({ code: 'unavailable', outcome: 'unknown' });
   });
 
-  it('leaves a host that has fallen silent for the next one', async () => {
+  it('fails over to the next host when a host stops responding', async () => {
     await using relay = await Relay.open(servers.primary.port);
     await using store = await open({ url: postgresUrl([relay.port, servers.standby.port, servers.primary.port]) });
     relay.stall();
     await until(async () => (await store.put('moved', '')) > 0n);
   });
 
-  it('does not know the outcome when a connection of a Database breaks', async () => {
+  it('reports an unknown outcome when a `Database` connection breaks during a write', async () => {
     await using store = await open({ ...onPool(), callTimeoutMs: 60_000 });
     await takeStandbyAway();
     const writing = store.put('ended', '').catch((error: unknown) => error);
@@ -96,7 +96,7 @@ describe.runIf(isInstalled('postgres'))('a store on PostgreSQL with a synchronou
 });
 
 describe.runIf(isInstalled('postgres'))('a store on PostgreSQL with an asynchronous standby', () => {
-  it('warns of it, and keeps revisions rising when it takes over without the last writes', async () => {
+  it('warns about the standby, and keeps revisions increasing after a failover that loses writes', async () => {
     const servers = await startReplicated('async');
     onTestFinished(servers.stop);
     const [warnings, reported]: [string[], unknown[]] = [[], []];

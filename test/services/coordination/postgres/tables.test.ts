@@ -21,7 +21,7 @@ it.each([
   [{}, []],
   [{ is_there: false }, ['creation']],
   [{ may_upgrade: true }, ['upgrade']],
-])('tables with %j are prepared by %j', async (fields, steps) => {
+])('`prepare` on tables with %j runs the steps %j', async (fields, steps) => {
   const { query } = await open(() => fields);
   expect(query.mock.calls.flatMap(([text]) => /^DO \$(\w+)/.exec(text)?.[1] ?? [])).toEqual(steps);
 });
@@ -34,7 +34,7 @@ it.each([
   expect(log.mock.calls).toEqual([['warn', expect.stringContaining(words), { code: 'unsafe-setting' }]]);
 });
 
-it('a role that may not read the statistics can write', async () => {
+it('a role without access to `pg_stat_activity` can still write', async () => {
   const { write } = await open((text) => {
     if (text.includes('pg_stat_activity')) throw failure('42501');
     return {};
@@ -42,20 +42,20 @@ it('a role that may not read the statistics can write', async () => {
   expect(await write()).toEqual([ROW]);
 });
 
-it.each(['42P01', '55000'])('a write that meets %s prepares the tables, and is sent again', async (code) => {
+it.each(['42P01', '55000'])('a write that fails with %s prepares the tables and is retried', async (code) => {
   const { query, write } = await open();
   query.mockClear().mockRejectedValueOnce(failure(code));
   expect(await write()).toEqual([ROW]);
   expect(query.mock.calls[1]![0]).toContain('is_there');
 });
 
-it('a write fails when each statement reaches another server', async () => {
+it('a write fails when every statement reaches a different server', async () => {
   let servers = 0;
   const { write } = await open(() => ({ incarnation: `${++servers}` }));
   await expect(write()).rejects.toMatchObject({ code: 'unavailable', outcome: 'failed' });
 });
 
-it('a write asks for a durable commit, and waits for locks less long than its caller', async () => {
+it('a write forces a synchronous commit, and sets `lock_timeout` below the call timeout', async () => {
   const { query, write } = await open();
   await write();
   expect(query.mock.lastCall![0]).toMatch(
@@ -71,7 +71,7 @@ it.each([
   [null, { comment: 'quorate store b' }, 0],
   [null, { is_there: false }, 1],
 ])(
-  'tables with the comment %s that return with %j and a higher revision report %i losses',
+  'tables with comment %s that reappear with %j at a higher revision report %i data losses',
   async (comment, later, losses) => {
     let fields: object = { comment };
     const { tables, report } = await open(() => fields);
@@ -82,7 +82,7 @@ it.each([
   },
 );
 
-it('new tables begin at the clock of the server', async () => {
+it("new tables take their initial revision from the server's clock", async () => {
   const { query } = await open(() => ({ is_there: false }));
   expect(query.mock.calls.map(([text]) => text).join()).toMatch(/store VALUES \(1, .*statement_timestamp/);
 });

@@ -2,7 +2,7 @@ import { expect, it, vi } from 'vitest';
 import { connectPostgres } from '../../../../src/entries/coordination/postgres.js';
 import { VirtualTime } from '../../../support/virtual-time.js';
 
-/** A store that calls `write` for each statement with puts. */
+/** Opens a store on a mock that calls `write` for each statement that contains puts. */
 async function open() {
   const time = new VirtualTime();
   const write = vi.fn(async () => {});
@@ -36,7 +36,7 @@ it.each([
   expect(write).toHaveBeenCalledTimes(1);
 });
 
-it('a statement without an answer delays later writes only until its callers give up', async () => {
+it('a hung statement delays later writes only until its callers abort', async () => {
   const { time, store, write } = await open();
   const caller = new AbortController();
   write.mockReturnValueOnce(new Promise(() => {}));
@@ -47,7 +47,7 @@ it('a statement without an answer delays later writes only until its callers giv
   expect(await Promise.allSettled([first, second])).toMatchObject([{ status: 'rejected' }, { value: 5n }]);
 });
 
-it('closing rejects the writes that wait, and sends none', async () => {
+it('closing the store rejects queued writes without sending them', async () => {
   const { time, store, write } = await open();
   write.mockReturnValueOnce(new Promise(() => {}));
   const first = store.put('a', '');

@@ -4,7 +4,7 @@ import { StoreCluster } from '../embedded/store-cluster.js';
 
 describe('a barrier', () => {
   it.each([300, 700, 1100, 2500])(
-    'counts a process once that gives up in a cut of %i ms, and comes again',
+    'does not double-count a process that times out during a %i ms partition and retries',
     async (ms) => {
       const cluster = await StoreCluster.start();
       const { id, store } = cluster.client();

@@ -4,7 +4,7 @@ import { deferred } from '../../../../src/base/waiting/index.js';
 import { Owners } from '../owners.js';
 
 describe('a barrier', () => {
-  it('holds processes until all have come, in each round', async () => {
+  it('blocks processes until all have arrived, in every round', async () => {
     const owners = new Owners();
     const passed: string[] = [];
     const work = async (name: string, ms: number): Promise<void> => {
@@ -24,7 +24,7 @@ describe('a barrier', () => {
     expect(passed).toEqual(expected);
   });
 
-  it('lets go as many as belong together, when more come at once', async () => {
+  it('releases only full groups when extra processes arrive together', async () => {
     const owners = new Owners();
     let passed = 0;
     for (let process = 0; process < 7; process++) {
@@ -38,7 +38,7 @@ describe('a barrier', () => {
     expect(passed).toBe(7);
   });
 
-  it('does not count a process that has given up', async () => {
+  it('does not count a process whose wait timed out', async () => {
     const owners = new Owners();
     const barrier = new Barrier(owners.open(), 'import', 2);
     await expect(owners.settled(barrier.wait({ timeoutMs: 50 }))).rejects.toMatchObject({ code: 'timeout' });
@@ -46,12 +46,12 @@ describe('a barrier', () => {
     await owners.settled(Promise.all([barrier.wait(), barrier.wait()]));
   });
 
-  it('counts a process once that has lost its session before the store knows, and comes again', async () => {
+  it('does not double-count a process that retries before the store expires its old session', async () => {
     const owners = new Owners();
     const client = owners.client();
     const store = owners.open({
       async openSession(ttlMs) {
-        const { id } = await client.openSession(60_000); // as after a change of its leader, the store counts for longer
+        const { id } = await client.openSession(60_000); // the store keeps the session longer than the client, as after a leader change
         return { id, ttlMs, renew: () => new Promise(() => {}), end: async () => {} };
       },
     });
@@ -60,7 +60,7 @@ describe('a barrier', () => {
     expect(await owners.rejection(barrier.wait({ timeoutMs: 500 }))).toMatchObject({ code: 'timeout' });
   });
 
-  it('leaves one key when all have passed', async () => {
+  it('leaves only the gate key after all processes have passed', async () => {
     const owners = new Owners();
     const store = owners.open();
     for (let round = 0; round < 2; round++) {
@@ -70,7 +70,7 @@ describe('a barrier', () => {
     expect((await store.list('')).entries.map(({ key }) => key)).toEqual(['barriers/a/gate']);
   });
 
-  it('begins anew when its key was damaged', async () => {
+  it('starts over when its gate key is corrupt', async () => {
     const owners = new Owners();
     const store = owners.open();
     await store.put('barriers/a/gate', 'open!');
@@ -78,7 +78,7 @@ describe('a barrier', () => {
   });
 });
 
-it('a barrier that opens before the watch of a process begins lets it pass', async () => {
+it("a barrier releases a process even if it opens before that process's watch starts", async () => {
   const owners = new Owners();
   const late = deferred();
   const slow = owners.open({ subscribe: (...args) => late.promise.then(() => owners.client().subscribe!(...args)) });
@@ -89,7 +89,7 @@ it('a barrier that opens before the watch of a process begins lets it pass', asy
   await expect(owners.settled(waiting)).resolves.toBeUndefined();
 });
 
-it('a barrier does not let a process pass whose place is gone', async () => {
+it('a barrier wait fails with `session-lost` if its queue entry was deleted', async () => {
   const owners = new Owners();
   const store = owners.open();
   const waiting = new Barrier(owners.open(), 'import', 2).wait().catch((error: unknown) => error);

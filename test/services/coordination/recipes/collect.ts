@@ -1,4 +1,4 @@
-/** The values that have come so far. */
+/** Consumes `values` in the background, into the returned array. */
 export function collect<Value>(values: AsyncIterable<Value>): Value[] {
   const seen: Value[] = [];
   void (async () => {

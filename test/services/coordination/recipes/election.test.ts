@@ -5,7 +5,7 @@ import { collect } from './collect.js';
 
 const candidate = (owners: Owners, owner: string): Election => new Election(owners.open(), 'scheduler', { owner });
 
-/** Notes who leads, as an observer sees it. */
+/** Records each leader that an observer of the election sees. */
 function observed(election: Election): (string | null)[] {
   const leaders: (string | null)[] = [];
   const note = (leader: Holder | null): void => void leaders.push(leader?.owner ?? null);
@@ -16,7 +16,7 @@ function observed(election: Election): (string | null)[] {
 }
 
 describe('an election', () => {
-  it('has one leader after the other, which all can see', async () => {
+  it('elects candidates in turn, and reports each leader to observers', async () => {
     const owners = new Owners();
     const [a, b] = [candidate(owners, 'a'), candidate(owners, 'b')];
     const leaders = observed(candidate(owners, 'watcher'));
@@ -32,7 +32,7 @@ describe('an election', () => {
     expect(leaders).toEqual([null, 'a', 'b', null]);
   });
 
-  it('has a new leader when the old one is paused, which then finds out', async () => {
+  it('replaces a paused leader, which then detects that it lost its session', async () => {
     const owners = new Owners();
     const paused = owners.openPausing();
     const old = await new Election(paused.store, 'scheduler', { owner: 'old', ttlMs: 1000 }).campaign();
@@ -44,17 +44,17 @@ describe('an election', () => {
     expect(leaders).toEqual(['old', 'new']);
   });
 
-  it.each(['resign', 'release'])('tells a leader by its signal that it leads no longer: %s', async (how) => {
+  it.each(['resign', 'release'])('aborts the leadership signal synchronously on %s', async (how) => {
     const store = new Owners().open();
     const election = new Election(store, 'scheduler');
     const [leadership, other] = [await election.campaign(), await new Election(store, 'other').campaign()];
     const ending = how === 'resign' ? election.resign() : leadership.release();
-    expect(leadership.signal.reason).toMatchObject({ code: 'closed' }); // before another one can lead
+    expect(leadership.signal.reason).toMatchObject({ code: 'closed' }); // before another candidate can be elected
     await ending;
     expect([other.signal.aborted, (await election.campaign()).signal.aborted]).toEqual([false, false]);
   });
 
-  it('ends a campaign by resigning, and can begin another one', async () => {
+  it('cancels a pending campaign on `resign`, and allows a new campaign', async () => {
     const owners = new Owners();
     const [a, b] = [candidate(owners, 'a'), candidate(owners, 'b')];
     await a.campaign();
@@ -67,7 +67,7 @@ describe('an election', () => {
     await expect(owners.settled(again)).resolves.toMatchObject({ isShared: false });
   });
 
-  it('has no leader that resigned in the moment in which it was elected', async () => {
+  it('frees the leadership when `resign` races with being elected', async () => {
     for (let turns = 0; turns < 60; turns++) {
       const owners = new Owners();
       const one = candidate(owners, 'a');
@@ -90,7 +90,7 @@ describe('an election', () => {
   });
 });
 
-it('an election tells of a new leader that has the name of the one before', async () => {
+it('`observe` reports a new leader that has the same name as the previous leader', async () => {
   const owners = new Owners();
   const election = (): Election => new Election(owners.open(), 'a', { owner: 'web' });
   const first = await election().campaign();
@@ -101,7 +101,7 @@ it('an election tells of a new leader that has the name of the one before', asyn
   expect(seen.map((leader) => leader?.token)).toEqual([first.token, (await next).token]);
 });
 
-it('an observer follows the candidates in order, and skips one that has left', async () => {
+it('`observe` reports leaders in order, and skips a candidate that resigned while waiting', async () => {
   const owners = new Owners();
   const candidates = ['a', 'b', 'c', 'd'].map((name) => candidate(owners, name));
   for (const each of candidates) {
@@ -125,7 +125,7 @@ it('an observer sees a leader that was elected before its watch began', async ()
   expect((await owners.settled(leaders.next())).value).toMatchObject({ owner: 'a' });
 });
 
-describe('run of an election', () => {
+describe('Election.run', () => {
   it.each(['resign', 'abort'])('hands over after %s only when the work has stopped', async (how) => {
     const [owners, stop] = [new Owners(), new AbortController()];
     const a = candidate(owners, 'a');
@@ -146,7 +146,7 @@ describe('run of an election', () => {
     expect(await owners.settled(ended)).toBe(stop.signal.reason);
   });
 
-  it('reports work that throws, leads again, and ends with its store', async () => {
+  it('reports errors from the work function, campaigns again, and stops when the store closes', async () => {
     const [owners, errors] = [new Owners(), [] as unknown[]];
     const store = owners.open();
     let terms = 0;
@@ -159,7 +159,7 @@ describe('run of an election', () => {
   });
 });
 
-it('run campaigns again after a resignation while another process leads', async () => {
+it('`run` campaigns again if `resign` is called while another process is the leader', async () => {
   const owners = new Owners();
   const [a, b] = [candidate(owners, 'a'), candidate(owners, 'b')];
   await owners.settled(a.campaign());

@@ -4,19 +4,19 @@ import { Fence, memoryStore, Mutex, type Fenced } from '../../../../src/entries/
 const etcd = (token: bigint | string, isShared = false) => ({ engine: 'etcd', token, isShared });
 
 describe('a fence', () => {
-  it('lets an owner in again and again, and each later one', () => {
+  it('accepts the same token repeatedly, and any higher token', () => {
     const fence = new Fence();
     for (const token of [5n, 5n, 8n, 8n]) fence.check(etcd(token));
     expect(fence.state).toEqual({ engine: 'etcd', exclusive: '8', highest: '8' });
   });
 
-  it('refuses a token that is lower than one that it has seen', () => {
+  it('rejects a token lower than the highest it has seen', () => {
     const fence = new Fence();
     fence.check(etcd(8n));
     expect(() => fence.check(etcd(7n))).toThrow(expect.objectContaining({ code: 'stale-token', outcome: 'failed' }));
   });
 
-  it('compares tokens as numbers, also those that were sent as texts', () => {
+  it('compares tokens numerically, even when they are strings', () => {
     const fence = new Fence();
     fence.check(etcd('9'));
     fence.check(etcd('10'));
@@ -24,7 +24,7 @@ describe('a fence', () => {
     expect(() => fence.check(etcd('9007199254740992'))).toThrow('the token 9007199254740992 is too old');
   });
 
-  it('takes a lock that was sent as JSON', async () => {
+  it('accepts a grant that was serialized as JSON', async () => {
     const fence = new Fence();
     const mutex = new Mutex(memoryStore(), 'job');
     const sent: string[] = [];
@@ -34,7 +34,7 @@ describe('a fence', () => {
     expect(() => fence.check(former!)).toThrow(expect.objectContaining({ code: 'stale-token' }));
   });
 
-  it('names a token of another engine, higher or lower', () => {
+  it('rejects any token from another engine with `foreign-token`', () => {
     const fence = new Fence();
     fence.check(etcd(8n));
     for (const token of [1n, 100n]) {
@@ -45,9 +45,9 @@ describe('a fence', () => {
     fence.check(etcd(8n));
   });
 
-  it('names a token of another cluster of the same engine', () => {
+  it('rejects a token from another cluster of the same engine with `foreign-token`', () => {
     const fence = new Fence();
-    fence.check(etcd(8n)); // of a version that did not say it
+    fence.check(etcd(8n)); // from an older version, whose tokens had no cluster
     fence.check({ ...etcd(8n), cluster: 'one' });
     expect(new Fence(fence.state).state).toEqual({ engine: 'etcd', cluster: 'one', exclusive: '8', highest: '8' });
     const check = () => new Fence(fence.state).check({ ...etcd(9n), cluster: 'two' });
@@ -56,7 +56,7 @@ describe('a fence', () => {
     fence.check(etcd(9n));
   });
 
-  it('lets readers in beside each other, and none of them after the next writer', () => {
+  it('accepts concurrent readers, and rejects them after the next writer', () => {
     const fence = new Fence();
     fence.check(etcd(5n, true));
     fence.check(etcd(6n, true));
@@ -72,7 +72,7 @@ describe('a fence', () => {
     expect(() => fence.check(etcd(5n))).toThrow(expect.objectContaining({ code: 'stale-token' }));
   });
 
-  it('goes on from what was stored as JSON', () => {
+  it('can be restored from its JSON state', () => {
     const first = new Fence();
     expect(first.state).toBeNull();
     first.check(etcd(8n));
@@ -92,34 +92,34 @@ describe('a fence', () => {
     [{ engine: 'etcd', token: '' }, 'token'],
     [{ engine: 'etcd', token: '0x10' }, 'token'],
     [{ engine: 'etcd', token: '9'.repeat(1_000_000) }, 'token'],
-  ])('names what is wrong with the request %#', (request, option) => {
+  ])('names the invalid field of a malformed request (%#)', (request, option) => {
     const fence = new Fence();
     expect(() => fence.check(request as never)).toThrow(expect.objectContaining({ code: 'invalid-option', option }));
     expect(fence.state).toBeNull();
   });
 
-  it('names what is wrong with a stored state', () => {
+  it('names the invalid field of a malformed stored state', () => {
     expect(() => new Fence({ engine: 'etcd', exclusive: '1', highest: 'x' })).toThrow('stored.highest is "x"');
     expect(() => new Fence('etcd' as never)).toThrow('stored is "etcd"');
   });
 });
 
-describe('a fence, after several tokens,', () => {
-  it('keeps its cluster after a token that names none', () => {
+describe('a fence that has seen several tokens', () => {
+  it('remembers its cluster after a token without a cluster', () => {
     const fence = new Fence();
     fence.check({ engine: 'etcd', cluster: 'a', token: 1n });
     fence.check({ engine: 'etcd', token: 2n });
     expect(() => fence.check({ engine: 'etcd', cluster: 'b', token: 3n })).toThrow('cannot be compared');
   });
 
-  it('refuses a writer before the latest reader, also after an earlier reader', () => {
+  it('rejects a writer older than the newest reader, even after checking an older reader', () => {
     const fence = new Fence();
     for (const token of [9n, 3n]) fence.check({ engine: 'etcd', token, isShared: true });
     expect(() => fence.check({ engine: 'etcd', token: 5n })).toThrow('too old');
   });
 });
 
-it('a fence takes further tokens of its cluster', () => {
+it('a fence accepts successive tokens from the same cluster', () => {
   const fence = new Fence();
   for (const token of [1n, 2n, 3n]) fence.check({ ...etcd(token), cluster: 'east' });
   expect(fence.state).toMatchObject({ cluster: 'east', highest: '3' });

@@ -13,7 +13,7 @@ import { Owners } from '../owners.js';
 
 describe('a grant', () => {
   it.each(['before', 'after'])(
-    'has a signal that is silent after its release, if it is first read %s',
+    'does not abort its signal once released (signal first read %s the release)',
     async (when) => {
       const store = new Owners().open();
       const grant = await new Mutex(store, 'job').lock();
@@ -24,7 +24,7 @@ describe('a grant', () => {
     },
   );
 
-  it('shows a loss that came before its release', async () => {
+  it('has an aborted signal if it was lost before its release', async () => {
     const store = new Owners().open();
     const grant = await new Mutex(store, 'job').lock();
     await store.close();
@@ -32,14 +32,14 @@ describe('a grant', () => {
     expect(grant.signal.aborted).toBe(true);
   });
 
-  it('is not valid beyond its release', async () => {
+  it('sets `validUntil` to the time of its release', async () => {
     const owners = new Owners();
     const grant = await new Mutex(owners.open(), 'job').lock();
     await grant.release();
     expect(grant.validUntil).toBe(owners.clock.now());
   });
 
-  it('is not valid beyond the end of its session', async () => {
+  it('sets `validUntil` to the time when its session ends', async () => {
     const owners = new Owners();
     const store = owners.open();
     const grant = await new Mutex(store, 'job').lock();
@@ -47,7 +47,7 @@ describe('a grant', () => {
     expect(grant.validUntil).toBe(owners.clock.now());
   });
 
-  it('keeps the cluster that gave its token', async () => {
+  it('keeps the id of the cluster that issued its token', async () => {
     const engine = { ...new Owners().client(), cluster: 'first' };
     const grant = await new Mutex(createStore(engine), 'job').lock();
     engine.cluster = 'second';
@@ -70,20 +70,20 @@ describe.each<[string, (store: CoordinationStore, options: LockOptions) => Promi
     return taking;
   }
 
-  it('takes what is free from a store that needs time to answer', async () => {
+  it('acquires a free lock even if the store is slow to respond', async () => {
     const owners = new Owners();
     const slow = owners.openOver((call) => pause(owners.clock, 10).then(call));
     expect(await outcome(owners, slow)).toBe('taken');
   });
 
-  it('times out without a cause when another process has it', async () => {
+  it('times out without a `cause` when another process holds the lock', async () => {
     const owners = new Owners();
     await take(owners.open(), {});
     const error = await outcome(owners, owners.open());
     expect([error, (error as Error).cause]).toMatchObject([{ code: 'timeout', outcome: 'failed' }, undefined]);
   });
 
-  it('names the outage when the store is away', async () => {
+  it('times out with the outage as its `cause` when the store is unavailable', async () => {
     const owners = new Owners();
     const { store, cut } = owners.openCuttable();
     cut();

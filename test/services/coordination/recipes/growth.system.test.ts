@@ -7,11 +7,11 @@ import { Owners } from '../owners.js';
 
 const upTo = (count: number): number[] => Array.from({ length: count }, (_, at) => at);
 
-describe('processes that take numbers', () => {
+describe('processes that take node numbers', () => {
   it.each([
-    ['at once', 0, 0],
-    ['within a moment, over a slow network', 100, 20],
-  ])('%s need a few requests each, and get the lowest', async (_, withinMs, delayMs) => {
+    ['simultaneously', 0, 0],
+    ['within 100 ms over a slow network', 100, 20],
+  ])('get the lowest numbers with few requests each when they start %s', async (_, withinMs, delayMs) => {
     const [owners, random] = [new Owners(), seededRandom(1)];
     const pause = (ms: number): Promise<void> => pauseInBackground(owners.clock, random() * ms);
     let requests = 0;
@@ -27,7 +27,7 @@ describe('processes that take numbers', () => {
     expect((await owners.open().list('')).entries).toHaveLength(100);
   });
 
-  it('get all that there are, though a dead process stands in line', async () => {
+  it('get every available number even if a dead process is in the queue', async () => {
     const owners = new Owners();
     await owners.open().put('numbers/shop/wait-dead.', 'dead');
     const taking = upTo(5).map(() => new NodeNumbers(owners.open(), 'shop', { count: 3 }).take());
@@ -37,14 +37,14 @@ describe('processes that take numbers', () => {
   });
 });
 
-describe('instances that register at once', () => {
+describe('instances that register concurrently', () => {
   async function listsUntil(count: number, lists: AsyncIterable<readonly unknown[]>): Promise<number> {
     let read = 0;
     for await (const list of lists) if ((read++, list.length === count)) break;
     return read;
   }
 
-  it.each(['watch', 'endpoints'] as const)('reach a reader of %s in a few lists', async (call) => {
+  it.each(['watch', 'endpoints'] as const)('are coalesced into a few updates by `%s`', async (call) => {
     const owners = new Owners();
     const registry = new Registry(owners.open());
     const reading = listsUntil(200, registry[call]('api'));
@@ -53,7 +53,7 @@ describe('instances that register at once', () => {
     expect(await reading).toBeLessThan(5);
   });
 
-  it('reach a client of the embedded store in a few lists', async () => {
+  it('are coalesced into one update for an embedded store client', async () => {
     const cluster = await StoreCluster.start();
     const { store } = cluster.client();
     const lists = new Registry(store).watch('api');
@@ -62,7 +62,7 @@ describe('instances that register at once', () => {
     expect(await cluster.settled(listsUntil(50, lists))).toBe(1);
   });
 
-  it('are parsed once', async () => {
+  it('are not parsed again for each update', async () => {
     const registry = new Registry(new Owners().open());
     await registry.register('api', { address: 'a:1' });
     const lists = registry.watch('api');
@@ -71,7 +71,7 @@ describe('instances that register at once', () => {
     expect(((await lists.next()).value as unknown[])[0]).toBe(before);
   });
 
-  it('leave the endpoints without grace when they deregister together, also after an outage of theirs', async () => {
+  it('are removed from `endpoints` without a grace period if they flap, drain and deregister', async () => {
     const owners = new Owners();
     const store = owners.open();
     const put = (isDraining: boolean): unknown =>
@@ -108,7 +108,7 @@ it('an observer of an election reads each candidate about once', async () => {
   expect(read).toBeLessThan(3 * 30);
 });
 
-it('a burst of tasks keeps to maxTasks when writes take longer than reads', async () => {
+it('a burst of adds respects `maxTasks` when writes are slower than reads', async () => {
   const owners = new Owners();
   const engine = owners.client();
   const store = owners.open({ put: (...args) => pauseInBackground(owners.clock, 10).then(() => engine.put(...args)) });

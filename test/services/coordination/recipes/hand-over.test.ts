@@ -11,7 +11,7 @@ import {
 import { budget } from '../../../support/budget.js';
 import { Owners } from '../owners.js';
 
-/** The store of a process whose requests are counted, and the changes that the engine tells it. */
+/** Opens a store that calls `count` for each request and each change notification. */
 function counted(owners: Owners, count: () => void): CoordinationStore {
   const engine = owners.client();
   const counting = (name: 'get' | 'put' | 'delete' | 'list'): Partial<StoreEngine> => ({
@@ -35,7 +35,7 @@ function counted(owners: Owners, count: () => void): CoordinationStore {
   return owners.open(calls);
 }
 
-/** How many messages it takes until the next of so many has the lock. */
+/** Counts the messages needed to hand the lock to the next of `waiters` waiting processes. */
 async function handOver(waiters: number, ask: (store: CoordinationStore) => Promise<Grant>): Promise<number> {
   const owners = new Owners();
   let messages = 0;
@@ -54,10 +54,10 @@ async function handOver(waiters: number, ask: (store: CoordinationStore) => Prom
 describe('a lock that is handed over while many processes wait', () => {
   it.each<[string, number, number, (store: CoordinationStore) => Promise<Grant>]>([
     ['mutex', 4, budget(50, 1000), (store) => new Mutex(store, 'job').lock()],
-    ['lock for writing', 4, budget(50, 1000), (store) => new ReadWriteLock(store, 'job').write.lock()],
+    ['write lock', 4, budget(50, 1000), (store) => new ReadWriteLock(store, 'job').write.lock()],
     ['leadership', 4, budget(50, 1000), (store) => new Election(store, 'job').campaign()],
     ['permit', 13, budget(50, 1000), (store) => new Semaphore(store, 'job', 1).acquire()],
-  ])('takes no more messages than for two: %s', async (_, messages, waiters, ask) => {
+  ])('needs no more messages than with two waiters: %s', async (_, messages, waiters, ask) => {
     expect([await handOver(2, ask), await handOver(waiters, ask)]).toEqual([messages, messages]);
   });
 });

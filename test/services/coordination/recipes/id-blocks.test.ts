@@ -7,15 +7,15 @@ import { Owners } from '../owners.js';
 
 const unavailable = (): Promise<never> => Promise.reject(new QuorateError('unavailable', 'the network is down'));
 
-describe('id blocks', () => {
-  it('give no number twice to processes that ask at once', async () => {
+describe('IdBlocks', () => {
+  it('issues no duplicate ids to concurrent processes', async () => {
     const owners = new Owners();
     const processes = Array.from({ length: 4 }, () => new IdBlocks(owners.open(), 'orders', { size: 3 }));
     const ids = await Promise.all(Array.from({ length: 40 }, (_, call) => processes[call % 4]!.next()));
     expect(new Set(ids).size).toBe(40);
   });
 
-  it('ask the store once for each block', async () => {
+  it('writes to the store once per block', async () => {
     const owners = new Owners();
     const good = owners.open();
     let puts = 0;
@@ -26,7 +26,7 @@ describe('id blocks', () => {
     expect([ids.at(0), ids.at(-1), puts]).toEqual([1, 20, 2]);
   });
 
-  it('are given up by one caller, and still come for another', async () => {
+  it('still serves other callers when one caller aborts', async () => {
     const owners = new Owners();
     const blocks = new IdBlocks(owners.open(), 'orders');
     const controller = new AbortController();
@@ -36,7 +36,7 @@ describe('id blocks', () => {
     expect(await patient).toBe(1);
   });
 
-  it('skip a block when the answer is lost, and go on when the store is back', async () => {
+  it('skips a block whose response was lost, and continues with the next block', async () => {
     const owners = new Owners();
     const good = owners.open();
     let lost = 0;
@@ -48,7 +48,7 @@ describe('id blocks', () => {
     expect(await blocks.next()).toBe(11);
   });
 
-  it('are refused by a store that has lost numbers, until they begin above all that were given', async () => {
+  it('throws `went-back` after the counter is lost, until `first` is set above all issued ids', async () => {
     const owners = new Owners();
     const store = owners.open();
     const blocks = new IdBlocks(store, 'orders');
@@ -59,13 +59,13 @@ describe('id blocks', () => {
     expect(await blocks.take()).toEqual({ first: 6000, last: 6999 });
   });
 
-  it('end before numbers are too large to be exact', async () => {
+  it('throws before ids exceed `Number.MAX_SAFE_INTEGER`', async () => {
     const owners = new Owners();
     const blocks = new IdBlocks(owners.open(), 'orders', { first: Number.MAX_SAFE_INTEGER - 10 });
     await expect(blocks.next()).rejects.toMatchObject({ code: 'overloaded' });
   });
 
-  it('name a counter that is not a number', async () => {
+  it('throws `malformed` if the stored counter is not a number', async () => {
     const owners = new Owners();
     const store = owners.open();
     await store.put('ids/orders', 'many');
@@ -73,8 +73,8 @@ describe('id blocks', () => {
   });
 });
 
-describe('id blocks that are taken at once', () => {
-  it('do not take a late read for a store that went back', async () => {
+describe('concurrent `IdBlocks.take` calls', () => {
+  it('do not mistake a delayed read for a store rollback', async () => {
     const owners = new Owners();
     const [good, late] = [owners.client(), deferred()];
     let reads = 0;
@@ -91,7 +91,7 @@ describe('id blocks that are taken at once', () => {
   });
 });
 
-describe('id blocks on an engine that may lose writes', () => {
+describe('`IdBlocks` on an engine that may lose writes', () => {
   const log = (): void => {};
   const open = (owners: Owners) => owners.open({ caps: { ...owners.client().caps, fencing: 'none' } });
   async function inOurTime() {
@@ -100,22 +100,22 @@ describe('id blocks on an engine that may lose writes', () => {
     return { owners, store: open(owners) };
   }
 
-  it('warn, and name the way to count from the first number', () => {
+  it('logs a warning that mentions `unsafe: true`', () => {
     const warnings: unknown[] = [];
     new IdBlocks(open(new Owners()), 'orders', { log: (...said: unknown[]) => void warnings.push(said) });
     expect(JSON.stringify(warnings)).toContain('unsafe: true');
   });
 
-  it('count from the first number with unsafe', async () => {
+  it('starts at 1 with `unsafe: true`', async () => {
     expect(await new IdBlocks((await inOurTime()).store, 'orders', { unsafe: true }).next()).toBe(1);
   });
 
-  it.each([0, 1, 1000, 1e15])('count from a given first of %d, block after block', async (first) => {
+  it.each([0, 1, 1000, 1e15])('counts consecutively across blocks from `first: %d`', async (first) => {
     const ids = new IdBlocks((await inOurTime()).store, 'orders', { first, size: 1, log });
     expect([await ids.next(), await ids.next(), await ids.next()]).toEqual([first, first + 1, first + 2]);
   });
 
-  it('stay with the clock in spite of first, once the counter follows it', async () => {
+  it('keeps issuing clock-based ids despite `first`, once the counter is clock-based', async () => {
     const { owners, store } = await inOurTime();
     await new IdBlocks(store, 'orders', { log }).take();
     const ids = new IdBlocks(store, 'orders', { first: 1000, log });
@@ -125,13 +125,13 @@ describe('id blocks on an engine that may lose writes', () => {
     expect((await ids.take()).first).toBeGreaterThan(lost.last);
   });
 
-  it('go on with a counter that is there', async () => {
+  it('continues from an existing counter', async () => {
     const { store } = await inOurTime();
     await store.put('ids/orders', '5001');
     expect(await new IdBlocks(store, 'orders', { log }).next()).toBe(5001);
   });
 
-  it.each(['all', 'the last'])('give a new process new numbers after %s writes are lost', async (lost) => {
+  it.each(['all', 'the last'])('issues unused ids to a new process after %s writes are lost', async (lost) => {
     const { owners, store } = await inOurTime();
     const take = () => new IdBlocks(store, 'orders', { log }).take();
     const [older, newer] = [await take(), await take()];
@@ -141,7 +141,7 @@ describe('id blocks on an engine that may lose writes', () => {
   });
 });
 
-it('ids are refused when the store has lost only the second block', async () => {
+it('`IdBlocks` throws `went-back` when the store loses only the latest block', async () => {
   const store = new Owners().open();
   const ids = new IdBlocks(store, 'a', { size: 10 });
   await ids.take();
@@ -150,13 +150,13 @@ it('ids are refused when the store has lost only the second block', async () => 
   await expect(ids.take()).rejects.toMatchObject({ code: 'went-back' });
 });
 
-it('ten and more numbers and blocks of ids are given once, in order', async () => {
+it('node numbers and ids stay unique and ordered past single digits', async () => {
   const store = new Owners().open();
   const [numbers, ids] = [new NodeNumbers(store, 'a'), new IdBlocks(store, 'a', { size: 1, first: 0 })];
   for (let at = 0; at < 12; at++) expect([(await numbers.take()).number, await ids.next()]).toEqual([at, at]);
 });
 
-it('ids notice a lost block after answers came out of order', async () => {
+it('`IdBlocks` detects a lost block after responses arrived out of order', async () => {
   const owners = new Owners();
   const late = deferred();
   const store = owners.open({
@@ -176,7 +176,7 @@ it('ids notice a lost block after answers came out of order', async () => {
   await expect(blocks.take()).rejects.toMatchObject({ code: 'went-back' });
 });
 
-it('ids with a given first number do not jump after a restore, and warn', async () => {
+it('`IdBlocks` with an explicit `first` warns instead of jumping ahead after a restore', async () => {
   const store = new Owners().open({
     name: 'quorate',
     list: async () => ({ entries: [], revision: BigInt(MIN_RESTORED_INDEX) }),

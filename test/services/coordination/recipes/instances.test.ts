@@ -11,7 +11,7 @@ import { collect } from './collect.js';
 const entry = (key: string, revision: bigint, fields?: object) =>
   new StoredEntry(key, encoder.encode(JSON.stringify({ address: 'a:1', version: key, ...fields })), revision);
 
-it('an address stays until its last registration ends, and a draining one counts last', () => {
+it('an address is listed until its last registration ends, preferring non-draining registrations', () => {
   const instances = new Instances().replace([
     entry('old', 1n),
     entry('new', 2n),
@@ -28,7 +28,7 @@ it('an instance is left out if any value of its metadata is not a string', () =>
   expect(new Instances().replace([entry('a', 1n, { metadata: { a: '', b: 1, c: '' } })]).list()).toEqual([]);
 });
 
-it('each missing server stays for its own grace time, which restarts when it is missing again', async () => {
+it('each missing server has its own grace period, which restarts if it goes missing again', async () => {
   const clock = new VirtualClock();
   async function* follow(signal: AbortSignal): AsyncGenerator<WatchEvent> {
     for (const addresses of [['a', 'b', 'c'], [], ['a'], []]) {

@@ -25,11 +25,11 @@ const CALLS: Record<string, (store: CoordinationStore) => Promise<unknown>> = {
   },
 };
 
-describe.each(Object.entries(CALLS))('%s goes on', (_, call) => {
+describe.each(Object.entries(CALLS))('%s', (_, call) => {
   it.each([
     ['before its session is opened', 0],
     ['after its session was opened', 1],
-  ])('when the store is silent for longer than ttlMs %s', async (_, answered) => {
+  ])('succeeds when the store stalls for longer than `ttlMs` %s', async (_, answered) => {
     const owners = new Owners();
     let requests = 0;
     const store = owners.openOver(async (request) => {

@@ -4,8 +4,8 @@ import { deferred } from '../../../../src/base/waiting/index.js';
 import { LocalLockQueue } from '../../../../src/services/coordination/recipes/local-queue.js';
 import { Owners } from '../owners.js';
 
-describe('the waiters of one process', () => {
-  it('have one place at the engine, however many they are', async () => {
+describe('lock waiters in the same process', () => {
+  it('share a single queue entry in the store', async () => {
     const owners = new Owners();
     const store = owners.open();
     await new Mutex(owners.open(), 'job').lock();
@@ -14,7 +14,7 @@ describe('the waiters of one process', () => {
     expect((await store.list('locks/job/')).entries).toHaveLength(2);
   });
 
-  it('get the lock in their order, in turns with another process', async () => {
+  it('acquire the lock in FIFO order, alternating with another process', async () => {
     const owners = new Owners();
     const owner = await new Mutex(owners.open(), 'job').lock();
     const order: string[] = [];
@@ -28,7 +28,7 @@ describe('the waiters of one process', () => {
     expect(order).toEqual(['a1', 'b1', 'a2', 'b2', 'a3', 'b3']);
   });
 
-  it.each([0, 1])('go on when number %i of them gives up', async (leaver) => {
+  it.each([0, 1])('still acquire the lock when waiter %i times out', async (leaver) => {
     const owners = new Owners();
     const mutex = new Mutex(owners.open(), 'job');
     const owner = await mutex.lock();
@@ -41,7 +41,7 @@ describe('the waiters of one process', () => {
     expect(await Promise.all(turns)).toEqual([0, 1, 2].map((n) => (n === leaver ? 'gave up' : n)));
   });
 
-  it('name the outage in their timeouts, though only the first has met it', async () => {
+  it('report an outage as the cause of their timeouts, even if only the first waiter hit it', async () => {
     const owners = new Owners();
     const { store, cut } = owners.openCuttable();
     const mutex = new Mutex(store, 'job');
@@ -66,7 +66,7 @@ describe('the waiters of one process', () => {
     expect(order).toEqual(['r1', 'r2', 'w', 'r3']);
   });
 
-  it('have at most 16 places if they are readers', async () => {
+  it('use at most 16 queue entries if they are readers', async () => {
     const owners = new Owners();
     const store = owners.open();
     const { read, write } = new ReadWriteLock(store, 'job');
@@ -77,7 +77,7 @@ describe('the waiters of one process', () => {
   });
 });
 
-it('a line goes on when a waiter gives up in the moment of its turn', async () => {
+it('`LocalLockQueue` advances when a waiter aborts just as its turn arrives', async () => {
   const line = LocalLockQueue.of({}, 'job');
   const { signal } = new AbortController();
   const impatient = new AbortController();

@@ -3,8 +3,8 @@ import { lockAll, Mutex, ReadWriteLock } from '../../../../src/entries/coordinat
 import { QuorateError } from '../../../../src/entries/core.js';
 import { Owners } from '../owners.js';
 
-describe('several locks', () => {
-  it('are taken without deadlock, in whatever order they are given', async () => {
+describe('lockAll', () => {
+  it('does not deadlock when callers list the locks in different orders', async () => {
     const owners = new Owners();
     let moved = 0;
     const move = async (names: readonly string[]): Promise<void> => {
@@ -21,7 +21,7 @@ describe('several locks', () => {
     expect(moved).toBe(5);
   });
 
-  it('are all free after a wait that was given up', async () => {
+  it('releases the locks it has acquired when it times out', async () => {
     const owners = new Owners();
     const store = owners.open();
     const locks = ['a', 'b'].map((name) => new Mutex(store, name));
@@ -33,7 +33,7 @@ describe('several locks', () => {
     await other.release();
   });
 
-  it('are taken again when one was lost while another one was waited for', async () => {
+  it('reacquires a lock that was lost while it waited for another lock', async () => {
     const owners = new Owners();
     const rival = owners.open();
     const { store, pause, resume } = owners.openPausing();
@@ -52,7 +52,7 @@ describe('several locks', () => {
     expect((await a.holder())!.token).toBe(held.grants[0]!.token);
   });
 
-  it('are refused when an owner would wait for itself, or when they are in two stores', () => {
+  it('rejects duplicate locks, an empty list, and locks from different stores', () => {
     const owners = new Owners();
     const store = owners.open();
     const { read, write } = new ReadWriteLock(store, 'page');
@@ -64,14 +64,14 @@ describe('several locks', () => {
   });
 });
 
-it('several locks are not held once the last of them is released', async () => {
+it('`requireHeld` on a `lockAll` result throws when only its last grant is released', async () => {
   const store = new Owners().open();
   const held = await lockAll([new Mutex(store, 'a'), new Mutex(store, 'b')]);
   await held.grants[1]!.release();
   expect(() => held.requireHeld()).toThrow(/closed/);
 });
 
-it('several locks are released at the end of their scope', async () => {
+it('`await using` releases all locks acquired by `lockAll`', async () => {
   const store = new Owners().open();
   {
     await using held = await lockAll(['a', 'b', 'c'].map((name) => new Mutex(store, name)));
@@ -80,7 +80,7 @@ it('several locks are released at the end of their scope', async () => {
   expect((await store.list('')).entries).toEqual([]);
 });
 
-it('several locks that are tried once do not hide a refusal as a timeout', async () => {
+it('`lockAll` with `timeoutMs: 0` does not report `unauthorized` as a timeout', async () => {
   const store = new Owners().open({ put: () => Promise.reject(new QuorateError('unauthorized', 'refused')) });
   await expect(lockAll([new Mutex(store, 'a')], { timeoutMs: 0 })).rejects.toMatchObject({ code: 'unauthorized' });
 });

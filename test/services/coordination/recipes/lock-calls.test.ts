@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { Fence, memoryStore, Mutex, ReadWriteLock, Semaphore } from 'quorate/coordination';
 
-it('calls get a lock in their order, with or without a signal or timeout', async () => {
+it('locks are granted in call order, with or without a signal or timeout', async () => {
   await using store = memoryStore();
   const options = [{ timeoutMs: 1e6 }, {}, { signal: new AbortController().signal }, {}];
   for (const lock of [new Mutex(store, 'a'), new ReadWriteLock(store, 'b').write, new Semaphore(store, 'c', 1)]) {
@@ -11,6 +11,6 @@ it('calls get a lock in their order, with or without a signal or timeout', async
   }
 });
 
-it('a fence names a grant that was not awaited', () => {
+it('`Fence.check` suggests `await` when it is given a promise', () => {
   expect(() => new Fence().check(Promise.resolve() as never)).toThrow('await');
 });

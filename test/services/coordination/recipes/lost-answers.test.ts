@@ -9,7 +9,10 @@ import {
 } from '../../../../src/entries/coordination.js';
 import { Owners } from '../owners.js';
 
-/** A store whose first `put` of a key with this part gets no answer. `meanwhile` decides what has happened. */
+/**
+ * Opens a store that loses the response to the first `put` of a key containing `part`. `meanwhile` decides whether that
+ * write is applied, and what else happens.
+ */
 function losingPut(
   owners: Owners,
   part: string,
@@ -27,14 +30,14 @@ function losingPut(
   });
 }
 
-describe('after a write without an answer', () => {
-  it('a task counts as new if that write has added it', async () => {
+describe("after a write's response is lost", () => {
+  it('`Tasks.add` returns true if that write added the task', async () => {
     const owners = new Owners();
     const store = losingPut(owners, '/tasks/a', (put) => put());
     expect(await owners.settled(new Tasks(store, 'jobs').add('a', 1))).toBe(true);
   });
 
-  it('a task does not count as new if another process has added it', async () => {
+  it('`Tasks.add` returns false if another process added the task', async () => {
     const owners = new Owners();
     const other = new Tasks(owners.open(), 'jobs');
     const store = losingPut(owners, '/tasks/a', () => other.add('a', 2));
@@ -42,7 +45,7 @@ describe('after a write without an answer', () => {
     expect(await other.get('a')).toMatchObject({ input: 2 });
   });
 
-  it('a number is not taken for its own if another process with the same name has it', async () => {
+  it('`NodeNumbers.take` skips a number held by another process with the same owner name', async () => {
     const owners = new Owners();
     const take = (store: CoordinationStore) => new NodeNumbers(store, 'a', { owner: 'web' }).take();
     const store = losingPut(owners, 'numbers/', () => take(owners.open()));
@@ -50,9 +53,9 @@ describe('after a write without an answer', () => {
   });
 
   it.each([
-    ['its own is removed', 0],
-    ["another's stays", 1],
-  ])('a number that is given up leaves no key: %s', async (_, left) => {
+    ['its own key is deleted', 0],
+    ["another process's key is kept", 1],
+  ])('an aborted `NodeNumbers.take` cleans up: %s', async (_, left) => {
     const [owners, stop] = [new Owners(), new AbortController()];
     const store = losingPut(owners, 'numbers/', async (put) => {
       await (left === 0 ? put() : new NodeNumbers(owners.open(), 'a').take());
@@ -63,7 +66,7 @@ describe('after a write without an answer', () => {
     expect((await store.list('')).entries).toHaveLength(left);
   });
 
-  it('settings are not set a second time', async () => {
+  it('`Settings.set` does not write a second version', async () => {
     const owners = new Owners();
     const settings = new Settings(
       losingPut(owners, 'current', (put) => put()),
@@ -74,7 +77,7 @@ describe('after a write without an answer', () => {
     expect(await settings.get()).toMatchObject({ version: 1, value: 1 });
   });
 
-  it('a barrier opens for one round', async () => {
+  it('a barrier opens for only one round', async () => {
     const owners = new Owners();
     const barrier = new Barrier(
       losingPut(owners, 'gate', (put) => put()),
@@ -85,7 +88,7 @@ describe('after a write without an answer', () => {
     expect(await owners.rejection(barrier.wait({ timeoutMs: 500 }))).toMatchObject({ code: 'timeout' });
   });
 
-  it('a release leaves the number alone that another process has taken since', async () => {
+  it('a retried release does not delete a node number that another process now holds', async () => {
     const owners = new Owners();
     const [engine, numbers] = [owners.client(), new NodeNumbers(owners.open(), 'a')];
     const store = owners.open({

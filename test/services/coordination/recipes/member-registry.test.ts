@@ -21,7 +21,7 @@ class Fleet extends VirtualTime {
   }
 }
 
-/** `b` offers `api`, and `first` has heard of it. */
+/** Starts two members. `b` registers `api`, and the registration has reached `first`. */
 async function registered() {
   const fleet = new Fleet();
   const first = await fleet.start('first');
@@ -37,8 +37,8 @@ async function registered() {
 
 const plain = { address: 'b:80', isDraining: false };
 
-describe('a registry on a group of members', () => {
-  it('tells others of an instance, and of its changes', async () => {
+describe('MemberRegistry', () => {
+  it('propagates an instance and its updates to other members', async () => {
     const { registration, listed } = await registered();
     expect(await listed()).toEqual([plain]);
     const changes = { weight: 2, zone: 'west', version: '3', metadata: { path: '/v3' } };
@@ -46,14 +46,14 @@ describe('a registry on a group of members', () => {
     expect(await listed()).toEqual([{ ...plain, ...changes }]);
   });
 
-  it('keeps services and instances of one member apart, also those of two registries', async () => {
+  it("keeps one member's services and instances separate, even across two registries", async () => {
     const { b, listed } = await registered();
     const other = new MemberRegistry(b.membership);
     await Promise.all([other.register('api', { address: 'b:81' }), other.register('api/1', { address: 'b:82' })]);
     expect((await listed()).map(({ address }) => address)).toEqual(['b:80', 'b:81']);
   });
 
-  it('shares the metadata with the program', async () => {
+  it("coexists with the application's own member metadata", async () => {
     const { first, b, registration, listed } = await registered();
     b.membership.setMetadata({ role: 'web' });
     expect(await listed()).toEqual([plain]);
@@ -62,7 +62,7 @@ describe('a registry on a group of members', () => {
     expect(first.membership.member('b')!.metadata).toEqual({ role: 'web' });
   });
 
-  it('drops the instances of a member that leaves, and has them again when it is back', async () => {
+  it("drops a member's instances when it leaves, and restores them when it rejoins", async () => {
     const { fleet, b, registration, listed } = await registered();
     await fleet.settled(b.membership.leave());
     expect([await listed(), registration.isRegistered]).toEqual([[], false]);
@@ -79,14 +79,14 @@ describe('a registry on a group of members', () => {
     expect(await listed(0)).toEqual([]);
   });
 
-  it('drops the instances of an earlier run of a member', async () => {
+  it("drops the instances of a member's previous incarnation", async () => {
     const { fleet, b, listed } = await registered();
     await b.crash();
     await fleet.start('b');
     expect(await listed(0)).toEqual([]);
   });
 
-  it('has what a member has changed while it was cut off and counted as failed', async () => {
+  it('picks up changes that a member made while partitioned and marked as failed', async () => {
     const { fleet, first, b, registration, listed } = await registered();
     fleet.network.disconnect('first', 'b');
     await fleet.until(() => first.membership.member('b')!.state === 'failed');
@@ -97,28 +97,34 @@ describe('a registry on a group of members', () => {
     expect(await listed()).toEqual([{ ...plain, address: 'b:81' }]);
   });
 
-  it.each(['failed', 'left'])('has the instances of a new run after one with many changes has %s', async (state) => {
-    const { fleet, first, b, registration, listed } = await registered();
-    for (let weight = 1; weight <= 20; weight++) await fleet.settled(registration.update({ weight }));
-    if (state === 'left') await fleet.settled(b.membership.leave());
-    await b.crash();
-    await fleet.until(() => first.membership.member('b')!.state === state);
-    await (await fleet.start('b')).registry.register('api', plain);
-    expect(await listed()).toEqual([plain]);
-  });
+  it.each(['failed', 'left'])(
+    "lists a restarted member's instances after its often-updated previous incarnation has %s",
+    async (state) => {
+      const { fleet, first, b, registration, listed } = await registered();
+      for (let weight = 1; weight <= 20; weight++) await fleet.settled(registration.update({ weight }));
+      if (state === 'left') await fleet.settled(b.membership.leave());
+      await b.crash();
+      await fleet.until(() => first.membership.member('b')!.state === state);
+      await (await fleet.start('b')).registry.register('api', plain);
+      expect(await listed()).toEqual([plain]);
+    },
+  );
 
-  it.each(['a', 'c'])('has an address as its successor %s says, while the crashed member seems alive', async (name) => {
-    const { fleet, first, b, listed } = await registered();
-    await b.crash();
-    await (await fleet.start(name)).registry.register('api', { address: 'b:80', version: '2' });
-    await fleet.until(() => 'service/api/0' in first.membership.member(name)!.metadata);
-    expect(first.membership.member('b')!.state).not.toBe('failed');
-    expect(await listed(0)).toEqual([{ ...plain, version: '2' }]);
-    await fleet.until(() => first.membership.member('b')!.state === 'failed');
-    expect(await listed(0)).toEqual([{ ...plain, version: '2' }]);
-  });
+  it.each(['a', 'c'])(
+    "prefers new member %s's instance at an address whose crashed owner still seems alive",
+    async (name) => {
+      const { fleet, first, b, listed } = await registered();
+      await b.crash();
+      await (await fleet.start(name)).registry.register('api', { address: 'b:80', version: '2' });
+      await fleet.until(() => 'service/api/0' in first.membership.member(name)!.metadata);
+      expect(first.membership.member('b')!.state).not.toBe('failed');
+      expect(await listed(0)).toEqual([{ ...plain, version: '2' }]);
+      await fleet.until(() => first.membership.member('b')!.state === 'failed');
+      expect(await listed(0)).toEqual([{ ...plain, version: '2' }]);
+    },
+  );
 
-  it('loses none of the changes that are made at the same time', async () => {
+  it('loses no concurrent changes', async () => {
     const { first, b, registration, listed } = await registered();
     const changes = [registration.update({ weight: 2 }), b.registry.register('api', { address: 'b:81' })];
     b.membership.setMetadata({ role: 'web' });
@@ -127,7 +133,7 @@ describe('a registry on a group of members', () => {
     expect(first.membership.member('b')!.metadata['role']).toBe('web');
   });
 
-  it('yields lists when the service changes, here or elsewhere, and not for other news', async () => {
+  it('yields a list on local or remote service changes, but not on other membership events', async () => {
     const { fleet, first, registration } = await registered();
     const lists: unknown[] = [];
     const stop = new AbortController();
@@ -145,19 +151,19 @@ describe('a registry on a group of members', () => {
     expect(lists).toEqual([[{ node: 'b:80' }], [drained], [{ node: 'a:80', zone: 'west' }, drained]]);
   });
 
-  it('stops listening when its reader does', async () => {
+  it('removes its listener when the consumer stops iterating', async () => {
     const { first } = await registered();
     for await (const list of first.registry.watch('api')) if (list.length > 0) break;
     expect(first.membership.listenerCount('updated')).toBe(0);
   });
 
-  it('passes over entries of metadata that are not instances', async () => {
+  it('ignores metadata entries that are not valid instances', async () => {
     const { b, listed } = await registered();
     b.membership.setMetadata({ 'service/api/7': '{"address":7}', 'service/api/8': 'text' });
     expect(await listed()).toEqual([plain]);
   });
 
-  it('refuses what does not fit into the metadata, and can drain what just fits', async () => {
+  it('rejects an instance that exceeds the metadata limit, and can drain one that just fits', async () => {
     const { b, registration, listed } = await registered();
     const room = 512 - 'service/api/0'.length - JSON.stringify({ ...plain, version: '' }).length;
     const tooLarge = { code: 'too-large', message: expect.stringContaining('"api"') as string };
@@ -169,7 +175,7 @@ describe('a registry on a group of members', () => {
     expect(await listed()).toMatchObject([{ address: 'b:80', isDraining: true }]);
   });
 
-  it('refuses changes after the end, when deregistering is harmless', async () => {
+  it('rejects `drain` but allows `deregister` after the member closes', async () => {
     const { b, registration } = await registered();
     await b.membership.close();
     await expect(registration.drain()).rejects.toMatchObject({ code: 'closed' });
@@ -177,13 +183,13 @@ describe('a registry on a group of members', () => {
     expect(registration.isRegistered).toBe(false);
   });
 
-  it('does not count as registered once its member is closed', async () => {
+  it('sets `isRegistered` to false once the member is closed', async () => {
     const { b, registration } = await registered();
     await b.membership.close();
     expect(registration.isRegistered).toBe(false);
   });
 
-  it('has an instance listed after the next join that was registered while its member had left', async () => {
+  it('publishes an instance registered after `leave` when the member rejoins', async () => {
     const { fleet, b, listed } = await registered();
     await fleet.settled(b.membership.leave());
     await fleet.settled(b.registry.register('api', { address: 'b:81' }));
@@ -191,7 +197,7 @@ describe('a registry on a group of members', () => {
     expect((await listed()).map(({ address }) => address)).toEqual(['b:80', 'b:81']);
   });
 
-  it('says how many bytes an instance needs, and how many are free', async () => {
+  it('reports the needed and free bytes when an instance does not fit', async () => {
     const { b } = await registered();
     const instance = { address: 'b:81', version: 'v'.repeat(500) };
     const bytes = (of: object): number => 'service/api/0'.length + JSON.stringify({ ...of, isDraining: false }).length;
@@ -199,39 +205,39 @@ describe('a registry on a group of members', () => {
     await expect(b.registry.register('api', instance)).rejects.toThrow(figures);
   });
 
-  it('says so when entries are used up, and not bytes', async () => {
+  it('reports entry counts instead of bytes when the metadata has no free entries', async () => {
     const { first } = await registered();
     first.membership.setMetadata(Object.fromEntries(Array.from({ length: 32 }, (_, i) => [`k${i}`, ''])));
     await expect(first.registry.register('api', plain)).rejects.toThrow('it needs 1 entries, and 0 of 32 are free');
   });
 
-  it('is named when it takes the room that setMetadata needs', async () => {
+  it('is mentioned in the error when `setMetadata` runs out of space', async () => {
     const { b } = await registered();
     expect(() => b.membership.setMetadata({ x: 'x'.repeat(499) })).toThrow(
       /it needs 500 bytes, and 4\d\d of 512 are free.* MemberRegistry/,
     );
   });
 
-  it('deregisters also after the program has copied the metadata of its member', async () => {
+  it("deregisters even after the application has copied the member's metadata", async () => {
     const { b, registration, listed } = await registered();
     b.membership.setMetadata({ ...b.membership.member('b')!.metadata, role: 'web' });
     await registration.deregister();
     expect(await listed()).toEqual([]);
   });
 
-  it('is recommended by a Registry that is given a membership', async () => {
+  it('is suggested in the error when a `Membership` is passed to `Registry`', async () => {
     const { b } = await registered();
     expect(() => new Registry(b.membership as never)).toThrow(/^store is .*MemberRegistry/);
   });
 
-  it('names what is wrong with its arguments', async () => {
+  it('names the invalid argument in its errors', async () => {
     const { b } = await registered();
     expect(() => new MemberRegistry({} as Membership)).toThrow(/^membership is/);
     await expect(b.registry.register('', { address: 'b:80' })).rejects.toMatchObject({ option: 'name' });
     await expect(b.registry.register('api', { address: '' })).rejects.toMatchObject({ option: 'address' });
   });
 
-  it('leads an rpc client to the servers that are there and do not drain', async () => {
+  it('routes an RPC client only to live servers that are not draining', async () => {
     const names = defineService('names', { who: method({ output: type<string>(), idempotent: true }) });
     const fleet = new Fleet();
     const { clock } = fleet;
@@ -262,7 +268,7 @@ describe('a registry on a group of members', () => {
   });
 });
 
-it.each(['close', Symbol.asyncDispose] as const)('no update brings a registration back after %s', async (end) => {
+it.each(['close', Symbol.asyncDispose] as const)('an update cannot revive a registration after %s', async (end) => {
   const setMetadataEntry = vi.fn(async () => {});
   const registry = new MemberRegistry({ setMetadataEntry, ended: new AbortController().signal } as never);
   const registration = await registry.register('shop', { address: 'a:1' });

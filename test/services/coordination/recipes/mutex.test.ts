@@ -12,7 +12,7 @@ import { Owners } from '../owners.js';
 const unavailable = (): Promise<never> => Promise.reject(new QuorateError('unavailable', 'the network is down'));
 
 describe('a mutex', () => {
-  it('is held by one process at a time, in the order in which they asked', async () => {
+  it('is held by one process at a time, in request order', async () => {
     const owners = new Owners();
     const held: string[] = [];
     const job = (name: string) => async (grant: Grant) => {
@@ -38,7 +38,7 @@ describe('a mutex', () => {
     expect(tokens).toEqual([...new Set(tokens)].sort((a, b) => (a < b ? -1 : 1)));
   });
 
-  it('is lost by an owner that pauses, which learns of it when it looks at the clock', async () => {
+  it('is lost by an owner that pauses past its TTL, and `requireHeld` then throws', async () => {
     const owners = new Owners();
     const paused = owners.openPausing();
     const grant = await new Mutex(paused.store, 'job', { ttlMs: 1000 }).lock();
@@ -48,7 +48,7 @@ describe('a mutex', () => {
     expect(() => grant.requireHeld()).toThrow(expect.objectContaining({ code: 'session-lost' }));
   });
 
-  it('keeps what a former owner writes out of the store', async () => {
+  it('rejects guarded writes from a former owner', async () => {
     const owners = new Owners();
     const { store, pause } = owners.openPausing();
     const guard = await new Mutex(store, 'job', { ttlMs: 1000 }).lock();
@@ -58,7 +58,7 @@ describe('a mutex', () => {
     await expect(store.put('report', 'late', { guard })).rejects.toMatchObject({ code: 'not-held', outcome: 'failed' });
   });
 
-  it('leaves no place in the queue when a wait is given up', async () => {
+  it("removes a waiter's queue entry when the wait times out", async () => {
     const owners = new Owners();
     const store = owners.open();
     const grant = await new Mutex(store, 'job').lock();
@@ -70,7 +70,7 @@ describe('a mutex', () => {
     expect((await store.list('')).entries).toHaveLength(0);
   });
 
-  it('stays with its owner when a process between that and the next one gives up', async () => {
+  it('stays with its owner when a waiter in the middle of the queue times out', async () => {
     const owners = new Owners();
     const grant = await new Mutex(owners.open(), 'job').lock();
     const between = new Mutex(owners.open(), 'job').lock({ timeoutMs: 50 }).catch(() => {});
@@ -84,7 +84,7 @@ describe('a mutex', () => {
     expect(await owners.settled(last)).toBe(true);
   });
 
-  it('is tried without waiting', async () => {
+  it('returns null from `tryLock` while it is held', async () => {
     const owners = new Owners();
     const mutex = new Mutex(owners.open(), 'job');
     const grant = await mutex.tryLock();
@@ -93,14 +93,14 @@ describe('a mutex', () => {
     expect(await mutex.tryLock()).not.toBeNull();
   });
 
-  it('is not lost in the store when the answer to a request is', async () => {
+  it('leaves no orphaned queue entry when a response is lost', async () => {
     const owners = new Owners();
     const store = owners.openLosingAnswer();
     const grant = await owners.settled(new Mutex(store, 'job').lock());
     expect((await owners.open().list('')).entries.map(({ revision }) => revision)).toEqual([grant.token]);
   });
 
-  it('does not keep others waiting by a request that arrives when its sender has given up', async () => {
+  it('is not blocked by an enqueue request that arrives after its sender timed out', async () => {
     const owners = new Owners();
     const engine = owners.client();
     let arrive = (): unknown => null;
@@ -117,7 +117,7 @@ describe('a mutex', () => {
     expect(await owners.settled(other.lock({ timeoutMs: 1000 }))).toBeDefined();
   });
 
-  it('is asked for again when the engine has ended the session, with few requests', async () => {
+  it('requeues a waiter with one extra write when the engine ends its session', async () => {
     const owners = new Owners();
     const sessions: EngineSession[] = [];
     let requests = 0;
@@ -142,21 +142,21 @@ describe('a mutex', () => {
     expect({ requests, sessions: sessions.length }).toEqual({ requests: 3, sessions: 2 });
   });
 
-  it('can be asked for while the engine does not answer, and given up', async () => {
+  it('times out even if the engine never responds', async () => {
     const owners = new Owners();
     const store = owners.open({ openSession: () => new Promise(() => {}) });
     const waiting = new Mutex(store, 'job').lock({ timeoutMs: 50 });
     await expect(owners.settled(waiting)).rejects.toMatchObject({ code: 'timeout', outcome: 'failed' });
   });
 
-  it('shares one session with all that are asked for at once', async () => {
+  it('shares one session with other mutexes that are locked concurrently', async () => {
     const owners = new Owners();
     const store = owners.open();
     const grants = await Promise.all(['a', 'b', 'c'].map((name) => new Mutex(store, name).lock()));
     expect(new Set(grants.map(({ key }) => /\/([^/]+)-\d+\.$/.exec(key)![1])).size).toBe(1);
   });
 
-  it('says who holds it', async () => {
+  it('reports its current owner through `holder`', async () => {
     const owners = new Owners();
     const mutex = new Mutex(owners.open(), 'job', { owner: 'worker 1' });
     expect(await mutex.holder()).toBeNull();
@@ -166,14 +166,14 @@ describe('a mutex', () => {
     expect(await mutex.holder()).toEqual({ key, token, owner: 'worker 1' });
   });
 
-  it('has names of its own, also with slashes', async () => {
+  it('treats `a` and `a/b` as independent lock names', async () => {
     const owners = new Owners();
     const store = owners.open();
     await new Mutex(store, 'a/b').lock();
     expect(await new Mutex(store, 'a').tryLock()).not.toBeNull();
   });
 
-  it('refuses an engine without fencing tokens, unless it may have two owners', () => {
+  it('rejects an engine without fencing tokens unless `unsafe` is set', () => {
     const owners = new Owners();
     const store = owners.open({ caps: { ...owners.open().caps, fencing: 'none' } });
     expect(() => new Mutex(store, 'job')).toThrow(expect.objectContaining({ code: 'no-fencing' }));
@@ -181,7 +181,7 @@ describe('a mutex', () => {
   });
 });
 
-it('a lock pauses between sessions that the engine refuses one after the other', async () => {
+it('`lock` backs off when the engine keeps rejecting its sessions', async () => {
   const owners = new Owners();
   let puts = 0;
   const put: StoreEngine['put'] = () => (puts++, Promise.reject(new SessionLostError('it is unknown')));

@@ -3,14 +3,14 @@ import { NodeNumbers } from '../../../../src/entries/coordination.js';
 import { Owners } from '../owners.js';
 
 describe('node numbers', () => {
-  it('are different for processes that ask at once, and the lowest', async () => {
+  it('are unique and the lowest available when processes take them concurrently', async () => {
     const owners = new Owners();
     const asked = Array.from({ length: 5 }, () => new NodeNumbers(owners.open(), 'shop').take());
     const numbers = (await owners.settled(Promise.all(asked))).map(({ number }) => number);
     expect(numbers.sort()).toEqual([0, 1, 2, 3, 4]);
   });
 
-  it('are different for calls that ask at once in the same session', async () => {
+  it('are unique for concurrent calls in the same session', async () => {
     const owners = new Owners();
     const numbers = new NodeNumbers(owners.open(), 'shop');
     const taken = await owners.settled(Promise.all([numbers.take(), numbers.take(), numbers.take()]));
@@ -32,7 +32,7 @@ describe('node numbers', () => {
     await expect(numbers.take()).rejects.toMatchObject({ code: 'overloaded', outcome: 'failed' });
   });
 
-  it('are lost by an owner that pauses, whose release then leaves the next owner alone', async () => {
+  it('are lost by a paused owner, whose late release does not affect the next owner', async () => {
     const owners = new Owners();
     const paused = owners.openPausing();
     const lost = await new NodeNumbers(paused.store, 'shop', { ttlMs: 1000 }).take();
@@ -57,7 +57,7 @@ describe('node numbers', () => {
 it.each([
   [5, 2],
   [2, 1],
-])('of %i numbers, a process behind two others in line takes %i', async (count, number) => {
+])('with %i node numbers, the third process in the queue takes number %i', async (count, number) => {
   const owners = new Owners();
   const store = owners.open();
   for (const name of ['a', 'b']) await store.put(`numbers/shop/wait-${name}.`, name);

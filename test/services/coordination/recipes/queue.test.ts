@@ -14,22 +14,22 @@ import { keysOf } from '../store-cases.js';
 
 describe.each<[string, (store: CoordinationStore, name: string, ttlMs?: number) => Promise<Grant>]>([
   ['a mutex', (store, name, ttlMs = 3000) => new Mutex(store, name, { ttlMs }).lock()],
-  ['a lock for writing', (store, name, ttlMs = 3000) => new ReadWriteLock(store, name, { ttlMs }).write.lock()],
+  ['a write lock', (store, name, ttlMs = 3000) => new ReadWriteLock(store, name, { ttlMs }).write.lock()],
   ['a permit', (store, name, ttlMs = 3000) => new Semaphore(store, name, 1, { ttlMs }).acquire()],
   ['a leadership', (store, name, ttlMs = 3000) => new Election(store, name, { ttlMs }).campaign()],
 ])('%s', (_, take) => {
-  it('does not wait for names that begin with its own', async () => {
+  it('is not blocked by locks whose names start with its name', async () => {
     const owners = new Owners();
     for (const name of ['job/1', 'jobs', 'job']) (await owners.settled(take(owners.open(), name))).requireHeld();
   });
 
-  it('has its own TTL beside others of its process', async () => {
+  it('keeps its own TTL when other locks in the process use different TTLs', async () => {
     const store = new Owners().open();
     const grants = await Promise.all([5000, 1000, 3000].map((ttlMs) => take(store, `${ttlMs}`, ttlMs)));
     expect(grants.map(({ validUntil }) => validUntil)).toEqual([4950, 990, 2970]);
   });
 
-  it('is not granted on a place that was deleted during the wait', async () => {
+  it('is not granted with a queue entry that was deleted during the wait', async () => {
     const owners = new Owners();
     const store = owners.open();
     const first = await take(store, 'job');
@@ -41,7 +41,7 @@ describe.each<[string, (store: CoordinationStore, name: string, ttlMs?: number) 
     expect((await store.get(key))?.revision).toBe(token);
   });
 
-  it('waits for its holder, though the answer to its first write was lost', async () => {
+  it('still waits for the holder when the response to its first write is lost', async () => {
     const owners = new Owners();
     const first = await take(owners.open(), 'job');
     const granted = vi.fn();
@@ -53,7 +53,7 @@ describe.each<[string, (store: CoordinationStore, name: string, ttlMs?: number) 
   });
 });
 
-it('a writer waits for the first of three readers, which leaves last', async () => {
+it('a writer waits for all readers, even if the oldest reader releases last', async () => {
   const owners = new Owners();
   const lock = (): ReadWriteLock => new ReadWriteLock(owners.open(), 'job');
   const readers = [await lock().read.lock(), await lock().read.lock(), await lock().read.lock()];
@@ -67,7 +67,7 @@ it('a writer waits for the first of three readers, which leaves last', async () 
   await owners.settled(waiting);
 });
 
-it('several locks have their grants in the given order, and the loss of any aborts their signal', async () => {
+it('`lockAll` returns grants in the given order, and aborts its signal if any grant is lost', async () => {
   const owners = new Owners();
   const { store, cut } = owners.openCuttable();
   const held = await lockAll([new Mutex(store, 'c'), new Mutex(store, 'b', { ttlMs: 1000 }), new Mutex(store, 'a')]);
@@ -77,7 +77,7 @@ it('several locks have their grants in the given order, and the loss of any abor
   expect(held.signal.reason).toMatchObject({ code: 'session-lost' });
 });
 
-it('a barrier lets those pass who came first, whatever their keys are', async () => {
+it('a barrier releases processes in arrival order, not key order', async () => {
   const owners = new Owners();
   const stores = Array.from({ length: 5 }, () => owners.open());
   for (const store of stores) await new Mutex(store, 'opens the session').run(() => {});

@@ -18,7 +18,7 @@ describe('a read-write lock', () => {
     expect(await b.read.tryLock()).not.toBeNull();
   });
 
-  it('lets a writer in before readers that came later, and these together after it', async () => {
+  it('admits a writer before later readers, and then admits those readers together', async () => {
     const owners = new Owners();
     const reader = await open(owners).read.lock();
     const order: string[] = [];
@@ -39,7 +39,7 @@ describe('a read-write lock', () => {
     expect(order).toEqual(['writer begins', 'writer ends', 'b begins', 'c begins', 'b ends', 'c ends']);
   });
 
-  it('gives tokens that a fence lets pass as long as they are held', async () => {
+  it('issues tokens that a fence accepts while the lock is held', async () => {
     const owners = new Owners();
     const lock = open(owners);
     const fence = new Fence();
@@ -54,7 +54,7 @@ describe('a read-write lock', () => {
 it.each([
   [true, 1],
   [false, 0],
-])('a long wait warns only behind a reader of the same process: %s', async (isOwn, count) => {
+])('a long wait logs a warning only if this process already holds a read lock (%s)', async (isOwn, count) => {
   const [owners, logged] = [new Owners(), [] as string[]];
   const lock = new ReadWriteLock(owners.open(), 'page', { log: (_, message) => logged.push(message) });
   await (isOwn ? lock : open(owners)).read.lock();
@@ -66,7 +66,7 @@ it.each([
   expect(logged).toHaveLength(count);
 });
 
-it.each([0, 200])('a busy lock does not sound like an outage after %i ms', async (timeoutMs) => {
+it.each([0, 200])('the timeout error for a busy lock says "was not acquired within %i ms"', async (timeoutMs) => {
   const owners = new Owners();
   await open(owners).write.lock();
   expect(String(await owners.rejection(open(owners).read.lock({ timeoutMs })))).toContain(

@@ -24,7 +24,7 @@ import { until } from '../../../support/until.js';
 import { embeddedPlace } from '../embedded/place.js';
 
 interface Place {
-  /** The store of another process. */
+  /** Opens a new client of the store. */
   open(): CoordinationStore | Promise<CoordinationStore>;
   stop(): unknown;
 }
@@ -81,7 +81,7 @@ const engines: Readonly<Record<string, { readonly engine?: EngineName; readonly 
   },
 };
 
-/** The first value of a source that is as it should be. */
+/** Resolves with the first value from `source` that satisfies `matches`. */
 async function first<Value>(source: AsyncIterable<Value>, isIt: (value: Value) => boolean): Promise<Value> {
   for await (const value of source) if (isIt(value)) return value;
   throw new Error('the source has ended');
@@ -102,12 +102,12 @@ describe.each(Object.entries(engines).filter(([name]) => isThorough || quick.inc
     });
     afterAll(async () => {
       if (!isHere) return;
-      for (const store of [...stores].reverse()) await store.close(); // the first one may be the member
+      for (const store of [...stores].reverse()) await store.close(); // the first store may be the cluster member
       await place.stop();
     });
 
-    describe.runIf(isHere)('in two processes', () => {
-      it.concurrent('find a service, and lose it when it leaves', async () => {
+    describe.runIf(isHere)('two processes', () => {
+      it.concurrent('discover a service, and see it removed when it deregisters', async () => {
         const [a, b] = stores;
         const registration = await new Registry(a).register('api', { address: 'a:1' });
         await first(new Registry(b).endpoints('api'), ([endpoint]) => endpoint?.node === 'a:1');
@@ -115,7 +115,7 @@ describe.each(Object.entries(engines).filter(([name]) => isThorough || quick.inc
         await first(new Registry(b).watch('api'), (list) => list.length === 0);
       });
 
-      it.concurrent('have numbers of their own', async () => {
+      it.concurrent('get distinct node numbers and ids', async () => {
         const numbers = await Promise.all(
           stores.map((store) => new NodeNumbers(store, 'shop', { unsafe: true }).take()),
         );
@@ -125,7 +125,7 @@ describe.each(Object.entries(engines).filter(([name]) => isThorough || quick.inc
         expect(new Set(ids).size).toBe(10);
       });
 
-      it.concurrent('have the same settings', async () => {
+      it.concurrent('see the same settings and history after a rollback', async () => {
         const [a, b] = stores.map((store) => new Settings(store, 'shop', { initial: { limit: 1 } }));
         for (const limit of [2, 3, 4]) await a!.set({ limit });
         await a!.rollback(2);
@@ -133,7 +133,7 @@ describe.each(Object.entries(engines).filter(([name]) => isThorough || quick.inc
         expect((await b!.history()).map(({ version }) => version)).toEqual([4, 3, 2, 1]);
       });
 
-      it.concurrent('share tasks', async () => {
+      it.concurrent('share the subtasks of a split task', async () => {
         const controller = new AbortController();
         const [a, b] = stores.map((store) => new Tasks<number[] | number, number>(store, 'sums', { unsafe: true }));
         const working = [a!, b!].map((tasks) =>

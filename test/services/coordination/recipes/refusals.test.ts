@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { Mutex, Registry, Settings, Tasks } from '../../../../src/entries/coordination.js';
 import { Owners } from '../owners.js';
 
-describe('refused', () => {
-  it('is a write with a guard that the engine cannot check, or with conditions of the wrong type', async () => {
+describe('invalid calls', () => {
+  it('a write rejects an unsupported guard, or conditions of the wrong type', async () => {
     const owners = new Owners();
     const store = owners.open({ caps: { ...owners.client().caps, guards: false } });
     const guard = { key: 'lock', token: 1n };
@@ -14,13 +14,13 @@ describe('refused', () => {
     }
   });
 
-  it('is running a task again that was not given up', async () => {
+  it('`retry` returns false unless the task has failed, and `remove` unless it exists', async () => {
     const tasks = new Tasks(new Owners().open(), 'jobs');
     await tasks.add('a', 1);
     expect([await tasks.retry('a'), await tasks.retry('b'), await tasks.remove('b')]).toEqual([false, false, false]);
   });
 
-  it('is a lock that was released, and a change of a registration that has ended', async () => {
+  it('a released grant and a closed registration throw `closed` when used', async () => {
     const store = new Owners().open();
     const grant = await new Mutex(store, 'a').lock();
     await grant.release();
@@ -30,14 +30,14 @@ describe('refused', () => {
     await expect(registration.drain()).rejects.toMatchObject({ code: 'closed' });
   });
 
-  it('is a registration whose signal has aborted before', async () => {
+  it('`register` rejects an already aborted signal and registers nothing', async () => {
     const registry = new Registry(new Owners().open());
     const signal = AbortSignal.abort();
     await expect(registry.register('api', { address: 'a:1' }, { signal })).rejects.toBe(signal.reason);
     expect(await registry.list('api')).toEqual([]);
   });
 
-  it('is the cache of settings after an error that is not an outage', async () => {
+  it('`Settings.get` does not fall back to its cache for errors other than outages', async () => {
     const text = JSON.stringify({ version: 1, value: 1, changedAt: 0, note: '' });
     const store = new Owners().open({ get: () => Promise.reject(new TypeError('a bug')) });
     const settings = new Settings(store, 'a', { initial: 0, cache: { load: () => text, save() {} } });

@@ -58,7 +58,7 @@ describe.each([
     return { time, clock, registry, register, http, rpc, serve };
   }
 
-  it('balancedFetch follows the others while one address is malformed, and reports that one', async () => {
+  it('`balancedFetch` reports a malformed address and keeps tracking the valid servers', async () => {
     const { time, clock, register, http } = scene();
     const a = await register('a:80');
     const errors: unknown[] = [];
@@ -74,7 +74,7 @@ describe.each([
     expect(String(errors[0])).toContain(BAD);
   });
 
-  it('reverseProxy leaves out a malformed address', async () => {
+  it('`reverseProxy` skips a malformed address', async () => {
     catchWarnings();
     const { clock, registry, register } = scene();
     await register(BAD);
@@ -86,7 +86,7 @@ describe.each([
   });
 
   it.each([BAD, 'http://a/b', 'x'.repeat(129), 'constructor'])(
-    'rpcClient over TCP goes around the bad address number %#',
+    '`rpcClient` over TCP routes around an invalid address (%#)',
     async (bad) => {
       catchWarnings();
       const { clock, registry, register } = scene();
@@ -107,7 +107,7 @@ describe.each([
     },
   );
 
-  it('a balancer follows the others while it cannot take the weight of one', async () => {
+  it('a balancer reports a server with an unsupported weight and keeps the other servers', async () => {
     const { clock, registry, register } = scene();
     await register('a:80', 0.5);
     await register('b:80');
@@ -118,14 +118,14 @@ describe.each([
     expect(errors).toMatchObject([{ option: 'weight of a:80' }]);
   });
 
-  it('balancedFetch names the malformed address when there is no other', async () => {
+  it('`balancedFetch` names the malformed address in its error when no other server exists', async () => {
     catchWarnings();
     const { time, register, http } = scene();
     await register(BAD);
     await expect(time.settled(http().fetch('/'))).rejects.toThrow(/there are no servers.*127.0.0.1:undefined/);
   });
 
-  it('rpcClient says why it could use no server of the list', async () => {
+  it('`rpcClient` explains why none of the listed servers is usable', async () => {
     catchWarnings();
     const { time, register, rpc } = scene();
     await register('a:80', 0.5);
@@ -135,13 +135,13 @@ describe.each([
     });
   });
 
-  it('are told of a service without instances as of an empty list', async () => {
+  it('get an empty-server-list error for a service without instances', async () => {
     const { time, http, rpc } = scene();
     await expect(time.settled(http().fetch('/'))).rejects.toThrow(/is empty, or has not come yet$/);
     await expect(time.settled(rpc().who())).rejects.toThrow('must be one that a server has registered');
   });
 
-  it('are told to use endpoints when they were given watch', async () => {
+  it('get an error that suggests `endpoints()` when given `watch()`', async () => {
     catchWarnings();
     const { time, registry, register, http, rpc } = scene();
     await register('a:80');
@@ -150,7 +150,7 @@ describe.each([
     await expect(time.settled(rpc(watch()).who())).rejects.toThrow('endpoints(), not watch()');
   });
 
-  it('are told that all servers are draining', async () => {
+  it('get an error that mentions draining when all servers are draining', async () => {
     const { time, clock, serve, http, rpc } = scene();
     await time.settled((await serve('a:80')).drain());
     const [api, client] = [http(), rpc()];
@@ -174,16 +174,19 @@ describe.each([
     expect(api.status()).toMatchObject([{ url: 'http://a', weight: 0 }]);
   });
 
-  it.each([1.1, 3])('rpcClient shares calls one after the other by the weights %d and 1', async (weight) => {
-    const { time, serve, rpc } = scene();
-    await serve('a', weight);
-    await serve('b');
-    const { who } = rpc();
-    const count = async (): Promise<number> => {
-      let heavy = 0;
-      for (let i = 0; i < 2000; i++) if ((await who()) === 'a') heavy++;
-      return heavy;
-    };
-    expect(Math.abs((await time.settled(count())) / 2000 - weight / (weight + 1))).toBeLessThan(0.03);
-  });
+  it.each([1.1, 3])(
+    '`rpcClient` distributes sequential calls in proportion to the weights %d and 1',
+    async (weight) => {
+      const { time, serve, rpc } = scene();
+      await serve('a', weight);
+      await serve('b');
+      const { who } = rpc();
+      const count = async (): Promise<number> => {
+        let heavy = 0;
+        for (let i = 0; i < 2000; i++) if ((await who()) === 'a') heavy++;
+        return heavy;
+      };
+      expect(Math.abs((await time.settled(count())) / 2000 - weight / (weight + 1))).toBeLessThan(0.03);
+    },
+  );
 });

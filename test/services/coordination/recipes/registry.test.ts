@@ -7,7 +7,7 @@ import type { Endpoint } from '../../../../src/entries/health.js';
 import { catchWarnings } from '../../../support/warnings.js';
 import { Owners } from '../owners.js';
 
-/** The lists that a source has yielded. */
+/** Consumes `source` in the background, into the returned array. */
 function collect<List>(source: AsyncIterable<List>): List[] {
   const lists: List[] = [];
   const read = async (): Promise<void> => {
@@ -21,7 +21,7 @@ const nodes = (endpoints: readonly Endpoint[] | undefined): (readonly [string, n
   (endpoints ?? []).map(({ node, weight }) => [node, weight]);
 
 describe('a registry', () => {
-  it('lists what processes registered, until they deregister', async () => {
+  it('lists registered instances until they deregister', async () => {
     const owners = new Owners();
     const instance = { address: 'a:1', weight: 2, zone: 'west', version: '1.2', metadata: { team: 'blue' } };
     const registration = await new Registry(owners.open()).register('api', instance);
@@ -32,7 +32,7 @@ describe('a registry', () => {
     expect(await registry.list('api')).toEqual([]);
   });
 
-  it('tells those who watch of each change', async () => {
+  it('notifies watchers of every change', async () => {
     const owners = new Owners();
     const lists = collect(new Registry(owners.open()).watch('api'));
     await owners.clock.run(1);
@@ -48,7 +48,7 @@ describe('a registry', () => {
     ]);
   });
 
-  it('forgets an instance whose process died', async () => {
+  it('removes an instance whose process died', async () => {
     const owners = new Owners();
     const dying = owners.openPausing();
     await new Registry(dying.store, { ttlMs: 1000 }).register('api', { address: 'a:1' });
@@ -57,7 +57,7 @@ describe('a registry', () => {
     expect(await new Registry(owners.open()).list('api')).toEqual([]);
   });
 
-  it('has an instance again after its process was cut off, with what changed meanwhile', async () => {
+  it('re-registers an instance after a partition, including updates made meanwhile', async () => {
     const owners = new Owners();
     const { store, cut, mend } = owners.openCuttable();
     const errors: unknown[] = [];
@@ -72,7 +72,7 @@ describe('a registry', () => {
     expect(await new Registry(owners.open()).list('api')).toMatchObject([{ address: 'a:1', weight: 3 }]);
   });
 
-  it('has an instance again after its key was deleted', async () => {
+  it('re-registers an instance after its key is deleted', async () => {
     const owners = new Owners();
     await new Registry(owners.open(), { ttlMs: 1000 }).register('api', { address: 'a:1' });
     const other = owners.open();
@@ -81,7 +81,7 @@ describe('a registry', () => {
     expect(await new Registry(other).list('api')).toMatchObject([{ address: 'a:1' }]);
   });
 
-  it('has an instance again after its process was paused', async () => {
+  it('re-registers an instance when its paused process resumes', async () => {
     const owners = new Owners();
     const { store, pause, resume } = owners.openPausing();
     await new Registry(store, { ttlMs: 1000 }).register('api', { address: 'a:1' });
@@ -93,7 +93,7 @@ describe('a registry', () => {
     expect(await new Registry(owners.open()).list('api')).toMatchObject([{ address: 'a:1' }]);
   });
 
-  it('waits for the store at the start', async () => {
+  it('waits in `register` until the store becomes available', async () => {
     const owners = new Owners();
     const { store, cut, mend } = owners.openCuttable();
     cut();
@@ -103,7 +103,7 @@ describe('a registry', () => {
     expect((await owners.settled(registering)).isRegistered).toBe(true);
   });
 
-  it('keeps no instance whose registration was given up', async () => {
+  it('leaves no instance behind when `register` is aborted', async () => {
     const owners = new Owners();
     const { store, cut, mend } = owners.openCuttable();
     cut();
@@ -117,7 +117,7 @@ describe('a registry', () => {
     expect(await new Registry(owners.open()).list('api')).toEqual([]);
   });
 
-  it('has one instance for each address, though the former process drains', async () => {
+  it('lists only the newer instance at an address while the older instance drains', async () => {
     const owners = new Owners();
     const former = await new Registry(owners.open()).register('api', { address: 'a:1', version: '1' });
     await new Registry(owners.open()).register('api', { address: 'a:1', version: '2' });
@@ -127,7 +127,7 @@ describe('a registry', () => {
     ]);
   });
 
-  it('leaves out what is not an instance', async () => {
+  it('ignores stored values that are not valid instances', async () => {
     const owners = new Owners();
     const store = owners.open();
     for (const text of ['', 'null', '[]', '{}', '{"address":7}', '{"address":"a:1","weight":-1}'])
@@ -135,7 +135,7 @@ describe('a registry', () => {
     expect(await new Registry(store).list('api')).toEqual([]);
   });
 
-  it('refuses instances that balancers cannot take, and names the field', async () => {
+  it('rejects an invalid address, weight or metadata, and names the field', async () => {
     const owners = new Owners();
     const registry = new Registry(owners.open());
     for (const [instance, option] of [
@@ -155,8 +155,8 @@ describe('a registry', () => {
   });
 });
 
-describe('endpoints of a registry', () => {
-  it('keep the servers of a balancer up to date', async () => {
+describe('Registry.endpoints', () => {
+  it("keeps a balancer's servers up to date", async () => {
     const owners = new Owners();
     const balancer = new LeastOutstanding();
     const controller = new AbortController();
@@ -173,7 +173,7 @@ describe('endpoints of a registry', () => {
     await expect(following).rejects.toThrow();
   });
 
-  it('give weight 0 to servers that drain', async () => {
+  it('gives draining servers weight 0', async () => {
     const owners = new Owners();
     const lists = collect(new Registry(owners.open()).endpoints('api'));
     await owners.clock.run(1);
@@ -183,7 +183,7 @@ describe('endpoints of a registry', () => {
     expect(lists.map(nodes)).toEqual([[], [['a:1', 5]], [['a:1', 0]]]);
   });
 
-  it('stay while the store is away, and when it has forgotten all servers', async () => {
+  it('keeps the servers through a store outage in which all registrations expire', async () => {
     const owners = new Owners();
     const services = ['a:1', 'b:1'].map((address) => ({ address, ...owners.openCuttable() }));
     for (const { store, address } of services) await new Registry(store).register('api', { address });
@@ -197,7 +197,7 @@ describe('endpoints of a registry', () => {
     expect(lists.map((list) => nodes(list).length)).toEqual([2]);
   });
 
-  it('lose a server that is gone for good', async () => {
+  it('drops a dead server after `graceMs`', async () => {
     const owners = new Owners();
     const dying = owners.openPausing();
     await new Registry(dying.store, { ttlMs: 1000 }).register('api', { address: 'a:1' });
@@ -209,7 +209,7 @@ describe('endpoints of a registry', () => {
     expect(lists.map(nodes)).toEqual([[['a:1', undefined]], []]);
   });
 
-  it('end at once when their reader stops', async () => {
+  it('ends immediately when the consumer calls `return`', async () => {
     const owners = new Owners();
     const endpoints = new Registry(owners.open()).endpoints('api');
     await endpoints.next();
@@ -220,7 +220,7 @@ describe('endpoints of a registry', () => {
   });
 });
 
-it('a registry gets a change that was made while the one before was being written', async () => {
+it('a registration writes an update that was made while the previous write was in flight', async () => {
   const owners = new Owners();
   const engine = owners.client();
   const slow = owners.open({ put: (...args) => pauseInBackground(owners.clock, 10).then(() => engine.put(...args)) });
@@ -231,8 +231,8 @@ it('a registry gets a change that was made while the one before was being writte
   expect(await new Registry(owners.open()).list('api')).toMatchObject([{ weight: 2, isDraining: true }]);
 });
 
-describe('a registry that is watched for long', () => {
-  it('tells after an outage that an instance has left meanwhile', async () => {
+describe('a long-running registry watch', () => {
+  it('reports that an instance deregistered during an outage', async () => {
     const owners = new Owners();
     const { store, cut, mend } = owners.openCuttable();
     const registration = await new Registry(owners.open()).register('api', { address: 'a:1' });
@@ -245,7 +245,7 @@ describe('a registry that is watched for long', () => {
     expect(seen.map(({ length }) => length)).toEqual([1, 0]);
   });
 
-  it('drops a lost server after its grace, though others change meanwhile', async () => {
+  it('drops a lost server after `graceMs`, even if other servers change meanwhile', async () => {
     const owners = new Owners();
     const store = owners.open();
     const registry = new Registry(store);
@@ -260,7 +260,7 @@ describe('a registry that is watched for long', () => {
   });
 });
 
-it('a registration comes back after each outage', async () => {
+it('a registration is restored after each of ten outages', async () => {
   const owners = new Owners();
   const { store, cut, mend } = owners.openCuttable();
   await new Registry(store, { ttlMs: 1000 }).register('api', { address: 'a:1' });

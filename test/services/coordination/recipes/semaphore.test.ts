@@ -3,7 +3,7 @@ import { Semaphore } from '../../../../src/entries/coordination.js';
 import { Owners } from '../owners.js';
 
 describe('a semaphore', () => {
-  it('gives so many permits at once, in the order in which they were asked for', async () => {
+  it('grants at most `permits` permits at a time, in request order', async () => {
     const owners = new Owners();
     let held = 0;
     let most = 0;
@@ -23,7 +23,7 @@ describe('a semaphore', () => {
     expect({ most, order }).toEqual({ most: 3, order: [0, 1, 2, 3, 4, 5, 6] });
   });
 
-  it('is tried without waiting', async () => {
+  it('returns null from `tryAcquire` when no permit is free', async () => {
     const owners = new Owners();
     const semaphore = new Semaphore(owners.open(), 'downloads', 2);
     const first = await semaphore.tryAcquire();
@@ -33,7 +33,7 @@ describe('a semaphore', () => {
     expect(await semaphore.tryAcquire()).not.toBeNull();
   });
 
-  it('takes back the permit of an owner that has died', async () => {
+  it('reclaims the permit of a dead owner', async () => {
     const owners = new Owners();
     const dead = owners.openPausing();
     await new Semaphore(dead.store, 'downloads', 1, { ttlMs: 1000 }).acquire();
@@ -42,7 +42,7 @@ describe('a semaphore', () => {
     expect((await owners.settled(next)).isShared).toBe(true);
   });
 
-  it('leaves nothing behind when a wait is given up', async () => {
+  it('leaves no keys behind when a wait times out', async () => {
     const owners = new Owners();
     const store = owners.open();
     const permit = await new Semaphore(store, 'downloads', 1).acquire();
@@ -53,12 +53,12 @@ describe('a semaphore', () => {
     expect((await store.list('')).entries).toEqual([]);
   });
 
-  it('names a number of permits that makes no sense', () => {
+  it('rejects a permit count of 0', () => {
     expect(() => new Semaphore(new Owners().open(), 'downloads', 0)).toThrow('permits is 0');
   });
 });
 
-it('a semaphore gives no permit to a waiter whose key is gone', async () => {
+it('a semaphore grants no permit to a waiter whose key was deleted', async () => {
   const owners = new Owners();
   const store = owners.open();
   const semaphore = new Semaphore(store, 'a', 1);

@@ -28,7 +28,7 @@ async function onMembers(time: Owners): Promise<Pair> {
 
 describe.each([
   ['Registry', onStore, 'wieght', 'meta', { code: 'closed' }],
-  ['MemberRegistry', onMembers, 'weigth', 'metadat', { done: true }], // a process is warned once of each name
+  ['MemberRegistry', onMembers, 'weigth', 'metadat', { done: true }], // different typos, because each name triggers only one warning per process
 ])('a %s', (_, open, weight, metadata, end) => {
   async function scene() {
     const time = new Owners();
@@ -49,7 +49,7 @@ describe.each([
     expect(await time.settled(ended)).toMatchObject(end);
   });
 
-  it('gives no lists once it is closed', async () => {
+  it('rejects `list` and ends new watches once it is closed', async () => {
     const { time, reader, closeReader } = await scene();
     await closeReader();
     expect(await time.rejection(reader.list('api'))).toMatchObject({ code: 'closed' });
@@ -57,7 +57,7 @@ describe.each([
     expect(await time.settled(first.catch((error: unknown) => error))).toMatchObject(end);
   });
 
-  it('lists of two registrations of one address the one that was written last, unless it drains', async () => {
+  it('lists the most recently written non-draining registration for an address', async () => {
     const { time, writer, listed } = await scene();
     const first = await writer.register('api', { address: 'a:1', version: 'first' });
     await writer.register('api', { address: 'a:1', version: 'second' });
@@ -68,7 +68,7 @@ describe.each([
     expect(await listed()).toMatchObject([{ version: 'second' }]);
   });
 
-  it('undoes a drain', async () => {
+  it('undoes a drain with `isDraining: false`', async () => {
     const { time, writer, listed } = await scene();
     const registration = await writer.register('api', { address: 'a:1' });
     await time.settled(registration.drain());
@@ -76,14 +76,14 @@ describe.each([
     expect(await listed()).toEqual([{ address: 'a:1', isDraining: false }]);
   });
 
-  it('replaces metadata as a whole', async () => {
+  it('replaces metadata on update instead of merging it', async () => {
     const { time, writer, listed } = await scene();
     const registration = await writer.register('api', { address: 'a:1', metadata: { a: '1' } });
     await time.settled(registration.update({ metadata: { b: '2' } }));
     expect((await listed())[0]!.metadata).toEqual({ b: '2' });
   });
 
-  it('warns of fields that an instance does not have, and goes on', async () => {
+  it('warns about unknown instance fields without failing', async () => {
     const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
     onTestFinished(() => warn.mockRestore());
     const { time, writer } = await scene();

@@ -24,7 +24,7 @@ function check(value: unknown): Shop {
 const open = (store: CoordinationStore, options: Partial<SettingsOptions<Shop>> = {}): Settings<Shop> =>
   new Settings(store, 'shop', { initial, check, ...options });
 
-/** What a process sees: limits by version. */
+/** Collects the `[version, limit]` pairs that a watch yields. */
 function versionsOf(source: AsyncIterable<SettingsVersion<Shop>>): (readonly [number, number])[] {
   const seen: (readonly [number, number])[] = [];
   const read = async (): Promise<void> => {
@@ -34,7 +34,6 @@ function versionsOf(source: AsyncIterable<SettingsVersion<Shop>>): (readonly [nu
   return seen;
 }
 
-/** A cache in memory. */
 function memoryCache(): { text: string | null; load: () => string | null; save: (text: string) => void } {
   return {
     text: null,
@@ -47,8 +46,8 @@ function memoryCache(): { text: string | null; load: () => string | null; save: 
   };
 }
 
-describe('settings', () => {
-  it('are the initial ones until they are set', async () => {
+describe('Settings', () => {
+  it('returns the initial value until a value is set', async () => {
     const owners = new Owners();
     const settings = open(owners.open());
     expect(await settings.get()).toMatchObject({ version: 0, value: { limit: 1 } });
@@ -56,7 +55,7 @@ describe('settings', () => {
     expect(await open(owners.open()).get()).toMatchObject({ version: 1, value: { limit: 2 }, note: 'sale' });
   });
 
-  it('change in all processes', async () => {
+  it('delivers a change to watchers in all processes', async () => {
     const owners = new Owners();
     const seen = [versionsOf(open(owners.open()).watch()), versionsOf(open(owners.open()).watch())];
     await owners.clock.run(1);
@@ -74,14 +73,14 @@ describe('settings', () => {
     ]);
   });
 
-  it('are not set when the check refuses them', async () => {
+  it('does not store a value that `check` rejects', async () => {
     const owners = new Owners();
     const settings = open(owners.open());
     await expect(settings.set({ limit: 'many' as never })).rejects.toThrow('limit must be a number');
     expect((await settings.get()).version).toBe(0);
   });
 
-  it('keep the last good ones when others arrive that the check refuses', async () => {
+  it('skips and reports a watched update that `check` rejects', async () => {
     const owners = new Owners();
     const errors: unknown[] = [];
     const seen = versionsOf(open(owners.open(), { onError: (error) => errors.push(error) }).watch());
@@ -99,20 +98,20 @@ describe('settings', () => {
     ]);
   });
 
-  it('do not begin with what the check refuses', async () => {
+  it('fails a watch if `check` rejects its first value', async () => {
     const owners = new Owners();
     await new Settings<unknown>(owners.open(), 'shop', { initial }).set({ limit: 'many' });
     await expect(open(owners.open()).watch().next()).rejects.toThrow('limit must be a number');
   });
 
-  it('are not set over a version that the caller does not know', async () => {
+  it('rejects `set` with a stale `ifVersion`', async () => {
     const owners = new Owners();
     const settings = open(owners.open());
     await settings.set({ limit: 2 }, { ifVersion: 0 });
     await expect(settings.set({ limit: 3 }, { ifVersion: 0 })).rejects.toMatchObject({ code: 'conflict' });
   });
 
-  it('get a version of their own from each process that sets them at once', async () => {
+  it('assigns distinct versions to concurrent `set` calls', async () => {
     const owners = new Owners();
     const set = Array.from({ length: 5 }, (_, limit) => open(owners.open()).set({ limit }));
     const versions = (await Promise.all(set)).map(({ version }) => version);
@@ -121,7 +120,7 @@ describe('settings', () => {
     expect(history.map(({ version }) => version)).toEqual([5, 4, 3, 2, 1]);
   });
 
-  it('go back to a former version, as a new one', async () => {
+  it('rolls back by storing an earlier value as a new version', async () => {
     const owners = new Owners();
     const settings = open(owners.open());
     for (const limit of [5, 6]) await settings.set({ limit });
@@ -130,14 +129,14 @@ describe('settings', () => {
     await expect(settings.rollback(9)).rejects.toMatchObject({ code: 'not-found' });
   });
 
-  it('can be rolled back to those that programs begin with', async () => {
+  it('rolls back to the initial value with version 0', async () => {
     const settings = open(new Owners().open());
     const { value } = await settings.get();
     await settings.set({ limit: 5 });
     expect(await settings.rollback(0)).toMatchObject({ version: 2, value, note: 'rollback to version 0' });
   });
 
-  it('keep as many former versions as the limit says', async () => {
+  it('keeps `historyLimit` earlier versions', async () => {
     const owners = new Owners();
     const store = owners.open();
     const settings = open(store, { historyLimit: 2 });
@@ -146,7 +145,7 @@ describe('settings', () => {
     expect((await store.list('')).entries).toHaveLength(3);
   });
 
-  it('are the last that the process saw while the store is away', async () => {
+  it('serves the cached value while the store is unavailable', async () => {
     const owners = new Owners();
     const { store, cut, mend } = owners.openCuttable();
     const cache = memoryCache();
@@ -166,7 +165,7 @@ describe('settings', () => {
     ]);
   });
 
-  it('need a cache to start while the store is away', async () => {
+  it('fails `get` during an outage if nothing is cached', async () => {
     const owners = new Owners();
     const { store, cut } = owners.openCuttable();
     cut();
@@ -174,7 +173,7 @@ describe('settings', () => {
     await expect(open(store, { cache: memoryCache() }).get()).rejects.toMatchObject({ code: 'unavailable' });
   });
 
-  it('do not take a damaged cache for settings, and go on when it fails', async () => {
+  it('ignores a corrupt cache, and keeps working when saving to the cache fails', async () => {
     const owners = new Owners();
     const { store, cut, mend } = owners.openCuttable();
     const errors: unknown[] = [];
@@ -202,7 +201,7 @@ describe('stored settings', () => {
     expect(await settings.get()).toMatchObject({ version: 1, value: null });
   });
 
-  it('are told when their versions begin anew', async () => {
+  it('reach watchers even when version numbers restart', async () => {
     const owners = new Owners();
     const store = owners.open();
     const settings = new Settings(store, 'a', { initial: 0 });
@@ -215,7 +214,7 @@ describe('stored settings', () => {
     expect(seen.map(({ value }) => value)).toEqual([1, 2]);
   });
 
-  it('stay as they were when the store comes back without them', async () => {
+  it('keep their last value in a watch when the store recovers without them', async () => {
     const owners = new Owners();
     const { store, cut, mend } = owners.openCuttable();
     const settings = new Settings(store, 'a', { initial: 0 });
@@ -230,7 +229,7 @@ describe('stored settings', () => {
   });
 });
 
-it('settings have their history in order, and forget the oldest versions', async () => {
+it('settings history is ordered newest first, and drops the oldest versions', async () => {
   const settings = new Settings(new Owners().open(), 'a', { initial: 0, historyLimit: 11 });
   for (let value = 1; value <= 14; value++) await settings.set(value);
   expect((await settings.history()).map(({ version }) => version)).toEqual([14, 13, 12, 11, 10, 9, 8, 7, 6, 5, 4, 3]);
@@ -239,23 +238,23 @@ it('settings have their history in order, and forget the oldest versions', async
   expect(await settings.rollback(10, { note: 'why' })).toMatchObject({ version: 15, value: 10, note: 'why' });
 });
 
-describe('settings stay readable', () => {
+describe('Settings.set', () => {
   it.each([
     [1000.5, 1000],
     [-1, 0],
-  ])('after a change at the time %d', async (wallMs, changedAt) => {
+  ])('stores a valid `changedAt` when the wall clock reads %d', async (wallMs, changedAt) => {
     const settings = open(new Owners().open({ clock: { now: () => 0, wall: () => wallMs, after: () => () => {} } }));
     await settings.set({ limit: 2 });
     expect(await settings.get()).toMatchObject({ version: 1, changedAt });
   });
 
-  it.each([42, null])('by refusing the note %j', async (note) => {
+  it.each([42, null])('rejects the non-string note %j', async (note) => {
     const settings = open(new Owners().open());
     await expect(settings.set({ limit: 2 }, { note: note as never })).rejects.toMatchObject({ option: 'note' });
     expect(await settings.history()).toEqual([]);
   });
 
-  it('by refusing the value undefined', async () => {
+  it('rejects `undefined` as a value', async () => {
     const settings = new Settings<unknown>(new Owners().open(), 'shop', { initial });
     await expect(settings.set(undefined)).rejects.toMatchObject({ option: 'value' });
   });
@@ -270,14 +269,14 @@ it.each(['version', 'value', 'changedAt', 'note'])('stored settings without %s a
   await expect(open(store).get()).rejects.toMatchObject({ code: 'malformed' });
 });
 
-it('settings forget a long history at once when its limit falls to 0', async () => {
+it('one `set` with `historyLimit: 0` deletes a long settings history', async () => {
   const store = new Owners().open();
   for (let limit = 0; limit < 13; limit++) await open(store).set({ limit });
   await open(store, { historyLimit: 0 }).set(initial);
   expect(await open(store).history()).toMatchObject([{ version: 14 }]);
 });
 
-it('a watch of settings does not begin with the cache while the store answers', async () => {
+it('a settings watch ignores the cache when the store responds', async () => {
   const owners = new Owners();
   const store = owners.open();
   const cache = memoryCache();
@@ -288,7 +287,7 @@ it('a watch of settings does not begin with the cache while the store answers', 
   expect(seen).toEqual([[2, 6]]);
 });
 
-it('a watch of settings reports a cache that cannot be read, and waits for the store', async () => {
+it('a settings watch reports an unreadable cache, and waits for the store', async () => {
   const owners = new Owners();
   const { store, cut, mend } = owners.openCuttable();
   const damage = new Error('damaged');
@@ -303,7 +302,7 @@ it('a watch of settings reports a cache that cannot be read, and waits for the s
 });
 
 it.each([(limit: number) => limit * 1000, String])(
-  'a check that converts settings applies once: %#',
+  'a `check` that transforms settings is applied exactly once (%#)',
   async (convert) => {
     const converting = (value: unknown) => ({ limit: convert(check(value).limit) });
     const settings = new Settings(new Owners().open(), 'shop', { initial, check: converting });
@@ -313,7 +312,7 @@ it.each([(limit: number) => limit * 1000, String])(
   },
 );
 
-it('settings without a check warn once of fields that only initial has', async () => {
+it('settings without `check` warn once when the stored value lacks fields of `initial`', async () => {
   const [store, log] = [new Owners().open(), vi.fn()];
   await new Settings(store, 'shop', { initial: {} }).set({ fees: {}, tags: [] });
   const settings = new Settings(store, 'shop', { initial: { limit: 1, fees: { post: 5 }, tags: ['a'] }, log });
@@ -333,7 +332,7 @@ it('a rollback by an older release keeps the fields that its check strips', asyn
 });
 
 it.each([BigInt, (text: string) => ({ text, toJSON: () => '[secret]' })])(
-  'settings that check converts to more than JSON are stored as given: %#',
+  'settings are stored untransformed when `check` returns a non-JSON value (%#)',
   async (convert) => {
     await using store = memoryStore();
     const settings = new Settings<unknown>(store, 'shop', { initial: '0', check: (value) => convert(value as string) });

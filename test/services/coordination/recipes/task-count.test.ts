@@ -3,7 +3,7 @@ import { Tasks } from '../../../../src/entries/coordination.js';
 import { QuorateError } from '../../../../src/entries/core.js';
 import { Owners } from '../owners.js';
 
-it('a user who may not count keys adds tasks up to maxTasks', async () => {
+it('`maxTasks` is enforced even without permission to count keys', async () => {
   const store = new Owners().open({ count: () => Promise.reject(new QuorateError('unauthorized', 'no counting')) });
   const tasks = new Tasks(store, 'letters', { maxTasks: 3 });
   for (const id of ['a', 'b', 'c']) await tasks.add(id, null);

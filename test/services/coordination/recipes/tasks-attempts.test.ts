@@ -5,7 +5,7 @@ import { Owners } from '../owners.js';
 describe('a task', () => {
   const fail = (): Promise<never> => Promise.reject(new Error('no'));
 
-  it('has all its attempts again when it is retried by hand', async () => {
+  it('has its attempt count reset by a manual `retry`', async () => {
     const owners = new Owners();
     const tasks = new Tasks(owners.open(), 'jobs', { maxAttempts: 2, retryMs: 10 });
     const attempts: number[] = [];
@@ -17,7 +17,7 @@ describe('a task', () => {
     expect(attempts).toEqual([1, 2, 1, 2]);
   });
 
-  it('has all its attempts again after its parts', async () => {
+  it('has its attempt count reset when it resumes after its parts', async () => {
     const owners = new Owners();
     const tasks = new Tasks(owners.open(), 'jobs');
     await tasks.add('a', 1);
@@ -26,7 +26,7 @@ describe('a task', () => {
     expect(await tasks.get('a')).toMatchObject({ state: 'done', result: 1 });
   });
 
-  it('goes on when one of its parts was removed', async () => {
+  it('resumes when one of its parts is removed, and sees that part as rejected', async () => {
     const owners = new Owners();
     const tasks = new Tasks(owners.open(), 'jobs');
     await tasks.add('a', 1);
@@ -53,7 +53,7 @@ describe('a task', () => {
     expect(await tasks.get('a')).toMatchObject({ state: 'done' });
   });
 
-  it('keeps a checkpoint as it was at the call', async () => {
+  it("stores a checkpoint's value as of the call, ignoring later mutations", async () => {
     const owners = new Owners();
     const tasks = new Tasks(owners.open(), 'jobs', { maxAttempts: 1 });
     await tasks.add('a', 1);
@@ -67,7 +67,7 @@ describe('a task', () => {
     expect(await tasks.get('a')).toMatchObject({ checkpoint: { done: 1 } });
   });
 
-  it('takes no place among the failed ones once it is removed', async () => {
+  it('does not count toward the limit of `failed()` once it is removed', async () => {
     const owners = new Owners();
     const tasks = new Tasks(owners.open(), 'jobs', { maxAttempts: 1 });
     for (const id of ['a', 'b']) await tasks.add(id, 1);

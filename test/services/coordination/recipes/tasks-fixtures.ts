@@ -16,7 +16,7 @@ export const open = (store: CoordinationStore, options: TasksOptions = {}): Task
 
 type Handler = (task: Task) => unknown;
 
-/** Starts a worker, and returns what stops it. */
+/** Starts a worker, and returns a function that stops it. */
 export function work(
   store: CoordinationStore,
   handler: Handler,
@@ -34,7 +34,7 @@ export function work(
 
 export const forever = (): Promise<never> => new Promise(() => {});
 
-/** The store of a process that loses requests and answers, and that can die. */
+/** Opens a store that randomly loses requests and responses. `die` simulates a crash of its process. */
 function openLossy(owners: Owners, random: () => number, hasGuards: boolean) {
   const process = new SimulatedProcess(owners.clock);
   const { caps } = owners.open();

@@ -7,24 +7,27 @@ import { Owners } from '../owners.js';
 
 const upTo = (length: number): number[] => Array.from({ length }, (_, n) => n);
 
-/** Starts a worker, and returns the inputs in the order in which it begins them. */
+/** Starts a worker, and returns an array that collects task inputs in start order. */
 function begunBy(store: CoordinationStore, concurrency = 1, begun: unknown[] = []): unknown[] {
   const handler = ({ input }: Task): Promise<void> => (begun.push(input), pauseInBackground(store.clock, 5));
   void new Tasks(store, 'jobs').work(handler, { concurrency });
   return begun;
 }
 
-describe('the order of tasks', () => {
-  it.each([1, 5])('is that of the calls within a millisecond, whatever the ids, with %i at a time', async (atOnce) => {
-    const owners = new Owners();
-    const tasks = new Tasks(owners.open(), 'jobs');
-    await Promise.all(upTo(40).map((n) => tasks.add(`${1000 - n}`, n)));
-    const begun = begunBy(owners.open(), atOnce);
-    await owners.run(500);
-    expect(begun).toEqual(upTo(40));
-  });
+describe('task order', () => {
+  it.each([1, 5])(
+    'tasks added in one millisecond start in call order, not id order (concurrency %i)',
+    async (atOnce) => {
+      const owners = new Owners();
+      const tasks = new Tasks(owners.open(), 'jobs');
+      await Promise.all(upTo(40).map((n) => tasks.add(`${1000 - n}`, n)));
+      const begun = begunBy(owners.open(), atOnce);
+      await owners.run(500);
+      expect(begun).toEqual(upTo(40));
+    },
+  );
 
-  it(`is that of their times, and of the calls for each time (seed ${FIRST_SEED})`, async () => {
+  it(`tasks start in runAt order, with ties in call order (seed ${FIRST_SEED})`, async () => {
     const owners = new Owners();
     const tasks = new Tasks(owners.open(), 'jobs');
     const random = seededRandom(FIRST_SEED);
@@ -35,7 +38,7 @@ describe('the order of tasks', () => {
     expect(begun).toEqual(upTo(60).sort((a, b) => times[a]! - times[b]!));
   });
 
-  it('holds for several workers, but for a few places', async () => {
+  it('with three workers, no task starts more than three positions out of order', async () => {
     const owners = new Owners();
     const tasks = new Tasks(owners.open(), 'jobs');
     for (const n of upTo(60)) await tasks.add(`${1000 - n}`, n);
@@ -45,7 +48,7 @@ describe('the order of tasks', () => {
     expect([begun.length, begun.filter((n, at) => Math.abs(n - at) > 3)]).toEqual([60, []]);
   });
 
-  it('lets a task that is added for an earlier time pass those that a worker has read', async () => {
+  it('a new task with an earlier `runAt` overtakes tasks that the worker has prefetched', async () => {
     const owners = new Owners();
     const tasks = new Tasks(owners.open(), 'jobs');
     for (const n of upTo(10)) await tasks.add(`${n}`, n, { runAt: 100 });
@@ -57,7 +60,7 @@ describe('the order of tasks', () => {
     expect(begun.indexOf('urgent')).toBe(before);
   });
 
-  it('puts a task that is removed and added again at the back', async () => {
+  it('a task that is removed and added again goes to the back of the queue', async () => {
     const owners = new Owners();
     const tasks = new Tasks(owners.open(), 'jobs');
     for (const id of ['a', 'b']) await tasks.add(id, id);
@@ -70,8 +73,8 @@ describe('the order of tasks', () => {
   });
 });
 
-describe('the cost of tasks', () => {
-  /** A store that takes a request for each entry that it lists, and counts keys in one. */
+describe('store requests made by `Tasks`', () => {
+  /** Opens a store that tallies requests. Each listed entry costs one request; key counts are tallied separately. */
   function openCounting(owners: Owners) {
     const engine = owners.client();
     const counted = { requests: 0, counts: 0 };
@@ -87,10 +90,10 @@ describe('the cost of tasks', () => {
   }
 
   it.each([
-    ['wait for tomorrow', (n: number) => 86_400_000 + n],
-    ['are due', (n: number) => 1 + n],
-    ['are due at one time', () => 1],
-  ])('is the same before 300 others that %s', async (_, timeOf) => {
+    ['are due tomorrow', (n: number) => 86_400_000 + n],
+    ['are already due', (n: number) => 1 + n],
+    ['are all due at the same time', () => 1],
+  ])('grow by less than 20 percent with a backlog of 300 tasks that %s', async (_, timeOf) => {
     const cost = async (backlog: number): Promise<number> => {
       const owners = new Owners();
       const others = new Tasks(owners.open(), 'jobs');
@@ -106,14 +109,14 @@ describe('the cost of tasks', () => {
     expect((await cost(300)) / (await cost(0))).toBeLessThan(1.2);
   });
 
-  it('has one count for calls that add at the same time, and no listing', async () => {
+  it('concurrent adds share one key count and make no listing', async () => {
     const { store, counted } = openCounting(new Owners());
     const tasks = new Tasks(store, 'jobs');
     await Promise.all(upTo(150).map((n) => tasks.add(`${n}`, n)));
     expect(counted).toEqual({ counts: 1, requests: 4 * 150 });
   });
 
-  it('is one read for a task that is there, also in a full queue', async () => {
+  it('adding a duplicate task costs one read, even in a full queue', async () => {
     const { store, counted } = openCounting(new Owners());
     const tasks = new Tasks(store, 'jobs', { maxTasks: 1 });
     await tasks.add('a', 1, { runAt: 5000 });
@@ -123,7 +126,7 @@ describe('the cost of tasks', () => {
   });
 });
 
-it('parts of a task keep their order, also beyond one batch', async () => {
+it("`gather` returns a task's parts in order, even across batches", async () => {
   const owners = new Owners();
   const tasks = new Tasks<number, unknown>(owners.open(), 'jobs');
   const inputs = Array.from({ length: 34 }, (_, at) => at);
@@ -133,7 +136,7 @@ it('parts of a task keep their order, also beyond one batch', async () => {
   expect((await tasks.get('all'))?.result).toEqual(inputs.map((value) => ({ status: 'fulfilled', value })));
 });
 
-it('tasks are run by their times, however many digits those have', async () => {
+it('tasks run in numeric `runAt` order when the times have different digit counts', async () => {
   const owners = new Owners();
   const tasks = new Tasks(owners.open(), 'jobs');
   const run: unknown[] = [];

@@ -3,7 +3,7 @@ import { pauseInBackground } from '../../../../src/base/waiting/index.js';
 import { Tasks, type CoordinationStore, type Task } from '../../../../src/entries/coordination.js';
 import { Owners } from '../owners.js';
 
-/** Returns a number as it is, and splits a list. */
+/** A task handler that returns a scalar input unchanged, and splits an array into parts. */
 async function collect(task: Task): Promise<unknown> {
   if (!Array.isArray(task.input)) return task.input;
   const parts = await task.gather();
@@ -17,7 +17,7 @@ async function keysOf(store: CoordinationStore): Promise<string[]> {
 }
 
 describe('the parts of a task', () => {
-  it('are not those of an earlier task with its id, also for the same input', async () => {
+  it('are not reused from an earlier task with the same id and input', async () => {
     const owners = new Owners();
     const store = owners.open();
     const tasks = new Tasks(store, 'jobs');
@@ -25,14 +25,14 @@ describe('the parts of a task', () => {
     void tasks.work((task) => (task.input === 'day' ? day : collect(task)));
     await tasks.add('all', ['day', ['day']]);
     await owners.run(200);
-    await store.delete('tasks/jobs/tasks/all'); // as when it expires before its parts
+    await store.delete('tasks/jobs/tasks/all'); // as if the parent had expired before its parts
     day = 'Tuesday';
     await tasks.add('all', ['day', ['day']]);
     await owners.run(200);
     expect((await tasks.get('all'))?.result).toEqual(['Tuesday', ['Tuesday']]);
   });
 
-  it('are those of the last attempt, which keeps the ones with the same input', async () => {
+  it('are reused by a retry only if their input is unchanged', async () => {
     const owners = new Owners();
     const tasks = new Tasks(owners.open(), 'jobs', { retryMs: 100 });
     const run: unknown[] = [];
@@ -78,7 +78,7 @@ describe('the parts of a task', () => {
     expect((await tasks.get('all'))?.result).toEqual(['rejected', 2]);
   });
 
-  it('are kept for a task that was given up, so that it can be retried', async () => {
+  it('outlive `keepMs` when their parent has failed, so that it can be retried', async () => {
     const owners = new Owners();
     const tasks = new Tasks(owners.open(), 'jobs', { maxAttempts: 1, keepMs: 1000 });
     let isBroken = true;
@@ -94,7 +94,7 @@ describe('the parts of a task', () => {
     expect((await tasks.get('all'))?.result).toEqual([1, 2]);
   });
 
-  it('are removed with it', async () => {
+  it('are removed with their parent', async () => {
     const owners = new Owners();
     const store = owners.open();
     const tasks = new Tasks(store, 'jobs');
@@ -108,7 +108,7 @@ describe('the parts of a task', () => {
 });
 
 describe('the keys of a task', () => {
-  it('are gone when it is removed before its time', async () => {
+  it('are deleted when the task is removed before it is due', async () => {
     const store = new Owners().open();
     const tasks = new Tasks(store, 'jobs');
     await tasks.add('a', 1, { runAt: 86_400_000 });
@@ -116,13 +116,13 @@ describe('the keys of a task', () => {
     expect(await keysOf(store)).toEqual([]);
   });
 
-  it('are two when several processes add it for different times', async () => {
+  it('are not duplicated when several processes add the task with different `runAt` times', async () => {
     const owners = new Owners();
     await Promise.all([1000, 2000, 3000].map((runAt) => new Tasks(owners.open(), 'jobs').add('a', 1, { runAt })));
     expect(await keysOf(owners.open())).toHaveLength(2);
   });
 
-  it('are gone when it is removed during its last attempt', async () => {
+  it('are deleted when the task is removed during its last attempt', async () => {
     const owners = new Owners();
     const store = owners.open();
     const tasks = new Tasks(store, 'jobs', { maxAttempts: 1 });
@@ -133,11 +133,11 @@ describe('the keys of a task', () => {
   });
 });
 
-describe('a task that nearly fills a value', () => {
+describe('a task close to `maxValueBytes`', () => {
   const openSmall = (owners: Owners): CoordinationStore =>
     owners.open({ caps: { ...owners.open().caps, maxValueBytes: 1000 } });
 
-  it('is refused, or has all its attempts, however long its error is', async () => {
+  it('is either rejected by `add`, or gets all its attempts despite a long error', async () => {
     const owners = new Owners();
     const tasks = new Tasks(openSmall(owners), 'jobs', { maxAttempts: 2, retryMs: 10 });
     const added: string[] = [];
@@ -153,7 +153,7 @@ describe('a task that nearly fills a value', () => {
     );
   });
 
-  it('is given up if an earlier version left no room for the worker, and the next one runs', async () => {
+  it('fails without blocking the queue if an older version left no space for the worker id', async () => {
     const owners = new Owners();
     const store = openSmall(owners);
     const tasks = new Tasks(store, 'jobs', { keepFailedMs: 5000 });
@@ -167,7 +167,7 @@ describe('a task that nearly fills a value', () => {
   });
 });
 
-it('a task whose checkpoint leaves no room to count its parts is given up', async () => {
+it('a task fails if its checkpoint leaves no space for its part count', async () => {
   const owners = new Owners();
   const states = new Set<unknown>();
   for (let bytes = 360; bytes < 392; bytes += 2) {

@@ -6,7 +6,7 @@ import { Owners } from '../owners.js';
 
 type Version = 'released' | 'current';
 
-describe('tasks beside those of the release 8ede0d96', () => {
+describe('tasks shared with release 8ede0d96', () => {
   const importReleased = releaseForTests('8ede0d96');
   let released: typeof current;
   beforeAll(async () => {
@@ -18,7 +18,7 @@ describe('tasks beside those of the release 8ede0d96', () => {
     ['current', ['current'], ['released']],
     ['current', ['released', 'current'], ['released', 'current']],
     ['released', ['released', 'current'], ['released', 'current']],
-  ])('end right and leave nothing: added by %s, begun by %j, ended by %j', async (adder, before, after) => {
+  ])('complete and leave no keys when added by %s, started by %j and finished by %j', async (adder, before, after) => {
     const owners = new Owners();
     const open = (version: Version): current.Tasks =>
       new (version === 'current' ? current : released).Tasks(owners.open(), 'jobs', { retryMs: 20, keepMs: 20_000 });

@@ -9,7 +9,7 @@ import { forever, work } from './tasks-fixtures.js';
 
 const { signal } = new AbortController();
 
-/** The rules of a queue at the time 0. `write` stores a task as another process would. */
+/** Creates `TaskRules` at time 0. `write` stores a task as another process would. */
 function open() {
   const owners = new Owners();
   const store = owners.open();
@@ -33,31 +33,31 @@ it.each([{ state: 'paused' }, { attempts: -1 }, { parts: 0.5 }, { parent: { part
 );
 
 describe.each([
-  ['this run', '2', true],
-  ['an earlier version', undefined, true],
-  ['an earlier task with that id', '1', false],
-])('a part of %s', (_, run, belongs) => {
+  ['the current run', '2', true],
+  ['an older release without run ids', undefined, true],
+  ['an earlier task with the same id', '1', false],
+])('a task part created by %s', (_, run, belongs) => {
   async function split() {
     const queue = open();
     await queue.write('a', { state: 'split', run: '2', parts: 9, due: 7000 });
     return { ...queue, part: await queue.write('a/8', { state: 'done', parent: { id: 'a', part: 8, run } }) };
   }
 
-  it(`is kept for its task: ${belongs}`, async () => {
+  it(`is kept while the parent task is pending: ${belongs}`, async () => {
     const { table, rules, part } = await split();
     await rules.handleReminder(table.reminderOf(part.record), signal);
     expect(await table.has('a/8', signal)).toBe(belongs);
     expect((await table.reminders(9)).map(({ due }) => due)).toEqual(belongs ? [500, 7000] : [7000]);
   });
 
-  it(`is removed with its task, though the parts before it are gone: ${belongs}`, async () => {
+  it(`is removed with the parent task, even if earlier parts are missing: ${belongs}`, async () => {
     const { table, rules } = await split();
     await rules.remove('a', signal);
     expect(await table.has('a/8', signal)).toBe(!belongs);
   });
 });
 
-it('a task that changes during its removal is removed all the same', async () => {
+it('a task is removed even if it changes during the removal', async () => {
   const { table, rules, write } = open();
   const earlier = await write('a');
   await write('a', { attempts: 1 });
@@ -73,7 +73,7 @@ it.each(['running', 'done'] as const)('a late part does not restart a task that 
   expect(await table.read('a')).toEqual(task);
 });
 
-it('a running task keeps its note for another worker that gives it up, but is not listed as failed', async () => {
+it('a running task keeps a failure marker for another worker, but `failed()` omits it', async () => {
   const { store, table, write } = open();
   const { record } = await write('a', { state: 'running' });
   await table.markFailed(record, signal, async () => false);
@@ -102,7 +102,7 @@ describe('a worker', () => {
     },
   );
 
-  it('keeps to its concurrency when mere looks find waiting tasks', async () => {
+  it('respects its concurrency when check-only reminders find waiting tasks', async () => {
     const { owners, store, table, write } = open();
     for (const id of ['a', 'b', 'c']) await store.put(table.reminderOf((await write(id)).record).key, 'look');
     const handler = vi.fn(forever);
@@ -115,7 +115,7 @@ describe('a worker', () => {
   it.each([
     ['claim', 'running'],
     ['failure', 'failed'],
-  ])('goes on with all tasks when the store refuses the %s of one', async (_, written) => {
+  ])("finishes all tasks when the store rejects one task's %s write", async (_, written) => {
     const { owners, table, write } = open();
     const refusals = [new QuorateError('unauthorized', 'no right')];
     const store = owners.open({
@@ -136,24 +136,27 @@ describe('a worker', () => {
     expect(tasks.map((task) => task?.record.state)).toEqual(['failed', 'done', 'done']);
   });
 
-  it.each([true, false])('piles up no reminders for a task that it may not claim, with guards: %s', async (guards) => {
-    const { owners, table, write } = open();
-    const client = owners.client();
-    const store = owners.open({
-      caps: { ...client.caps, guards },
-      async put(key, value, conditions) {
-        if (key === 'tasks/jobs/tasks/a') throw new QuorateError('store-full', 'no room');
-        return client.put(key, value, conditions);
-      },
-    });
-    await write('a');
-    const stop = work(store, () => {}, { ttlMs: 60_000 });
-    await owners.run(3000, 500);
-    await stop();
-    expect(await table.reminders(99)).toHaveLength(1);
-    const stopOther = work(owners.open(), () => {});
-    await owners.run(100);
-    await stopOther();
-    expect(await table.read('a')).toMatchObject({ record: { state: 'done' } });
-  });
+  it.each([true, false])(
+    'does not accumulate reminders for a task that it cannot claim (guards: %s)',
+    async (guards) => {
+      const { owners, table, write } = open();
+      const client = owners.client();
+      const store = owners.open({
+        caps: { ...client.caps, guards },
+        async put(key, value, conditions) {
+          if (key === 'tasks/jobs/tasks/a') throw new QuorateError('store-full', 'no room');
+          return client.put(key, value, conditions);
+        },
+      });
+      await write('a');
+      const stop = work(store, () => {}, { ttlMs: 60_000 });
+      await owners.run(3000, 500);
+      await stop();
+      expect(await table.reminders(99)).toHaveLength(1);
+      const stopOther = work(owners.open(), () => {});
+      await owners.run(100);
+      await stopOther();
+      expect(await table.read('a')).toMatchObject({ record: { state: 'done' } });
+    },
+  );
 });

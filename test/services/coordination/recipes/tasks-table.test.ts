@@ -7,7 +7,7 @@ const { signal } = new AbortController();
 const record: TaskRecord = { id: 'a', input: null, state: 'waiting', attempts: 0, due: 70 };
 
 // Workers find tasks by their reminders alone, so a task without one is lost.
-describe.each([true, false])('on a store with guards: %s', (guards) => {
+describe.each([true, false])('`TaskTable` with `guards: %s`', (guards) => {
   function open() {
     const owners = new Owners();
     const client = owners.client();
@@ -22,7 +22,7 @@ describe.each([true, false])('on a store with guards: %s', (guards) => {
     return { table: new TaskTable(store, 'jobs', () => {}), beforeRecord };
   }
 
-  it('a new task has its reminder, though workers remove that before the task is written', async () => {
+  it('a new task ends up with a reminder even if workers delete it before the task is written', async () => {
     const { table, beforeRecord } = open();
     const remove = (): Promise<void> => table.deleteReminder(table.reminderOf(record), null, signal);
     beforeRecord.push(remove, remove);
@@ -30,15 +30,18 @@ describe.each([true, false])('on a store with guards: %s', (guards) => {
     expect(await table.reminders(9)).toMatchObject([{ name: 'a', due: 70, isStart: true }]);
   });
 
-  it.each(['no task', 'an earlier revision'])('a task keeps its reminder from a worker that saw %s', async (saw) => {
-    const { table } = open();
-    const earlier = (await table.schedule(record, 0n, signal))!;
-    await table.schedule({ ...record, attempts: 1 }, earlier.revision, signal);
-    await table.deleteReminder(table.reminderOf(record), saw === 'no task' ? null : earlier, signal);
-    expect(await table.reminders(9)).toMatchObject([{ name: 'a', due: 70 }]);
-  });
+  it.each(['no task', 'an earlier revision'])(
+    "a task's reminder survives deletion by a worker that saw %s",
+    async (saw) => {
+      const { table } = open();
+      const earlier = (await table.schedule(record, 0n, signal))!;
+      await table.schedule({ ...record, attempts: 1 }, earlier.revision, signal);
+      await table.deleteReminder(table.reminderOf(record), saw === 'no task' ? null : earlier, signal);
+      expect(await table.reminders(9)).toMatchObject([{ name: 'a', due: 70 }]);
+    },
+  );
 
-  it('a task that has changed is neither updated nor removed by its earlier revision', async () => {
+  it('`update` and `remove` do nothing when given a stale task revision', async () => {
     const { table } = open();
     const earlier = (await table.schedule(record, 0n, signal))!;
     const later = await table.update(earlier, { ...record, attempts: 1 }, signal);
@@ -50,7 +53,7 @@ describe.each([true, false])('on a store with guards: %s', (guards) => {
   it.each([
     ['failed', ['a']],
     ['done', []],
-  ] as const)('a task that another worker has left %s is listed as failed: %j', async (state, listed) => {
+  ] as const)('`markFailed` on a task that another worker left %s leaves the failed ids %j', async (state, listed) => {
     const { table } = open();
     await table.schedule({ ...record, state }, 0n, signal);
     await table.markFailed(record, signal, async () => false);

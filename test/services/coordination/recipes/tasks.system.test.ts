@@ -4,12 +4,12 @@ import { seededRandom } from '../../../../src/entries/core.js';
 import { Owners } from '../owners.js';
 import { checkDyingWorkers, forever, open, work } from './tasks-fixtures.js';
 
-describe('tasks on a store with trouble', () => {
-  it('are all done though workers die, and leave nothing, with guards', () => checkDyingWorkers(true));
+describe('tasks on an unreliable store', () => {
+  it('all complete and leave no keys when workers crash (with guards)', () => checkDyingWorkers(true));
 
-  it('are all done though workers die, and leave nothing, without guards', () => checkDyingWorkers(false));
+  it('all complete and leave no keys when workers crash (without guards)', () => checkDyingWorkers(false));
 
-  it('are begun in their order and without long pauses, though a request of each batch is lost', async () => {
+  it('start promptly and in order when every tenth read fails', async () => {
     const owners = new Owners();
     const good = owners.open();
     const ids = Array.from({ length: 100 }, (_, id) => id);
@@ -26,7 +26,7 @@ describe('tasks on a store with trouble', () => {
 });
 
 describe('a task whose worker is lost', () => {
-  it('is given up when it ends each worker that runs it, and others are done', async () => {
+  it('fails after crashing five workers, while other tasks complete', async () => {
     const owners = new Owners();
     const tasks = open(owners.open());
     for (const id of ['a', 'bad', 'b', 'c']) await tasks.add(id, 1);
@@ -54,7 +54,7 @@ describe('a task whose worker is lost', () => {
 });
 
 describe('a queue of tasks', () => {
-  it('is not read as a whole to find the next task', async () => {
+  it('finds the next task without listing the whole queue', async () => {
     const owners = new Owners();
     const good = owners.open();
     const tasks = open(good);

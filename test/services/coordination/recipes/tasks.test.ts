@@ -7,7 +7,7 @@ import { Owners } from '../owners.js';
 import { forever, open, work } from './tasks-fixtures.js';
 
 describe('tasks', () => {
-  it('are run, and have a result', async () => {
+  it('are run by a worker, which stores their result', async () => {
     const owners = new Owners();
     const tasks = open(owners.open());
     expect(await tasks.add('double 7', 7)).toBe(true);
@@ -16,7 +16,7 @@ describe('tasks', () => {
     expect(await tasks.get('double 7')).toMatchObject({ state: 'done', result: 14, attempts: 1 });
   });
 
-  it('can be sent as JSON to a fence', async () => {
+  it('can be serialized as JSON and checked by a fence', async () => {
     const owners = new Owners();
     const fence = new Fence();
     work(owners.open(), (task) => fence.check(JSON.parse(JSON.stringify(task)) as Fenced));
@@ -25,7 +25,7 @@ describe('tasks', () => {
     expect(fence.state).toMatchObject({ engine: owners.open().engine });
   });
 
-  it('begin at once in a worker that waits', async () => {
+  it('start immediately on an idle worker', async () => {
     const owners = new Owners();
     const begun: number[] = [];
     work(owners.open(), () => void begun.push(owners.clock.now()));
@@ -35,7 +35,7 @@ describe('tasks', () => {
     expect(begun).toEqual([5000]);
   });
 
-  it('are run once when they are added twice, also after they are done', async () => {
+  it('are deduplicated by id, even after they complete', async () => {
     const owners = new Owners();
     const tasks = open(owners.open());
     const run: string[] = [];
@@ -47,7 +47,7 @@ describe('tasks', () => {
     expect([added.sort(), run]).toEqual([[false, false, true], ['a']]);
   });
 
-  it('wait for their time', async () => {
+  it('do not start before `runAt`', async () => {
     const owners = new Owners();
     const run: (readonly [string, number])[] = [];
     await open(owners.open()).add('late', 1, { runAt: 60_000 });
@@ -60,7 +60,7 @@ describe('tasks', () => {
     ]);
   });
 
-  it('are run though the clock was a year ahead when they were added', async () => {
+  it('run even if the clock was a year ahead when they were added', async () => {
     const owners = new Owners();
     const clock = wrongWall(owners.clock);
     const tasks = open(owners.open({ clock }));
@@ -73,7 +73,7 @@ describe('tasks', () => {
     expect(await tasks.get('during')).toMatchObject({ state: 'done' });
   });
 
-  it('are run though the clock was set back before they were added', async () => {
+  it('run even if the clock was set back before they were added', async () => {
     const owners = new Owners();
     const clock = wrongWall(owners.clock);
     clock.aheadMs = YEAR_MS;
@@ -86,7 +86,7 @@ describe('tasks', () => {
     expect(await tasks.get('after')).toMatchObject({ state: 'done' });
   });
 
-  it('are run when the clock of the worker is set forward to their time, and stays there', async () => {
+  it("run when the worker's clock permanently jumps forward to their `runAt`", async () => {
     const owners = new Owners();
     const clock = wrongWall(owners.clock);
     const tasks = open(owners.open());
@@ -98,7 +98,7 @@ describe('tasks', () => {
     expect(await tasks.get('a')).toMatchObject({ state: 'done' });
   });
 
-  it('are shared by workers, each of which runs as many as it may', async () => {
+  it("are spread over workers, within each worker's concurrency limit", async () => {
     const owners = new Owners();
     const run: string[] = [];
     const running = [0, 0, 0];
@@ -121,7 +121,7 @@ describe('tasks', () => {
     expect([run.sort(), most]).toEqual([ids.sort(), 2]);
   });
 
-  it('are tried again after pauses, and then given up and kept for people', async () => {
+  it('are retried with backoff, then marked as failed and kept for a manual retry', async () => {
     const owners = new Owners();
     const tasks = open(owners.open());
     const begun: number[] = []; // in seconds
@@ -142,9 +142,9 @@ describe('tasks', () => {
   });
 
   it.each([
-    ['tried again', () => Promise.reject(new Error('no paper')), { attempts: 2 }],
+    ['retried', () => Promise.reject(new Error('no paper')), { attempts: 2 }],
     ['deleted', () => 'printed', null],
-  ])('are %s when that is due in the millisecond in which their worker was to be checked', async (_, end, left) => {
+  ])('are %s even if that falls in the same millisecond as the worker liveness check', async (_, end, left) => {
     const owners = new Owners();
     const tasks = open(owners.open());
     await tasks.add('a', 1);
@@ -158,7 +158,7 @@ describe('tasks', () => {
     expect(await tasks.get('a')).toEqual(left && expect.objectContaining(left));
   });
 
-  it('are tried again when their handler takes too long, and others have their turn', async () => {
+  it('are retried after a handler timeout, without blocking other tasks', async () => {
     const owners = new Owners();
     const tasks = open(owners.open());
     for (const id of ['a', 'b']) await tasks.add(id, 1);
@@ -195,7 +195,7 @@ describe('tasks', () => {
     ]);
   });
 
-  it('are removed on request, and the worker that has one learns of it', async () => {
+  it("can be removed while running, which fails the handler's next checkpoint", async () => {
     const owners = new Owners();
     const tasks = open(owners.open());
     const errors: unknown[] = [];
@@ -210,7 +210,7 @@ describe('tasks', () => {
     expect([await tasks.get('a'), await tasks.remove('a')]).toEqual([null, false]);
   });
 
-  it('leave nothing behind', async () => {
+  it('leave no keys after `keepMs` and `keepFailedMs` have passed', async () => {
     const owners = new Owners();
     const store = owners.open();
     const tasks = open(store);
@@ -224,7 +224,7 @@ describe('tasks', () => {
 });
 
 describe('a task whose worker is lost', () => {
-  it('goes on in another one, from the last checkpoint and with a higher token', async () => {
+  it('resumes on another worker from the last checkpoint, with a higher token', async () => {
     const owners = new Owners();
     const tokens: bigint[] = [];
     await open(owners.open()).add('a', 1);
@@ -245,7 +245,7 @@ describe('a task whose worker is lost', () => {
     expect(tokens[1]).toBeGreaterThan(tokens[0]!);
   });
 
-  it('is not changed by that worker when it comes back', async () => {
+  it('rejects writes from the lost worker when it reconnects', async () => {
     const owners = new Owners();
     const { store, cut, mend } = owners.openCuttable();
     const errors: unknown[] = [];
@@ -270,7 +270,7 @@ describe('a task whose worker is lost', () => {
     ]);
   });
 
-  it('does not get the result of a worker that was paused', async () => {
+  it('discards the late result of a paused worker', async () => {
     const owners = new Owners();
     const tasks = open(owners.open());
     await tasks.add('a', 1);
@@ -289,7 +289,7 @@ describe('a task whose worker is lost', () => {
     expect(await tasks.get('a')).toMatchObject({ result: 'in time', attempts: 2 });
   });
 
-  it('keeps its result when the store was away at its end', async () => {
+  it('keeps its result if the store was unavailable when the handler finished', async () => {
     const owners = new Owners();
     const { store, cut, mend } = owners.openCuttable();
     let runs = 0;
@@ -304,7 +304,7 @@ describe('a task whose worker is lost', () => {
     expect([(await open(owners.open()).get('a'))?.result, runs]).toEqual([1, 1]);
   });
 
-  it('is passed on at once by a worker that stops, and that is not an attempt', async () => {
+  it('is handed over immediately by a stopping worker, without using an attempt', async () => {
     const owners = new Owners();
     await open(owners.open()).add('a', 1);
     const stop = work(owners.open(), ({ signal }) => {
@@ -319,7 +319,7 @@ describe('a task whose worker is lost', () => {
 });
 
 describe('a task with parts', () => {
-  /** Adds up numbers: of a list in parts, of which any that is not a number fails. */
+  /** Splits an array into parts and gathers their results. A number returns itself, and a string fails. */
   const addUp = async (task: Task): Promise<unknown> => {
     if (typeof task.input === 'number') return task.input;
     if (typeof task.input === 'string') throw new Error(`${task.input} is not a number`);
@@ -328,7 +328,7 @@ describe('a task with parts', () => {
     return parts.map((part) => (part.status === 'fulfilled' ? part.value : reasonOf(part.reason)));
   };
 
-  it('gathers their results, with only one worker', async () => {
+  it('gathers the results of all parts, even with a single worker', async () => {
     const owners = new Owners();
     const tasks = open(owners.open());
     const inputs = Array.from({ length: 70 }, (_, input) => input);
@@ -340,7 +340,7 @@ describe('a task with parts', () => {
     expect((await tasks.get('nothing'))?.result).toEqual([]);
   });
 
-  it('learns which part was given up', async () => {
+  it('receives a rejection for each part that failed', async () => {
     const owners = new Owners();
     const tasks = open(owners.open());
     await tasks.add('sum', [1, 'two', 3]);
@@ -362,7 +362,7 @@ describe('a task with parts', () => {
     expect((await tasks.get('sum'))?.result).toEqual([1, 2]);
   });
 
-  it('does not take another task for a part', async () => {
+  it("fails if an unrelated task already has a part's id", async () => {
     const owners = new Owners();
     const tasks = open(owners.open());
     await tasks.add('sum/0', 7);
@@ -372,7 +372,7 @@ describe('a task with parts', () => {
     expect((await tasks.get('sum'))?.error).toContain('there is a task sum/0 already');
   });
 
-  it('is split once', async () => {
+  it('fails if it calls `split` a second time', async () => {
     const owners = new Owners();
     const tasks = open(owners.open());
     await tasks.add('a', [1]);
@@ -382,8 +382,8 @@ describe('a task with parts', () => {
   });
 });
 
-describe('tasks on a store with trouble', () => {
-  it('are done though there are things in the queue that are not tasks', async () => {
+describe('tasks on a store with corrupt data', () => {
+  it('still run when the queue contains malformed entries', async () => {
     const owners = new Owners();
     const store = owners.open();
     const tasks = open(store);
@@ -400,7 +400,7 @@ describe('tasks on a store with trouble', () => {
 });
 
 describe('a queue of tasks', () => {
-  it('refuses tasks beyond its limit, and takes them again when there is room', async () => {
+  it('rejects tasks beyond `maxTasks`, and accepts them again once tasks expire', async () => {
     const owners = new Owners();
     const tasks = open(owners.open(), { maxTasks: 10 });
     const add = async (count: number): Promise<void> => {
@@ -412,7 +412,7 @@ describe('a queue of tasks', () => {
     await add(5);
   });
 
-  it('refuses what JSON cannot hold, and options that make no sense', async () => {
+  it('rejects non-JSON input and invalid options', async () => {
     const owners = new Owners();
     const tasks = open(owners.open());
     await expect(tasks.add('a', 1n)).rejects.toMatchObject({ code: 'invalid-option', option: 'input' });
@@ -421,7 +421,7 @@ describe('a queue of tasks', () => {
     await expect(tasks.work(() => 1, { concurrency: 0 })).rejects.toMatchObject({ option: 'concurrency' });
   });
 
-  it('ends its workers when the store is closed', async () => {
+  it('stops its workers when the store is closed', async () => {
     const owners = new Owners();
     const store = owners.open();
     const working = open(store).work(() => 1);

@@ -6,7 +6,7 @@ function* steps(): Generator<number> {
   yield 1;
 }
 
-describe('run', () => {
+describe('Mutex.run', () => {
   it('refuses a generator function, and leaves the lock free', async () => {
     const mutex = new Mutex(new Owners().open(), 'job');
     await expect(mutex.run(steps)).rejects.toMatchObject({ code: 'invalid-option' });
@@ -25,14 +25,14 @@ describe('run', () => {
   });
 });
 
-describe('a key that is deleted by hand', () => {
+describe("manually deleting a grant's key", () => {
   const options = { ttlMs: 1000 };
 
   it.each([
     ['lock', (store: CoordinationStore) => new Mutex(store, 'job', options).lock()],
     ['leadership', (store: CoordinationStore) => new Election(store, 'job', options).campaign()],
     ['permit', (store: CoordinationStore) => new Semaphore(store, 'job', 3, options).acquire()],
-  ])('ends its %s', async (_, take) => {
+  ])('revokes the %s with `session-lost`', async (_, take) => {
     const onError = vi.fn();
     const owners = new Owners({ onError });
     const grant = await take(owners.open());
@@ -44,7 +44,7 @@ describe('a key that is deleted by hand', () => {
     expect(onError).toHaveBeenCalledOnce();
   });
 
-  it('is found among other locks, which stay, by one read in each ttlMs', async () => {
+  it('is detected with one read per `ttlMs`, and does not affect other locks', async () => {
     const owners = new Owners();
     const store = owners.open();
     const grants = await Promise.all([...'abc'].map((name) => new Mutex(store, name, options).lock()));

@@ -13,8 +13,8 @@ async function start(...config: readonly string[]) {
   return server;
 }
 
-describe.runIf(isInstalled('redis'))('access to Redis', () => {
-  it('takes certificates and a user, in code and on the command line', async () => {
+describe.runIf(isInstalled('redis'))('connecting to Redis', () => {
+  it('authenticates with certificates and a user, from code and from the CLI', async () => {
     await using files = await writeTlsFiles();
     const { tls, paths, parameters } = files;
     const [port] = await freePorts(1);
@@ -30,7 +30,7 @@ describe.runIf(isInstalled('redis'))('access to Redis', () => {
     expect(out.trim()).toBe('1');
   });
 
-  it('does not show a password that was refused', async () => {
+  it('does not reveal a rejected password in the error', async () => {
     const { port } = await start();
     const error = await connectRedis({ url: `redis://app:hidden@127.0.0.1:${port}` }).catch((e: unknown) => e);
     expect(error).toMatchObject({ code: 'unauthorized' });
@@ -38,9 +38,9 @@ describe.runIf(isInstalled('redis'))('access to Redis', () => {
   });
 
   it.each([
-    ['that of the primary', 'secret', {}],
-    ['one of their own', 'other', { sentinelPassword: 'other' }],
-  ])('gives sentinels that ask for a password %s', async (_, password, more) => {
+    ["the primary's password", 'secret', {}],
+    ['`sentinelPassword`', 'other', { sentinelPassword: 'other' }],
+  ])('authenticates to sentinels with %s', async (_, password, more) => {
     const primary = await start('user app on >secret ~* +@all');
     const sentinel = await start(`sentinel monitor main 127.0.0.1 ${primary.port} 1`, 'user app on >secret &* +@all');
     await sentinel.call('ACL', 'SETUSER', 'default', `>${password}`);
@@ -51,7 +51,7 @@ describe.runIf(isInstalled('redis'))('access to Redis', () => {
     expect(await store.get('a')).toBeNull();
   });
 
-  it('warns of a replica, and not of its primary', async () => {
+  it('warns when connected to a replica, but not to a primary', async () => {
     const primary = await start();
     const replica = await start(`replicaof 127.0.0.1 ${primary.port}`);
     const lines: string[] = [];
@@ -60,7 +60,7 @@ describe.runIf(isInstalled('redis'))('access to Redis', () => {
     expect(lines).toEqual([expect.stringContaining('is a replica')]);
   });
 
-  it('warns of a server that would evict its keys', async () => {
+  it("warns if the server's eviction policy could delete its keys", async () => {
     const { port } = await start('maxmemory 100mb', 'maxmemory-policy allkeys-lru');
     const lines: unknown[] = [];
     await (

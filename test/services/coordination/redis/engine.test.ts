@@ -12,7 +12,10 @@ const SENTINELS = 'redis+sentinel://s1,s2,s3/main';
 
 type Reply = readonly string[] | Error | 'silence';
 
-/** An engine on a mock of ioredis, which opens no socket. The script gets `replies`, and then answers as to a write. */
+/**
+ * Creates an engine on a mock of ioredis. The Lua script returns `replies` in order, and then a successful write
+ * result.
+ */
 function open(url = 'redis://a:1', ...replies: Reply[]) {
   const time = new VirtualTime();
   const clients: Client[] = [];
@@ -72,8 +75,8 @@ function open(url = 'redis://a:1', ...replies: Reply[]) {
   return { time, engine, put, clients, hosts, sent, answers };
 }
 
-describe('the script', () => {
-  it('gets session, revision and guard of each write, also the revision 0', async () => {
+describe('the Redis Lua script', () => {
+  it('receives the session, guard and `ifRevision` of each write, including `ifRevision: 0n`', async () => {
     const { engine, sent } = open();
     const guard = { key: 'lock', token: 5n };
     await engine.put('k', 'v', { session: 's', ifRevision: 0n, guard });
@@ -86,7 +89,7 @@ describe('the script', () => {
     ]);
   });
 
-  it.each(['conflict', 'not-held', 'session-lost'])('refuses a write with %s', async (code) => {
+  it.each(['conflict', 'not-held', 'session-lost'])('fails a put or delete by replying with %s', async (code) => {
     const { engine } = open(undefined, [code], [code], ['missing']);
     const conditions = { ifRevision: 1n, guard: { key: 'lock', token: 5n } };
     await expect(engine.put('k', '', conditions)).rejects.toMatchObject({ code });
@@ -102,7 +105,7 @@ describe('the script', () => {
     expect(await engine.enqueue('q/', 'b', '')).toMatchObject({ revision: 8n, previous: { key: 'q/a', revision: 6n } });
   });
 
-  it('renews a session for its whole TTL, until it is lost', async () => {
+  it('renews a session with its full TTL until the session is lost', async () => {
     const { engine, sent } = open(undefined, [], [], ['session-lost']);
     const { id, renew, end } = await engine.openSession(1500.2);
     const { signal } = new AbortController();
@@ -121,11 +124,11 @@ describe('a write', () => {
     ['READONLY this is a replica', 'unavailable', 'failed'],
     ['NOAUTH Authentication required', 'unauthorized', 'failed'],
     ['MOVED 1 b:1', 'wrong-server', 'failed'],
-  ])('is not repeated after "%s"', async (message, code, outcome) => {
+  ])('is not retried after the error "%s"', async (message, code, outcome) => {
     await expect(open(undefined, new Error(message)).put()).rejects.toMatchObject({ code, outcome });
   });
 
-  it('is neither kept nor repeated by the driver', async () => {
+  it('is neither queued offline nor resent by the driver', async () => {
     const { put, clients } = open();
     await put();
     expect(clients).toMatchObject([{ options: { enableOfflineQueue: false, autoResendUnfulfilledCommands: false } }]);
@@ -136,7 +139,7 @@ describe('a write', () => {
   });
 
   it.each<Reply>(['silence', new Error('READONLY this is a replica')])(
-    'takes a new connection after %s',
+    'uses a new connection after %s',
     async (reply) => {
       const { put, clients } = open(undefined, reply, reply);
       for (let times = 0; times < 2; times++) await expect(put()).rejects.toThrow();
@@ -146,7 +149,7 @@ describe('a write', () => {
     },
   );
 
-  it('is not sent when the server refuses the database of the url', async () => {
+  it("is not sent if the server rejects the URL's database index", async () => {
     const { put, clients, sent } = open();
     const writing = put();
     while (clients.length === 0) await Promise.resolve();
@@ -156,19 +159,19 @@ describe('a write', () => {
   });
 });
 
-describe('in a cluster', () => {
+describe('in a Redis Cluster', () => {
   it.each([
     ['MOVED 1 b:1', ['a', 'b', 'b']],
     ['ASK 1 b:1', ['a', 'ASKING b', 'b', 'a']],
     ['CLUSTERDOWN wait', ['a', 'a', 'a']],
-  ])('two writes go after %s to %j', async (message, expected) => {
+  ])('after the reply %s, two writes are routed to %j', async (message, expected) => {
     const { put, hosts } = open(CLUSTER, new Error(message));
     await put();
     await put();
     expect(hosts).toEqual(expected);
   });
 
-  it('other nodes name the primary when the node of the url is gone', async () => {
+  it('finds the primary through other nodes when the node in the URL is down', async () => {
     const { put, hosts, answers, clients } = open(CLUSTER);
     answers['a CLUSTER'] = answers['b CLUSTER'] = [[0, 16_383, ['a', 1], ['b', 1]]];
     await put();
@@ -180,12 +183,12 @@ describe('in a cluster', () => {
   });
 });
 
-describe('with sentinels, writes', () => {
+describe('writes through Redis Sentinel', () => {
   it.each([
     ['main a 1 b 1', 'b'],
     ['slave b:1 b 1 @ main a 1', 'b'],
     ['other a 1 b 1', 'a'],
-  ])('go where the majority says, and after the message "%s" to %s', async (message, next) => {
+  ])('go to the primary that most sentinels name, and after the event "%s" to host %s', async (message, next) => {
     const { put, hosts, clients } = open(SENTINELS);
     await put();
     clients.find(({ host }) => host === 's3')!.emit('message', '', message);
@@ -193,7 +196,7 @@ describe('with sentinels, writes', () => {
     expect(hosts).toEqual(['a', next]);
   });
 
-  it('do not go to a server that calls itself a replica', async () => {
+  it('are not sent to a server whose role is replica', async () => {
     const { put, hosts, answers } = open(SENTINELS);
     answers['a HELLO'] = ['role', 'replica'];
     await expect(put()).rejects.toThrow();
@@ -205,17 +208,17 @@ it.each([
   [100, 'allkeys-lru', 'allkeys-lru'],
   [100, 'volatile-lru', null],
   [0, 'allkeys-lru', null],
-])('with maxmemory %i and %s, the policy that evicts keys is %s', async (bytes, policy, expected) => {
+])('with maxmemory %i and policy %s, `evictionPolicy` returns %s', async (bytes, policy, expected) => {
   const { engine, answers } = open();
   answers['a INFO'] = `maxmemory:${bytes}\r\nmaxmemory_policy:${policy}\r\n`;
   expect(await engine.evictionPolicy()).toBe(expected);
 });
 
-it('Redis promises nothing that a failover breaks', () => {
+it('the Redis engine does not claim fencing, linearizability or `keepsTtl`', () => {
   expect(open().engine.caps).toMatchObject({ fencing: 'none', linearizable: false, keepsTtl: false });
 });
 
-it('reads an entry, a count and a predecessor', async () => {
+it('`get`, `count` and `previous` call the script and parse its replies', async () => {
   const { engine, sent } = open(undefined, ['3 s v'], [], ['12'], ['q/a', '6 s ann'], []);
   expect([await engine.get('a'), await engine.get('b')]).toMatchObject([{ key: 'a', revision: 3n, text: 'v' }, null]);
   expect(await engine.count('q/')).toBe(12);
@@ -223,13 +226,13 @@ it('reads an entry, a count and a predecessor', async () => {
   expect(sent.map(String)).toEqual(['get,a', 'get,b', 'count,q/', 'previous,q/,8', 'previous,q/,6']);
 });
 
-it('sends just the bytes of a view, as a buffer', async () => {
+it('sends only the bytes of a `Uint8Array` view, as a `Buffer`', async () => {
   const { engine, sent } = open();
   await engine.put('k', Uint8Array.of(1, 255, 0, 4).subarray(1, 3), {});
   expect(sent[0]![2]).toStrictEqual(Buffer.of(255, 0));
 });
 
-it('wakes a watch by a hint about a later change of its keys', async () => {
+it('wakes a watch only for a hint with a newer revision and a matching prefix', async () => {
   const { time, engine, clients } = open();
   const woken = vi.fn();
   void engine.changed('a/', { entries: [], revision: 7n }, new AbortController().signal).then(woken);
@@ -243,21 +246,24 @@ it('wakes a watch by a hint about a later change of its keys', async () => {
   expect(counts).toEqual([0, 0, 1]);
 });
 
-it.each(['NOPERM info', 'ERR unknown command'])('knows no eviction policy after "%s"', async (message) => {
-  const { engine, answers } = open();
-  answers['a INFO'] = new Error(message);
-  expect(await engine.evictionPolicy()).toBeNull();
-});
+it.each(['NOPERM info', 'ERR unknown command'])(
+  '`evictionPolicy` returns null when INFO fails with "%s"',
+  async (message) => {
+    const { engine, answers } = open();
+    answers['a INFO'] = new Error(message);
+    expect(await engine.evictionPolicy()).toBeNull();
+  },
+);
 
-describe('the search for the primary', () => {
+describe('primary discovery', () => {
   const denied = new Error('NOPERM no');
   const lost = new Error('Connection is closed.');
 
   it.each([
     ['the user may not list slots', CLUSTER, { 'a CLUSTER': denied }],
     ['the slot is still being moved', CLUSTER, { 'a GET': new Error('ASK 1 b:1') }],
-    ['only one sentinel knows it', SENTINELS, { 's1 SENTINEL': null, 's2 SENTINEL': lost }],
-    ['it names its role in a map', SENTINELS, { 'a HELLO': { id: 1, role: 'master' } }],
+    ['only one sentinel knows the primary', SENTINELS, { 's1 SENTINEL': null, 's2 SENTINEL': lost }],
+    ['HELLO returns the role in a map', SENTINELS, { 'a HELLO': { id: 1, role: 'master' } }],
   ])('succeeds when %s', async (_, url, given) => {
     const { put, hosts, answers } = open(url);
     Object.assign(answers, given);
@@ -271,7 +277,7 @@ describe('the search for the primary', () => {
     ['unavailable', SENTINELS, { 'a HELLO': lost }],
     ['wrong-server', SENTINELS, { 's1 SENTINEL': null, 's2 SENTINEL': null, 's3 SENTINEL': null }],
     ['unavailable', SENTINELS, { 's1 SENTINEL': null, 's2 SENTINEL': lost, 's3 SENTINEL': denied }],
-  ])('fails a write as %s and not sent, at %s with %j', async (code, url, given) => {
+  ])('fails an unsent write as %s for %s with the replies %j', async (code, url, given) => {
     const { put, answers } = open(url);
     Object.assign(answers, given);
     await expect(put()).rejects.toMatchObject({ code, outcome: 'failed' });
@@ -280,7 +286,7 @@ describe('the search for the primary', () => {
   it.each([
     ['NOAUTH log in', ['redis://s:1', 'redis://me:pw@s:1']],
     ['Connection is closed.', ['redis://s:1']],
-  ])('tries a sentinel that says "%s" at %j', async (message, urls) => {
+  ])('when a sentinel fails with "%s", dials %j', async (message, urls) => {
     const dial = vi.fn((_url: string) => Promise.reject(redisError(new Error(message), 'failed')));
     const address = parseRedisAddress('redis+sentinel://me:pw@s:1/main', {});
     const sentinels = new Sentinels({ address, dial, clock: new VirtualTime().clock, report() {}, onFailover() {} });
@@ -293,13 +299,13 @@ it.each([
   [CLUSTER, []],
   [SENTINELS, []],
   [CLUSTER, [new Error('ASK 1 b:1')]],
-])('a write to %s whose answer is lost is not repeated, after the redirects %s', async (url, redirects) => {
+])('a write to %s is not retried when its response is lost (redirects: %s)', async (url, redirects) => {
   await expect(open(url, ...redirects, new Error('Connection is closed.')).put()).rejects.toMatchObject({
     outcome: 'unknown',
   });
 });
 
-it('keeps the connection to an importing node, until it ends or another node imports', async () => {
+it('reuses the connection to an ASK target until it closes or the target changes', async () => {
   const { put, clients } = open(
     CLUSTER,
     ...['b', 'b', 'b', 'c'].flatMap((host) => [new Error(`ASK 1 ${host}:1`), ['', '7']]),
@@ -313,14 +319,14 @@ it('keeps the connection to an importing node, until it ends or another node imp
   expect(clients.at(-2)!.disconnect).toHaveBeenCalled();
 });
 
-it.each(['main b 1 a 1', 'nonsense'])('keeps its connection after a sentinel says "%s"', async (message) => {
+it.each(['main b 1 a 1', 'nonsense'])('keeps the primary connection after the sentinel event "%s"', async (message) => {
   const { put, clients } = open(SENTINELS);
   await put();
   clients[0]!.emit('message', '', message);
   expect(clients.find(({ host }) => host === 'a')!.disconnect).not.toHaveBeenCalled();
 });
 
-it('leaves no connection after its close, even if a failover is announced then', async () => {
+it('leaves no connection open after `close`, even if a failover is announced later', async () => {
   const { time, engine, put, clients } = open(SENTINELS);
   await put();
   await engine.close();

@@ -9,7 +9,7 @@ import { until } from '../../../support/until.js';
 import { runCases } from '../../../tools/testing/conformance/run-cases.js';
 import { hasClusters, productionCasesOfRun } from '../production.js';
 
-/** As in the guide, without those that are optional. */
+/** The ACL permissions listed in the guide, except the optional ones. */
 const RIGHTS =
   '~quorate:* +eval +evalsha +time +get +set +hget +hset +hdel +hexists +zadd +zrem +zscore +zrangebylex +zrangebyscore +zlexcount';
 
@@ -82,12 +82,12 @@ describe.runIf(isInstalled('redis'))(
     });
     runCases(cases, it.concurrent);
 
-    it.runIf(isThorough)('leaves a primary that the sentinels have replaced while it still takes writes', async () => {
+    it.runIf(isThorough)('follows a sentinel failover even while the old primary still accepts writes', async () => {
       const { primary, replica, sentinels, hosts, stop } = await startSentinels();
       onTestFinished(stop);
       sentinels[0]!.process.kill('SIGSTOP');
       await using store = await open(`redis+sentinel://${hosts}/main`);
-      await primary.call('ACL', 'SETUSER', 'default', '-replicaof', '-slaveof', '-client'); // it stays a primary
+      await primary.call('ACL', 'SETUSER', 'default', '-replicaof', '-slaveof', '-client'); // prevents the sentinels from demoting the old primary
       await until(async () => (await sentinels[1]!.call('SENTINEL', 'FAILOVER', 'main')) === 'OK');
       await until(async () => String(await replica.call('ROLE')).startsWith('master'));
       await until(async () => {
@@ -100,7 +100,7 @@ describe.runIf(isInstalled('redis'))(
       );
     });
 
-    it('works at each step of the move of its slot, and after a primary has become a replica', async () => {
+    it('keeps writing through a cluster failover and each step of a slot migration', async () => {
       const { primary, second, replica, stop } = await startRedisCluster();
       onTestFinished(stop);
       await using store = await open(`redis+cluster://127.0.0.1:${second.port}`);

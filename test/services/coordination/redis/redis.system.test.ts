@@ -36,7 +36,7 @@ describe.runIf(isInstalled('redis'))('a store on Redis', () => {
       const store = await connectRedis({ url: '${urlOf(port)}' });`,
   });
 
-  it.concurrent('tells watches at once, without waiting for the next look', async () => {
+  it.concurrent('notifies watches immediately, without waiting for the next poll', async () => {
     const keyPrefix = newPrefix();
     await using store = await open({ keyPrefix, pollMs: 86_400_000 });
     await using other = await open({ keyPrefix });
@@ -63,13 +63,13 @@ describe.runIf(isInstalled('redis'))('a store on Redis', () => {
     expect(errors).toMatchObject([{ code: 'went-back' }]);
   });
 
-  it.concurrent('gives no lock to those who have not said that it may have two owners', async () => {
+  it.concurrent('requires `unsafe: true` to create a mutex', async () => {
     await using store = await open({ keyPrefix: newPrefix() });
     expect(() => new Mutex(store, 'job')).toThrow(expect.objectContaining({ code: 'no-fencing' }));
     await new Mutex(store, 'job', { unsafe: true }).run(({ requireHeld }) => expect(requireHeld).toBeDefined());
   });
 
-  it.concurrent('says what a user may not do', async () => {
+  it.concurrent('fails with `unauthorized` when the user lacks permissions, and hides the password', async () => {
     const admin = new Redis(server.port, '127.0.0.1');
     await admin.acl('SETUSER', 'guest', 'on', 'nopass', '+ping', '+info');
     admin.disconnect();
@@ -79,7 +79,7 @@ describe.runIf(isInstalled('redis'))('a store on Redis', () => {
     await expect(opening).rejects.not.toThrow(/secret/);
   });
 
-  it.concurrent('refuses options that it cannot use, and does not show passwords', async () => {
+  it.concurrent('rejects invalid options without revealing passwords', async () => {
     const wrong = open({ url: 'http://me:secret@host' });
     await expect(wrong).rejects.toMatchObject({ code: 'invalid-option', option: 'url' });
     await expect(wrong).rejects.not.toThrow(/secret/);
@@ -87,7 +87,7 @@ describe.runIf(isInstalled('redis'))('a store on Redis', () => {
   });
 
   it.concurrent.each(['sec/ret', 'sec#ret', 'sec?ret', 'sec%ret'])(
-    'refuses the password %s in a url, and does not show it',
+    'rejects the unescaped password %s in a URL without revealing it',
     async (password) => {
       const error = await open({ url: `redis://me:${password}@127.0.0.1:${server.port}` }).catch((e: unknown) => e);
       expect(error).toMatchObject({ code: 'invalid-option', option: 'url' });
@@ -95,11 +95,11 @@ describe.runIf(isInstalled('redis'))('a store on Redis', () => {
     },
   );
 
-  it.concurrent('refuses a database that the server does not have, and does not use another', async () => {
+  it.concurrent('fails with `wrong-server` for a database index that does not exist', async () => {
     await expect(open({ url: `${urlOf(server.port)}/99` })).rejects.toMatchObject({ code: 'wrong-server' });
   });
 
-  it('keeps sessions alive while the server is full', async () => {
+  it('renews sessions while the server is out of memory', async () => {
     await using store = await open({ keyPrefix: newPrefix() });
     const session = await store.openSession({ ttlMs: 3000 });
     const admin = new Redis(server.port, '127.0.0.1');
@@ -111,7 +111,7 @@ describe.runIf(isInstalled('redis'))('a store on Redis', () => {
     expect(session.signal.aborted).toBe(false);
   });
 
-  it('notices that a server lost everything when it restarted, and gives higher revisions than before', async () => {
+  it('detects total data loss after a restart, and keeps revisions increasing', async () => {
     await using store = await open({ keyPrefix: newPrefix() });
     const session = await store.openSession({ ttlMs: 5000 });
     const revision = await store.put('a', 'mine', { session });

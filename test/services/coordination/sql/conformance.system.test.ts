@@ -7,7 +7,7 @@ import { allStoreCases } from '../store-cases.js';
 
 let places = 0;
 
-onEachDatabase('a store in tables', (here) => {
+onEachDatabase('the SQL store', (here) => {
   const place: StoreSetup['place'] = () => {
     const prefix = `store${places++}`;
     return { open: (clock) => sqlStore({ database: here.database, prefix, pollMs: 50, ...(clock && { clock }) }) };

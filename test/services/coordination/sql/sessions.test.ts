@@ -7,7 +7,7 @@ import { SqlStoreEngine } from '../../../../src/services/coordination/sql/engine
 const HOUR_MS = 3_600_000;
 const { signal } = new AbortController();
 
-/** Sessions of one, two and three hours, which have the keys 1, 2 and 3. */
+/** Opens sessions with TTLs of one, two and three hours, which own the keys `1`, `2` and `3`. */
 async function open() {
   const handle = new Sqlite(':memory:');
   onTestFinished(() => void handle.close());
@@ -24,7 +24,7 @@ async function open() {
   return { handle, engine, sessions, pass, keys };
 }
 
-it('a read shows no key of the sessions that have expired, and has a later revision', async () => {
+it('a listing omits the keys of expired sessions, and has a higher revision', async () => {
   const { engine, pass, keys } = await open();
   const { revision } = await engine.list('');
   pass(2.1);
@@ -32,7 +32,7 @@ it('a read shows no key of the sessions that have expired, and has a later revis
   expect((await engine.list('')).revision).toBeGreaterThan(revision);
 });
 
-it('a renewal gives one session its TTL again, counted from now', async () => {
+it('a renewal restarts the TTL of only the renewed session', async () => {
   const { sessions, pass, keys } = await open();
   pass(0.9);
   expect(await sessions[1]!.renew(signal)).toBe(true);
@@ -42,7 +42,7 @@ it('a renewal gives one session its TTL again, counted from now', async () => {
   expect(await keys()).toEqual([]);
 });
 
-it('an expired session is not renewed, takes no write and guards none, though nothing has removed it yet', async () => {
+it('an expired session cannot be renewed, written with or used as a guard, even before cleanup', async () => {
   const { engine, sessions, pass } = await open();
   const guard = { key: '1', token: (await engine.get('1'))!.revision };
   pass(1.1);
@@ -51,7 +51,7 @@ it('an expired session is not renewed, takes no write and guards none, though no
   await expect(engine.put('a', '', { session: sessions[0]!.id })).rejects.toMatchObject({ code: 'session-lost' });
 });
 
-it('revisions grow while the clock of the database is behind them', async () => {
+it('revisions keep increasing when they are ahead of the database clock', async () => {
   const { handle, engine } = await open();
   handle.exec('UPDATE shop_head SET revision = 9000000000000000');
   expect([await engine.put('a', '', {}), await engine.put('a', '', {})]).toEqual([

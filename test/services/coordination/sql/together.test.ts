@@ -20,7 +20,7 @@ function open() {
 const outcomesOf = (calls: Promise<unknown>[]) =>
   Promise.all(calls.map((call) => call.catch((error: { code: string }) => error.code)));
 
-it('writes that share a transaction see each other, fail alone, and have their own revisions', async () => {
+it('writes in one transaction see each other, fail independently and get distinct revisions', async () => {
   const { handle, engine, contents, transactions } = open();
   const guard = { key: 'lock', token: await engine.put('lock', '', {}) };
   const last = 9_000_000_000_000_000n;
@@ -42,7 +42,7 @@ it('writes that share a transaction see each other, fail alone, and have their o
   expect(await engine.put('c', '', {})).toBe(last + 10n);
 });
 
-it('sessions that open or end together share a transaction, and have their own ids', async () => {
+it('sessions that open or close concurrently share a transaction, and get distinct ids', async () => {
   const { handle, engine, contents, transactions } = open();
   await engine.put('a', '', {});
   handle.exec('UPDATE shop_head SET revision = 9000000000000000');
@@ -54,7 +54,7 @@ it('sessions that open or end together share a transaction, and have their own i
   expect(transactions).toHaveBeenCalledTimes(4);
 });
 
-it('refused writes leave the revision as it is', async () => {
+it('rejected writes do not advance the revision', async () => {
   const { engine } = open();
   const revision = await engine.put('a', '', {});
   await outcomesOf([engine.put('a', '', { ifRevision: 0n }), engine.delete('b', {})]);
@@ -75,7 +75,7 @@ it.each([
 it.each([
   [2, ['2'], false],
   [3, [], true],
-])('if %i of 3 writers give up during their transaction, it stores %j', async (count, stored, isAborted) => {
+])('when %i of 3 writers abort during a shared transaction, it stores %j', async (count, stored, isAborted) => {
   const { engine, contents, transactions } = open();
   const callers = [0, 1, 2].map(() => new AbortController());
   transactions.mockImplementationOnce((signal, work) => {
@@ -86,14 +86,14 @@ it.each([
   expect([await contents(), transactions.mock.calls[0]![0]!.aborted]).toEqual([stored, isAborted]);
 });
 
-it('a failed transaction rejects all its writes, and no later one', async () => {
+it('a failed transaction rejects all its writes, but does not affect later writes', async () => {
   const { engine, transactions } = open();
   transactions.mockRejectedValueOnce({ code: 'unavailable' });
   expect(await outcomesOf([...'abc'].map((key) => engine.put(key, '', {})))).toEqual(Array(3).fill('unavailable'));
   expect(await engine.delete('a', {})).toBe(false);
 });
 
-it('reads share a statement, each with its own range and limit', async () => {
+it('concurrent reads share one statement, each with its own range and limit', async () => {
   const { engine, reads } = open();
   await Promise.all(['a1', 'a2', 'b'].map((key) => engine.put(key, '', {})));
   const listings = await Promise.all([engine.list('a', undefined, 1), engine.list('c'), engine.list('')]);
@@ -101,7 +101,7 @@ it('reads share a statement, each with its own range and limit', async () => {
   expect(reads).toHaveBeenCalledTimes(1);
 });
 
-it('a read without an answer delays no later read', async () => {
+it('a hung read does not delay later reads', async () => {
   const { engine, reads } = open();
   const sent = deferred();
   reads.mockImplementationOnce(() => (sent.resolve(), deferred().promise));
@@ -110,7 +110,7 @@ it('a read without an answer delays no later read', async () => {
   expect(await engine.get('a')).toBeNull();
 });
 
-it.each([true, false])('a shared request is a renewal exactly if one of its calls is: %s', async (hasRenewal) => {
+it.each([true, false])('a batch counts as a renewal if and only if it contains a renewal: %s', async (hasRenewal) => {
   const calls = [0, 1, 2].map(() => ({ signal: new AbortController().signal, result: deferred<boolean>() }));
   if (hasRenewal) markAsMaintenance(calls[1]!.signal);
   await sendBatch(calls, async (sent, signal) => sent.map(() => isMaintenance(signal)));
