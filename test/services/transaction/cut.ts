@@ -1,6 +1,6 @@
 import { Database, type SqlConnection } from '../../../src/entries/transaction.js';
 
-/** A database whose connections end around one statement. */
+/** A database that drops the connection at one chosen statement. */
 export interface CutDatabase {
   readonly database: Database;
   /** How many statements were run. */
@@ -8,9 +8,9 @@ export interface CutDatabase {
 }
 
 /**
- * Ends a connection right before a statement is sent, or before its answer arrives.
+ * Drops the connection just before a statement is sent, or before its response arrives.
  *
- * @param at - the number of the statement, over all connections; the first has 0
+ * @param at - the zero-based index of the statement, counted across all connections
  */
 export function cutConnection(database: Database, at: number, when: 'before' | 'after'): CutDatabase {
   let statements = 0;
@@ -34,7 +34,7 @@ export function cutConnection(database: Database, at: number, when: 'before' | '
               },
               async release(isBroken) {
                 if (isBroken) discard();
-                // As a server does by itself when a connection ends.
+                // Roll back, as a server would when the connection drops.
                 if (isBroken && database.dialect === 'sqlite') await query('ROLLBACK').catch(() => {});
                 release();
               },

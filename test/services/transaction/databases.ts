@@ -24,25 +24,28 @@ const drivers = { mysqlDatabase, postgresDatabase, sqliteDatabase };
 /** The databases that are tested. MariaDB and MySQL share the dialect `mysql`. */
 export type DatabaseName = SqlDialect | 'mariadb';
 
-/** A database server, or a file of SQLite, for the tests of a file. */
+/** A database server or SQLite file shared by the tests of one file. */
 export interface DatabaseHost {
   readonly name: DatabaseName;
   readonly dialect: SqlDialect;
   /**
-   * Opens connections of their own to it, as another process would have.
+   * Opens a separate pool, as another process would.
    *
-   * @param by - the functions of the package as it is built, for programs that use that
+   * @param by - the database wrappers to use, for tests that run against a built package
    */
   open(by?: typeof drivers): Database;
-  /** Where it is, as command lines name it. */
+  /** The database URL, as passed on the command line. */
   readonly address: string;
   /** The server; `null` for SQLite. */
   readonly server: (EngineServer & { readonly port: number }) | null;
-  /** Closes all that was opened, and ends the server. */
+  /** Closes all pools and stops the server. */
   stop(): Promise<void>;
 }
 
-/** What the tests of {@link onDatabases} get: `name` and `dialect` at once, the rest before the first of them. */
+/**
+ * The fixture that {@link onDatabases} passes to tests. `name` and `dialect` are available immediately; the rest is set
+ * before the first test.
+ */
 export type DatabasesHere = DatabaseHost & { readonly database: Database };
 
 function sqliteHost(isDurable: boolean): DatabaseHost {
@@ -116,28 +119,31 @@ const hosts: Readonly<Record<DatabaseName, (isDurable: boolean) => DatabaseHost 
   mysql: (isDurable) => mysqlHost('mysql', isDurable),
 };
 
-/** SQLite, and the servers that are installed; of these only those that `TEST_DATABASES` lists, if it is set. */
+/** SQLite and the installed servers, restricted to `TEST_DATABASES` if that is set. */
 const databasesHere = (Object.keys(hosts) as DatabaseName[])
   .filter((name) => name === 'sqlite' || isInstalled(name))
   .filter((name) => process.env['TEST_DATABASES']?.split(',').includes(name) ?? true);
 
 const dialectOf = (name: DatabaseName): SqlDialect => (name === 'mariadb' ? 'mysql' : name);
 
-/** The dialects that tests can have on this machine: SQLite always, servers where they are installed. */
+/** The dialects available on this machine: SQLite, plus the installed servers. */
 export const dialectsHere: readonly SqlDialect[] = [...new Set(databasesHere.map(dialectOf))];
 
-/** Starts a database for a test or a program; for `mysql` MariaDB, if it is there. Commits wait for the disk only with `isDurable`. */
+/**
+ * Starts a database. For the `mysql` dialect, MariaDB is used if installed. Commits are synced to disk only with
+ * `isDurable`.
+ */
 export async function startDatabase(dialect: SqlDialect, { isDurable = false } = {}): Promise<DatabaseHost> {
   return hosts[databasesHere.find((name) => dialectOf(name) === dialect) ?? dialect](isDurable);
 }
 
-/** Those of them that are servers. */
+/** The available dialects other than SQLite. */
 export const serversHere = dialectsHere.filter((dialect) => dialect !== 'sqlite');
 
-/** For tests of what differs between MySQL and MariaDB. */
+/** All servers, for tests of behaviour that differs between MySQL and MariaDB. */
 export const ALL_SERVERS: readonly DatabaseName[] = ['postgres', 'mariadb', 'mysql'];
 
-/** MySQL is slow to start and gets the same statements as MariaDB, so most tests use it only in the long run. */
+/** MySQL is slow to start and gets the same statements as MariaDB, so most tests use it only in thorough runs. */
 const USUAL_SERVERS = budget<readonly DatabaseName[]>(['postgres', 'mariadb'], ALL_SERVERS);
 
 /** The first start of a server also creates its files, which takes MySQL a minute on a busy machine. */
@@ -145,7 +151,7 @@ const FIRST_START_MS = 240_000;
 
 type Tests = (here: DatabasesHere) => void;
 
-/** Runs the same tests on a new database of each name, if this machine has it. */
+/** Runs the same tests on a fresh instance of each named database that is installed. */
 export function onDatabases(names: readonly DatabaseName[], title: string, tests: Tests): void {
   for (const name of names) {
     describe.runIf(databasesHere.includes(name))(`${title} on ${name}`, () => {
@@ -160,17 +166,20 @@ export function onDatabases(names: readonly DatabaseName[], title: string, tests
   }
 }
 
-/** Needs no server. Cases that hold on servers too are in a file `*-cases.ts`, which a system file also runs. */
+/**
+ * Runs tests on SQLite, which needs no server. Cases that also apply to servers live in `*-cases.ts` files, which the
+ * system tests run too.
+ */
 export function onSqlite(title: string, tests: Tests): void {
   onDatabases(['sqlite'], title, tests);
 }
 
-/** For a system file. */
+/** Runs tests on each database server. Use it in system tests only. */
 export function onEachServer(title: string, tests: Tests): void {
   onDatabases(USUAL_SERVERS, title, tests);
 }
 
-/** For a system file whose tests start processes or wait, also on SQLite. */
+/** Runs tests on SQLite and each server. Use it in system tests that start processes or wait in real time. */
 export function onEachDatabase(title: string, tests: Tests, dialects = dialectsHere): void {
   const names = ['sqlite' as const, ...USUAL_SERVERS].filter((name) => dialects.includes(dialectOf(name)));
   onDatabases(names, title, tests);

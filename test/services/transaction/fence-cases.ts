@@ -25,14 +25,14 @@ export function fenceCases(here: DatabasesHere): void {
   const count = async (note: string): Promise<number> =>
     (await here.database.connection((query) => query(`SELECT note FROM notes WHERE note = '${note}'`))).length;
 
-  it('does an operation once, and repeats its result', async () => {
+  it('runs an operation once, and returns the stored result for a duplicate', async () => {
     const operation = tried();
     expect(await fence.run(operation, write('once'))).toEqual({ verdict: 'first', result: { note: 'once' } });
     expect(await fence.run(operation, write('once'))).toEqual({ verdict: 'repeated', result: { note: 'once' } });
     expect(await count('once')).toBe(1);
   });
 
-  it('does an operation once when many call it at the same time', async () => {
+  it('runs an operation once when it is called concurrently', async () => {
     const operation = tried();
     const others = new BranchFence(here.open());
     const calls = Array.from({ length: 12 }, (_, i) => (i % 2 === 0 ? fence : others).run(operation, write('many')));
@@ -41,7 +41,7 @@ export function fenceCases(here: DatabasesHere): void {
     expect(await count('many')).toBe(1);
   });
 
-  it('forgets an operation whose work failed', async () => {
+  it('lets an operation run again after its work failed', async () => {
     const operation = tried();
     const failure = new Error('no money');
     const failing = fence.run(operation, async (query) => {
@@ -53,7 +53,7 @@ export function fenceCases(here: DatabasesHere): void {
     expect((await fence.run(operation, write('failed'))).verdict).toBe('first');
   });
 
-  it('undoes what was done', async () => {
+  it('runs the cancel of a completed operation exactly once', async () => {
     const operation = tried();
     await fence.run(operation, write('undone'));
     expect((await fence.run(cancelOf(operation), write('undo'))).verdict).toBe('first');
@@ -61,7 +61,7 @@ export function fenceCases(here: DatabasesHere): void {
     expect(await count('undo')).toBe(1);
   });
 
-  it('undoes nothing when nothing was done, without an error, and keeps it from being done later', async () => {
+  it('treats a cancel without a prior try as empty, and blocks the late try', async () => {
     const operation = tried();
     expect((await fence.run(cancelOf(operation), write('empty'))).verdict).toBe('empty');
     expect((await fence.run(cancelOf(operation), write('empty'))).verdict).toBe('repeated');
@@ -69,7 +69,7 @@ export function fenceCases(here: DatabasesHere): void {
     expect([await count('empty'), await count('late')]).toEqual([0, 0]);
   });
 
-  it('TccBarrierDisorder: two cancels that come before their try change nothing, and none of the three fails', async () => {
+  it('two cancels that arrive before their try are harmless no-ops (dtm: TccBarrierDisorder)', async () => {
     const operation = tried();
     const cancel = () => fence.run(cancelOf(operation), write('disorder'));
     await Promise.all([cancel(), cancel()]);
@@ -77,7 +77,7 @@ export function fenceCases(here: DatabasesHere): void {
     expect(await count('disorder')).toBe(0);
   });
 
-  it('says after a lost answer whether an operation was done, and keeps it from being done later', async () => {
+  it('settle reports whether an operation ran, and blocks it from running later', async () => {
     const [done, missing] = [tried(), tried()];
     await fence.run(done, write('done'));
     expect([await fence.settle(done), await fence.settle(missing)]).toEqual([true, false]);
@@ -86,7 +86,7 @@ export function fenceCases(here: DatabasesHere): void {
     expect(await fence.settle(missing)).toBe(false);
   });
 
-  it('ends its transaction, whatever it finds', async () => {
+  it('commits its database transaction for every verdict', async () => {
     const texts: string[] = [];
     const watched = new BranchFence(intercept(here.database, (text, run) => (texts.push(text), run())));
     const [operation, missing] = [tried(), tried()];
@@ -96,7 +96,7 @@ export function fenceCases(here: DatabasesHere): void {
     }
   });
 
-  it('does not call an operation failed that may have been done', async () => {
+  it('reports an unknown outcome, not a failure, when the response to COMMIT is lost', async () => {
     const operation = tried();
     let isAway = false;
     let hasWritten = false; // on MariaDB, the check of the table's format has an earlier COMMIT
@@ -112,18 +112,18 @@ export function fenceCases(here: DatabasesHere): void {
     expect(await count('unknown')).toBe(1);
   });
 
-  it('tells names apart that differ only in case or accents', async () => {
+  it('distinguishes branch names that differ only in case or accents', async () => {
     const operation = tried();
     for (const branch of ['Debit', 'DEBIT', 'débit', 'debit', 'x'.repeat(128)]) {
       expect((await fence.run({ ...operation, branch }, () => branch)).verdict).toBe('first');
     }
   });
 
-  it.each(['', 'debit ', 'x'.repeat(129), 7 as never])('refuses the name %j', async (branch) => {
+  it.each(['', 'debit ', 'x'.repeat(129), 7 as never])('rejects the branch name %j', async (branch) => {
     await expect(fence.run({ ...tried(), branch }, () => null)).rejects.toMatchObject({ code: 'invalid-option' });
   });
 
-  it('deletes old rows, also those of what was never done, a limited number at once', async () => {
+  it('deletes old rows in batches, including the rows of empty cancels', async () => {
     const aside = new BranchFence(here.database, { table: 'old_fence' });
     await aside.createTable();
     for (let i = 0; i < 3; i++) await aside.run(tried(), () => null);
@@ -132,7 +132,7 @@ export function fenceCases(here: DatabasesHere): void {
     expect([await aside.clean(0, 3), await aside.clean(0, 3), await aside.clean(0, 3)]).toEqual([3, 2, 0]);
   });
 
-  it('keeps rows that are a little younger than asked for', async () => {
+  it('keeps rows that are slightly younger than the cutoff', async () => {
     const aside = new BranchFence(here.database, { table: 'aging_fence' });
     await aside.createTable();
     await aside.run(tried(), () => null);
@@ -141,7 +141,7 @@ export function fenceCases(here: DatabasesHere): void {
     expect([await aside.clean(55 * 60_000), await aside.clean(49 * 60_000)]).toEqual([0, 1]);
   });
 
-  it('repeats the result of each branch and operation of a transaction, whatever came before it', async () => {
+  it('stores a separate result for each branch and operation of a transaction', async () => {
     const { transaction } = tried();
     const results = [0, 0, 'x'.repeat(200), null, undefined, false];
     const operations = results.map((_, at) => ({ transaction, branch: `b${at % 3}`, operation: `o${at % 2}` }));
@@ -152,7 +152,7 @@ export function fenceCases(here: DatabasesHere): void {
     expect(new Set(await fence.doneIn(transaction))).toEqual(new Set(operations));
   });
 
-  it('says how to create a table that is missing', async () => {
+  it('explains how to create the fence table when it is missing', async () => {
     const without = new BranchFence(here.database, { table: 'nowhere' });
     await expect(without.run(tried(), () => null)).rejects.toMatchObject({
       code: 'missing-table',

@@ -1,15 +1,15 @@
 import type { Clock } from '../../../src/entries/core.js';
 import { Database, type SqlConnection } from '../../../src/entries/transaction.js';
 
-/** What runs in place of each statement: `run` passes it on. */
+/** Called instead of each statement. Call `run` to execute the statement. */
 export type Interceptor = (text: string, run: () => Promise<unknown>) => Promise<unknown>;
 
-/** What drivers throw when a connection ends. */
+/** Returns the error that drivers throw when a connection drops. */
 export function cut(): Error {
   return Object.assign(new Error('the connection was cut'), { code: 'ECONNRESET' });
 }
 
-/** The same database by connections whose statements can be delayed and cut, and by a clock of your own. */
+/** Wraps a database so that its statements can be delayed or failed, optionally with a custom clock. */
 export function intercept(database: Database, interceptor: Interceptor, clock?: Clock): Database {
   const connect = (): Promise<SqlConnection> =>
     new Promise((resolve, reject) => {
@@ -31,7 +31,7 @@ export function intercept(database: Database, interceptor: Interceptor, clock?: 
   return new Database({ dialect: database.dialect, connect, ...(clock && { clock }) });
 }
 
-/** The same database by a clock of your own. */
+/** Wraps a database so that it uses a custom clock. */
 export function withClock(database: Database, clock: Clock): Database {
   return intercept(database, (_, run) => run(), clock);
 }

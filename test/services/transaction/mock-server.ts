@@ -3,8 +3,9 @@ import { BranchFence, Database, type Query, type Row, type SqlConnection } from 
 
 /** A transaction on the server. */
 interface Work {
-  /** The name of its branch, and since when it is prepared. */
+  /** The name of the transaction's XA branch. */
   name?: string;
+  /** When the transaction was prepared. */
   preparedAt?: number;
   /** In MySQL: whether the connection that prepared it is still open. */
   isAttached?: boolean;
@@ -13,15 +14,15 @@ interface Work {
 const refusal = (code: string, errno?: number): Error => Object.assign(new Error(`error ${code}`), { code, errno });
 
 /**
- * Plays PostgreSQL or MySQL on virtual time, for the statements of XA and held branches: one fence with row locks, and
- * prepared transactions. The system tests run these branches on real servers.
+ * A fake PostgreSQL or MySQL server in virtual time. It supports only the statements of XA and held branches: one fence
+ * table with row locks, and prepared transactions. The system tests run the same branches on real servers.
  */
 export class MockServer {
   readonly clock = new VirtualClock();
   readonly database: Database;
-  /** Connections that were closed, not given back. */
+  /** The number of connections that were closed instead of being returned to the pool. */
   closed = 0;
-  /** Runs before each statement, and may throw in its place. */
+  /** A hook that runs before each statement. If it throws, the statement fails. */
   before: (text: string) => void = () => {};
   readonly #isMysql: boolean;
   readonly #rows = new Map<string, { row: Row; lockedBy: Work | null }>();
@@ -32,19 +33,19 @@ export class MockServer {
     this.database = new Database({ dialect, connect: () => this.#connect(), clock: this.clock });
   }
 
-  /** Work that leaves a note. */
+  /** Returns branch work that inserts a marker row containing `text`. */
   readonly note = (text: string) => async (query: Query) => {
     await new BranchFence(this.database).enter(query, { transaction: text, branch: 'note', operation: 'note' });
     return text;
   };
 
-  /** The notes that are committed. */
+  /** The strings of all committed marker rows. */
   get notes(): unknown[] {
     const notes = [...this.#rows.values()].filter(({ row, lockedBy }) => row['branch'] === 'note' && !lockedBy);
     return notes.map(({ row }) => row['transaction_id']);
   }
 
-  /** Lets time pass until a call has ended. */
+  /** Advances the clock until the call settles. */
   async settle<Result>(call: Result): Promise<Awaited<Result>> {
     let isOver = false;
     const end = (): boolean => (isOver = true);

@@ -1,4 +1,4 @@
-/** A moment that a test waits for, and makes happen. */
+/** A promise that a test resolves manually. */
 export class Moment<Value = void> {
   readonly comes: Promise<Value>;
   come: (value: Value) => void = () => {};

@@ -1,4 +1,4 @@
 import { onEachServer } from './databases.js';
 import { fenceCases } from './fence-cases.js';
 
-onEachServer('a fence', fenceCases);
+onEachServer('BranchFence', fenceCases);

@@ -1,4 +1,4 @@
 import { onSqlite } from './databases.js';
 import { fenceCases } from './fence-cases.js';
 
-onSqlite('a fence', fenceCases);
+onSqlite('BranchFence', fenceCases);

@@ -8,7 +8,7 @@ import { dyingStore, Scene } from './scene.js';
 const declined = (fields: object) => Object.assign(new FinalError('declined'), fields);
 const classes = StepErrorCodec.of(saga('any', () => null));
 
-it('the function gets the very error of a step, and the store gets none of its credentials', async () => {
+it("the saga catches a step's original error object, and its credentials are not stored", async () => {
   const scene = new Scene();
   const error = declined({ until: new Date(5), headers: { authorization: 'hidden' }, bank: 'visible' });
   const order = saga('order', (step: Step) =>
@@ -36,8 +36,8 @@ class Masked extends FinalError {
 
 it.each([
   ['itself', Rooted],
-  ['a new one', Masked],
-])('the function catches an error whose getter returns %s', async (_, Class) => {
+  ['a new error', Masked],
+])('a saga can catch an error whose getter returns %s', async (_, Class) => {
   const scene = new Scene();
   const order = saga('order', (step: Step) =>
     step('card', () => Promise.reject(new Class('declined'))).catch((caught) => caught instanceof Class),
@@ -70,7 +70,7 @@ it.each([
   { config: { pin: 4711 } },
   { answer: [{ API_KEY: '4711' }] },
   { cause: declined({ accessToken: '4711' }) },
-])('the stored error lacks %j, and says so', (fields) => {
+])('the stored error omits %j, and is marked as partial', (fields) => {
   const stored = classes.store(declined(fields));
   expect(JSON.stringify(stored)).not.toContain('4711');
   expect(stored.isPartial).toBe(true);
@@ -79,7 +79,7 @@ it.each([
 it.each([
   ['needsAuth', 'invoice'],
   ['token', 'needs-attention'],
-])('a resumed function that decides by the field %s ends with %s', async (field, end) => {
+])('a resumed saga that branches on the error field %s ends with %s', async (field, end) => {
   const scene = new Scene();
   const orderWith = (ship: () => unknown) =>
     saga('order', async (step: Step) => {
@@ -110,26 +110,26 @@ cycle['next'] = cycle;
 
 it.each([
   ['a cycle', { details: cycle }],
-  ['too much text', { details: 'x'.repeat(100_000) }],
+  ['a very long string', { details: 'x'.repeat(100_000) }],
   ['a response', { response: new Response(null, { status: 402 }) }],
-])('an error with %s is stored in part', (_, fields) => {
+])('an error that contains %s is stored partially', (_, fields) => {
   const stored = classes.store(declined({ ...fields, bank: 'b' }));
   expect(stored).toMatchObject({ isPartial: true, data: { bank: 'b' } });
   expect(JSON.stringify(stored).length).toBeLessThan(100_000);
 });
 
-it('another process doubts a cause whose class it does not know', () => {
+it("reports a replay problem when the class of an error's cause is unknown to the process", () => {
   const stored = classes.store(declined({ cause: new (class Frozen extends Error {})() }));
   expect(StepErrorCodec.of(saga('other', () => null)).replayProblemOf(stored)).toContain('Frozen');
 });
 
-it('callers get the details of an error, if JSON can hold them', () => {
+it("callers receive an error's details only if they can be serialized as JSON", () => {
   expect(restoredError(storedError(declined({ details: [7] })))).toHaveProperty('details', [7]);
   expect(storedError(declined({ details: cycle }))).not.toHaveProperty('details');
 });
 
 const named = (name: string) => Object.defineProperty(class extends Error {}, 'name', { value: name });
-it('marks an error with a date as partial for older releases, which read a string', () => {
+it('marks an error with a Date as partial, since older releases would read it as a string', () => {
   const stored = listing({ FinalError }).store(Object.assign(new FinalError('no'), { at: new Date(0) }));
   expect([stored.isPartial, listing({ FinalError }).replayProblemOf(stored)]).toEqual([true, undefined]);
 });
@@ -157,12 +157,12 @@ it('a renamed error keeps its class when its base class is listed too', () => {
   expect(listing({ FinalError, SoldOut: After }).restore(stored)).toBeInstanceOf(After);
 });
 
-it('an array of errors can be reordered', () => {
+it('errors keep their classes when the `errors` array is reordered', () => {
   const stored = listing([Rooted, Masked]).store(new Rooted('no'));
   expect(listing([Masked, Rooted]).restore(stored)).toBeInstanceOf(Rooted);
 });
 
-it('a listed error keeps its fields, whatever their names', () => {
+it('an error listed in `errors` keeps all its fields, whatever their names', () => {
   const fields = { options: Array(60).fill('tea'), authorizationId: 'a', hold: { cents: 5n, until: new Date(5) } };
   const known = listing({ FinalError });
   const stored = known.store(declined(fields));

@@ -5,7 +5,7 @@ import { Scene } from './scene.js';
 const order = (version: number) => saga('order', (_step, _input: undefined) => `code ${version}`, { version });
 
 describe('routing sagas to workers', () => {
-  it('runs all versions up to that of the worker, and counts and reports higher ones', async () => {
+  it("runs sagas up to the worker's version, and counts and reports newer versions", async () => {
     const scene = new Scene();
     const coordinator = scene.open([order(3)]);
     for (const version of [1, 2, 3, 4]) await coordinator.start(order(version), `o${version}`);

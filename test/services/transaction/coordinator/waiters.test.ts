@@ -4,7 +4,7 @@ import { Waiters } from '../../../../src/services/transaction/coordinator/waiter
 
 const reason = new Error('given up');
 
-it('a waiter that gives up frees its place, and the others get the result', async () => {
+it('an aborted waiter frees its slot, and the other waiters get the result', async () => {
   const waiters = new Waiters(3);
   const leaving = new AbortController();
   const { signal } = new AbortController();
@@ -17,20 +17,20 @@ it('a waiter that gives up frees its place, and the others get the result', asyn
   expect(await all).toMatchObject([{ reason }, { value: 7 }, { value: 7 }]);
 });
 
-it('a waiter that ends twice is counted once', async () => {
+it('a waiter that is both aborted and rejected frees its slot only once', async () => {
   const waiters = new Waiters(3);
   void waiters.wait('a');
   await expect(waiters.wait('a', AbortSignal.abort(reason), Promise.reject(new Error('late')))).rejects.toBe(reason);
   expect(waiters.size).toBe(1);
 });
 
-it('awaited transactions are polled in turn', () => {
+it('awaited transactions are polled round-robin', () => {
   const waiters = new Waiters(3);
   for (const id of 'abc') void waiters.wait(id);
   expect([2, 2, 2].map((count) => waiters.next(count).join(''))).toEqual(['ab', 'ca', 'bc']);
 });
 
-it('close rejects present and later waiters', async () => {
+it('close rejects current and future waiters', async () => {
   const waiters = new Waiters(9);
   const present = [...'aab'].map((id) => waiters.wait(id));
   waiters.close(reason);

@@ -38,7 +38,7 @@ async function after(ms: number) {
   return (await scene.store.get('t'))!;
 }
 
-/** A store without the optional methods, in which something happens just before the first write that matches. */
+/** A store without the optional methods that calls `hook` just before the first matching write. */
 function storeWith(matches: (change: TransactionChange) => boolean, happen: () => Promise<unknown>): TransactionStore {
   let happened: Promise<unknown> | undefined;
   return {
@@ -64,8 +64,8 @@ async function order(step: SagaStep) {
   await step('ship', scene.note(`ship ${String(payment)}`), { pivot: true });
 }
 
-describe('an event', () => {
-  it('is awaited without a place or a report, and leads to the next step at once', async () => {
+describe('step.event', () => {
+  it('waits without holding a slot or reporting a problem, and resumes as soon as the event is sent', async () => {
     const coordinator = await start(order);
     expect(await after(2 * DAY)).toMatchObject({ owner: null, attempts: 0, problem: null });
     expect(coordinator.status().running).toBe(0);
@@ -74,7 +74,7 @@ describe('an event', () => {
     expect([scene.log, scene.problems]).toEqual([['reserve', 'ship 5'], []]);
   });
 
-  it('undoes the order after three days, with a deploy on each of them', async () => {
+  it('times out and undoes the saga after three days, despite a restart on each day', async () => {
     for (let day = 0; day < 3; day++) {
       const coordinator = await start(order);
       expect((await after(DAY - HOUR)).state).toBe('open');
@@ -86,7 +86,7 @@ describe('an event', () => {
     expect([scene.log, await coordinator.send('t', 'paid')]).toEqual([['reserve', 'release'], false]);
   });
 
-  it('is kept until its wait, with its first value', async () => {
+  it('buffers an early event until the saga waits for it, keeping the first value', async () => {
     const coordinator = await start((step) => step.sleep('first', DAY).then(() => order(step)));
     for (const value of [1, 2, 1]) expect(await coordinator.send('t', 'paid', value)).toBe(value === 1);
     expect((await after(HOUR)).token).toBe(1);
@@ -94,16 +94,19 @@ describe('an event', () => {
     expect([scene.log, await coordinator.send('t', 'paid', 1)]).toEqual([['reserve', 'ship 1'], true]);
   });
 
-  it.each([2, 4])('sent on day %i is judged by that day, though no coordinator runs', async (day) => {
-    await (await start(order)).close();
-    await after(day * DAY);
-    expect(await elsewhere().send('t', 'paid', 5)).toBe(day < 3);
-    await after(2 * DAY);
-    await start(order);
-    expect(scene.log).toEqual(['reserve', day < 3 ? 'ship 5' : 'release']);
-  });
+  it.each([2, 4])(
+    'checks an event sent on day %i against the deadline, even if no coordinator is running',
+    async (day) => {
+      await (await start(order)).close();
+      await after(day * DAY);
+      expect(await elsewhere().send('t', 'paid', 5)).toBe(day < 3);
+      await after(2 * DAY);
+      await start(order);
+      expect(scene.log).toEqual(['reserve', day < 3 ? 'ship 5' : 'release']);
+    },
+  );
 
-  it('wins if it is stored just before its time limit is', async () => {
+  it('accepts an event that is stored just before the timeout is recorded', async () => {
     const steps = [{ name: '~event paid', value: JSON.stringify({ ageMs: DAY, result: '{"value":5}' }) }];
     const send = async () => scene.store.update('t', (await scene.store.get('t'))!.token, { steps });
     await start(order, {}, { store: storeWith((change) => change.steps?.[0]?.name === '~event paid', send) });
@@ -111,37 +114,40 @@ describe('an event', () => {
     expect(scene.log).toEqual(['reserve', 'ship 5']);
   });
 
-  it('wakes a transaction that is being given back', async () => {
+  it('an event wakes a transaction whose claim is just being released', async () => {
     await start(order, {}, { store: storeWith(givesBack, () => elsewhere().send('t', 'paid', 5)) });
     expect((await after(0)).dueInMs).toBeLessThanOrEqual(0);
   });
 
-  it('wakes a transaction that was given back after the sender read it', async () => {
+  it('an event wakes a transaction whose claim was released after the sender read it', async () => {
     await start((step) => step('slow', takes(100)).then(() => order(step)));
     await scene.settle(scene.open([], { store: storeWith(() => true, takes(200)) }).send('t', 'paid', 5));
     expect((await after(0)).dueInMs).toBeLessThanOrEqual(0);
   });
 
-  it('is looked for each hour in a store without suspend', async () => {
+  it('polls for the event every hour if the store has no `suspend` method', async () => {
     await start(order, {}, { store: dyingStore(scene.store, Infinity) });
     expect((await after(0)).dueInMs).toBe(HOUR - 10);
   });
 
-  it('is left to suspend in a store that has it', async () => {
+  it("uses the store's `suspend` method if there is one", async () => {
     const store = dyingStore(scene.store, Infinity);
     const suspend = vi.fn(store.update.bind(store));
     await start(order, {}, { store: { ...store, suspend } });
     expect(suspend.mock.calls).toMatchObject([['t', 1, { dueInMs: 3 * DAY }, ['~event paid', '~retry 1']]]);
   });
 
-  it.each([true, false])('arrives while a parallel step runs (same process: %s)', async (isSame) => {
-    const coordinator = await start((step) => Promise.all([step('slow', takes(DAY)), order(step)]));
-    await (isSame ? coordinator : elsewhere()).send('t', 'paid', 5);
-    await after(isSame ? 1 : HOUR);
-    expect(scene.log).toEqual(['reserve', 'ship 5']);
-  });
+  it.each([true, false])(
+    'receives an event while a parallel step is running (sent from the same process: %s)',
+    async (isSame) => {
+      const coordinator = await start((step) => Promise.all([step('slow', takes(DAY)), order(step)]));
+      await (isSame ? coordinator : elsewhere()).send('t', 'paid', 5);
+      await after(isSame ? 1 : HOUR);
+      expect(scene.log).toEqual(['reserve', 'ship 5']);
+    },
+  );
 
-  it('can time out or arrive after a pivot', async () => {
+  it('an event can time out or arrive after a pivot', async () => {
     const coordinator = await start(async (step) => {
       await step('pay', () => {}, { pivot: true });
       const later = step.event('later');
@@ -160,29 +166,36 @@ describe('an event', () => {
     ['invalid-option', 't', '', 1],
     ['too-large', 't', 'paid', 'x'.repeat(1_000_000)],
     ['not-encodable', 't', 'paid', new Set([1])],
-  ])('is refused with %s', async (code, id, name, value) => {
+  ])('send rejects an invalid call with %s', async (code, id, name, value) => {
     await expect((await start(order)).send(id, name, value)).rejects.toMatchObject({ code });
   });
 });
 
-describe('a wait', () => {
-  it.each([1, 3])('wins a race by its time, however late the transaction resumes (event on day %i)', async (day) => {
-    const race = (step: SagaStep) =>
-      Promise.race([step.sleep('long', 4 * DAY), step.event('paid'), step.sleep('short', 2 * DAY).then(() => 'short')]);
-    await (await start(race)).close();
-    await after(day * DAY);
-    await elsewhere().send('t', 'paid', 'paid');
-    await after(4 * DAY);
-    expect(await (await start(race)).result('t')).toBe(day < 2 ? 'paid' : 'short');
-  });
+describe('sleeps and event waits', () => {
+  it.each([1, 3])(
+    'the earliest wait wins a race, however late the transaction resumes (event on day %i)',
+    async (day) => {
+      const race = (step: SagaStep) =>
+        Promise.race([
+          step.sleep('long', 4 * DAY),
+          step.event('paid'),
+          step.sleep('short', 2 * DAY).then(() => 'short'),
+        ]);
+      await (await start(race)).close();
+      await after(day * DAY);
+      await elsewhere().send('t', 'paid', 'paid');
+      await after(4 * DAY);
+      expect(await (await start(race)).result('t')).toBe(day < 2 ? 'paid' : 'short');
+    },
+  );
 
-  it('keeps its claim for a second, and does not hold up the end if it loses', async () => {
+  it('a one-second sleep keeps the claim, and the loser of a race does not delay the commit', async () => {
     await start((step) => Promise.race([step.event('never'), step.sleep('short', 1000)]));
     expect((await after(989)).state).toBe('open');
     expect(await after(2)).toMatchObject({ state: 'committed', token: 1 });
   });
 
-  it('ends during the pause of a parallel step', async () => {
+  it('an event wait times out during the backoff of a parallel step', async () => {
     await start(
       (step) => Promise.all([step('away', failsWith(new Error('away'))), step.event('paid', { timeoutMs: 3 * DAY })]),
       LONG_PAUSES,
@@ -190,7 +203,7 @@ describe('a wait', () => {
     expect((await after(3 * DAY + 2 * HOUR)).state).toBe('aborted');
   });
 
-  it('takes a deadline that has passed, in the first run and in a later one', async () => {
+  it('accepts a deadline in the past, both on the first run and on replay', async () => {
     const deadline = scene.clock.now() + DAY;
     const coordinator = await start(async (step) => {
       await step.sleep('until', deadline - scene.clock.now());
@@ -200,7 +213,7 @@ describe('a wait', () => {
     expect(await coordinator.result('t')).toBe(true);
   });
 
-  it('counts as no attempt in a long loop', async () => {
+  it('sleeps in a long loop do not count as attempts', async () => {
     const attempt = vi
       .fn()
       .mockRejectedValueOnce(new QuorateError('overloaded', 'busy'))
@@ -218,12 +231,12 @@ describe('a wait', () => {
     ['must be a number', (step) => step.sleep('a', Infinity)],
     ['Unix time', (step) => step.event('a', { timeoutMs: 1e12 })],
     ['name of a step', (step) => step.event('~a')],
-  ])('is refused: %s', async (message, run) => {
+  ])('rejects an invalid duration or name with "%s"', async (message, run) => {
     await expect((await start(run)).result('t')).rejects.toThrow(message);
   });
 });
 
-describe('a function that leaves out a wait', () => {
+describe('a deploy that removes a pending wait from a saga', () => {
   const RARE = { firstPauseMs: HOUR, maxPauseMs: HOUR };
   const reserve = (step: SagaStep) => step('reserve', scene.note('reserve'), { undo: scene.note('release') });
   const mail = (step: SagaStep) => step('mail', scene.note('mail'));
@@ -235,11 +248,11 @@ describe('a function that leaves out a wait', () => {
   }
 
   it.each([
-    ['a step without the event', mail, false],
-    ['another wait without the event', (step: SagaStep) => step.event('renamed'), false],
-    ['a pivot with the event unread', ship, true],
-    ['its end with the event unread', () => {}, true],
-  ])('stops before %s, until the right function is back', async (_, rest, isPaid) => {
+    ['a step if the event has not arrived', mail, false],
+    ['another wait if the event has not arrived', (step: SagaStep) => step.event('renamed'), false],
+    ['a pivot if the event is unread', ship, true],
+    ['committing if the event is unread', () => {}, true],
+  ])('the saga stops before %s, until the old code is restored', async (_, rest, isPaid) => {
     const coordinator = await deploy(order, rest);
     if (isPaid) await coordinator.send('t', 'paid', 5);
     expect((await after(3 * DAY + HOUR)).problem).toContain('paid (event)');
@@ -249,13 +262,13 @@ describe('a function that leaves out a wait', () => {
     expect(scene.log).toEqual(['reserve', isPaid ? 'ship 5' : 'release']);
   });
 
-  it('does a step that was added before an event that has come', async () => {
+  it('runs a newly added step that precedes an event that has already arrived', async () => {
     const coordinator = await deploy(order, (step) => mail(step).then(() => step.event('paid')));
     await coordinator.send('t', 'paid', 5);
     expect([(await after(1)).state, scene.problems]).toEqual(['committed', []]);
   });
 
-  it.each([true, false])('goes past an ended wait only if its event came (%s)', async (isPaid) => {
+  it.each([true, false])('skips a removed, finished wait only if its event arrived (%s)', async (isPaid) => {
     const first = await start(async (step) => {
       await step.event('paid', { timeoutMs: HOUR }).catch(() => {});
       await step.sleep('rest', DAY);
@@ -267,20 +280,20 @@ describe('a function that leaves out a wait', () => {
     expect([(await after(DAY)).state, scene.log]).toEqual(isPaid ? ['committed', ['mail']] : ['open', []]);
   });
 
-  it('does not cut a sleep short', async () => {
+  it('still waits for the full duration of a removed sleep', async () => {
     await (await deploy((step) => reserve(step).then(() => step.sleep('rest', DAY)), ship)).operator.retry('t');
     expect((await after(DAY - HOUR)).state).toBe('open');
     expect((await after(3 * HOUR)).state).toBe('committed');
   });
 
-  it('does not commit at the time limit of the saga', async () => {
+  it('aborts rather than commits when the saga times out', async () => {
     await deploy(order, () => {}, { timeoutMs: DAY });
     expect([(await after(2 * DAY)).state, scene.log]).toEqual(['aborted', ['reserve', 'release']]);
   });
 });
 
-describe('an abort', () => {
-  it('lets no further step begin, and gives the last result to its undo', async () => {
+describe('an abort by the operator', () => {
+  it("prevents later steps from starting, and passes the running step's result to its undo", async () => {
     const undo = vi.fn();
     await start(async (step) => {
       await step('pay', () => takes(100)().then(() => 5), { undo });
@@ -291,13 +304,13 @@ describe('an abort', () => {
     expect([scene.log, scene.problems, undo.mock.calls[0]![0]]).toEqual([[], [], 5]);
   });
 
-  it('lets no further attempt begin', async () => {
+  it('prevents further retries of a failing step', async () => {
     await start((step) => step('away', failsWith(new Error('away'))));
     await elsewhere().operator.abort('t');
     expect([(await after(HOUR)).state, scene.log]).toEqual(['aborted', ['attempt']]);
   });
 
-  it('resolves after the call of a step whose beginning is stored already', async () => {
+  it('resolves only after a step whose start is already stored has been called', async () => {
     const update: TransactionStore['update'] = (id, token, change) =>
       scene.store.update(id, token, change).finally(takes(change.state === 'open' ? 100 : 0));
     const { operator } = await start(order, {}, { store: { ...dyingStore(scene.store, Infinity), update } });
@@ -305,7 +318,7 @@ describe('an abort', () => {
     expect(scene.log).toEqual(['reserve', 'aborted']);
   });
 
-  it('is not put off by a wait that begins at the same time', async () => {
+  it('is not delayed by a sleep that starts concurrently', async () => {
     const store = storeWith(givesBack, () => elsewhere().operator.abort('t'));
     await start((step) => step.sleep('long', DAY), {}, { store });
     expect(await elsewhere().send('t', 'paid')).toBe(false);
@@ -313,22 +326,22 @@ describe('an abort', () => {
   });
 });
 
-describe('a pause', () => {
+describe('backoff', () => {
   const away = (step: SagaStep) => step('away', failsWith(new Error('away')));
   const limited = failsWith(Object.assign(new Error('slow down'), { retryAfterMs: 60_000 }));
   const busy = () => new Response(scene.note('attempt')(), { status: 429, headers: { 'retry-after': '60' } });
 
-  it.each([away, order])('ends at the time limit of the saga (%#)', async (run) => {
+  it.each([away, order])("the saga's timeout cuts a backoff or wait short (%#)", async (run) => {
     await start(run, { ...LONG_PAUSES, timeoutMs: 5000 });
     expect((await after(4900)).state).toBe('open');
     expect([(await after(200)).state, scene.problems]).toEqual(['aborted', []]);
   });
 
   it.each<[string, (step: SagaStep) => unknown]>([
-    ['a step', (step) => step('a', limited)],
-    ['a response', (step) => step('a', busy)],
-    ['a confirmation', (step) => step('a', { run() {}, confirm: limited })],
-  ])('lasts as long as %s asks', async (_, run) => {
+    ["a step's error", (step) => step('a', limited)],
+    ['a Retry-After header', (step) => step('a', busy)],
+    ["a confirm's error", (step) => step('a', { run() {}, confirm: limited })],
+  ])('waits for the delay requested by %s', async (_, run) => {
     await start(run);
     await after(59_900);
     expect(scene.log).toHaveLength(1);
@@ -352,7 +365,7 @@ describe('a pause', () => {
       }),
     ]);
 
-  it('keeps its length and its reason while parallel waits end and their steps run', async () => {
+  it('a backoff keeps its duration and reason while parallel sleeps and steps complete', async () => {
     await start(reminding, { attentionAfter: 1 });
     expect((await after(59_900)).problem).toBe('a fails: slow down');
     expect(scene.log).toEqual(['attempt', 'remind']);
@@ -360,12 +373,12 @@ describe('a pause', () => {
     expect(scene.log).toEqual(['attempt', 'remind', 'attempt']);
   });
 
-  it('is not ended by waits that have lost a race', async () => {
+  it('a sleep that lost a race does not end a backoff', async () => {
     await start((step) => Promise.race([step('a', limited), step.sleep('won', 2000), step.sleep('lost', 4000)]));
     expect(await after(50_000)).toMatchObject({ state: 'open', token: 2 });
   });
 
-  it('that was asked for gives way to a retry, during the attempt and after it', async () => {
+  it("an operator's retry overrides retryAfterMs, both during and after the attempt", async () => {
     const store = storeWith(givesBack, () => elsewhere().operator.retry('t'));
     const { operator } = await start((step) => step('a', limited), {}, { store, pollMs: 100 });
     await operator.retry('t');
@@ -373,7 +386,7 @@ describe('a pause', () => {
     expect(scene.log).toHaveLength(3);
   });
 
-  it('is skipped once after a retry during the attempt', async () => {
+  it("an operator's retry during an attempt skips the next backoff only", async () => {
     await start(away, LONG_PAUSES, { store: storeWith(givesBack, () => elsewhere().operator.retry('t')) });
     expect(scene.log).toHaveLength(2);
   });
@@ -383,7 +396,7 @@ describe('a pause', () => {
       (code) => new QuorateError(code, 'old'),
     ),
     new QuorateError('not-supported', 'old', { cause: new QuorateError('unknown-function', 'old') }),
-  ])('follows $code, which a rolling release causes', async (error) => {
+  ])('retries a step after $code, which can occur during a rolling release', async (error) => {
     await start((step) => step('new', vi.fn().mockRejectedValueOnce(error)));
     expect((await after(200)).state).toBe('committed');
   });
@@ -399,7 +412,7 @@ class Price extends Row {
 }
 class Discount extends Price {}
 
-it('does not warn of a class without methods, an absent field or a response', async () => {
+it('does not warn about results with a method-less class, an undefined field or a Response', async () => {
   const log = vi.fn();
   await start((step) => step('read', () => [new Row(), { note: undefined }, null, new Response()]), {}, { log });
   expect(log).not.toHaveBeenCalled();
@@ -407,7 +420,7 @@ it('does not warn of a class without methods, an absent field or a response', as
 
 const CHANGED = [new Date(0), NaN, new Uint8Array(1), new Discount(), { list: [1, undefined] }, () => 1, Symbol('a')];
 
-it.each(CHANGED)('warns once of a result that JSON changes (%#)', async (part) => {
+it.each(CHANGED)('warns once about a result that does not survive a JSON round trip (%#)', async (part) => {
   const log = vi.fn();
   await start((step) => Promise.all([1, 2, 3].map(() => step('read', () => ({ part })))), {}, { log });
   expect(log.mock.calls).toEqual([['warn', expect.stringContaining('the result of read'), { code: 'not-encodable' }]]);

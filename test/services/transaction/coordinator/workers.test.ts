@@ -7,7 +7,7 @@ const fail = (error: Error): never => {
   throw error;
 };
 
-describe('a coordinator that does not work on a saga', () => {
+describe('a coordinator that is not a worker for the saga', () => {
   it('gets the result from a worker that starts later', async () => {
     const scene = new Scene();
     const result = scene.open([]).run(returning('web'), 'o1');
@@ -16,7 +16,7 @@ describe('a coordinator that does not work on a saga', () => {
     expect(await scene.settle(result, 2000)).toBe('worker');
   });
 
-  it('sees it abort after a refused pivot', async () => {
+  it('rejects `run` when the saga aborts on a worker after a rejected pivot', async () => {
     const scene = new Scene();
     const order = saga('order', (step) => step('charge', () => fail(new FinalError('refused')), { pivot: true }));
     scene.open([]).work([order]);
@@ -33,7 +33,7 @@ describe('a coordinator that does not work on a saga', () => {
 });
 
 describe('a saga worker', () => {
-  it('replaces an older one of the same name, which may close later', async () => {
+  it('replaces an older worker for the same saga, and is unaffected when that worker closes', async () => {
     const scene = new Scene();
     const sagas = scene.open([]);
     const old = sagas.work([returning('old')]);
@@ -46,7 +46,7 @@ describe('a saga worker', () => {
   it.each([
     [3000, 'first'],
     [60_000, 'next'],
-  ])('that closes during a step of %i ms leaves the result to the %s worker', async (ms, expected) => {
+  ])('if a worker closes during a step of %i ms, the %s worker produces the result', async (ms, expected) => {
     const scene = new Scene();
     const sagas = scene.open([]);
     const slow = saga('order', (step) =>
@@ -60,10 +60,10 @@ describe('a saga worker', () => {
   });
 });
 
-describe('a saga that is listed in an option', () => {
+describe('a saga listed in the `transactions` option', () => {
   type Rest = (step: SagaStep, bank: { pay(): string }) => unknown;
 
-  /** Resumes a saga in a program that has its bank after 20 s. */
+  /** Resumes a saga in a program that initializes its `bank` variable only after 20 s. */
   async function resume(rest: Rest, limitMs?: number): Promise<unknown> {
     const scene = new Scene();
     let bank: Parameters<Rest>[1];
@@ -76,7 +76,7 @@ describe('a saga that is listed in an option', () => {
   it.each<[string, Rest]>([
     ['function', (_, bank) => bank.pay()],
     ['step', (step, bank) => step('pay', () => bank.pay(), { maxAttempts: 2 })],
-  ])('waits for a variable that its %s needs', async (_, rest) => {
+  ])("retries at startup until a variable that the saga's %s needs is initialized", async (_, rest) => {
     expect(await resume(rest)).toBe('paid');
   });
 
@@ -85,11 +85,11 @@ describe('a saga that is listed in an option', () => {
     await expect(resume(rest, 4000)).rejects.toThrow('was aborted');
   });
 
-  it('aborts in the end if the error stays', async () => {
+  it('eventually aborts if a TypeError persists', async () => {
     await expect(resume(() => fail(new TypeError('pay is not a function')))).rejects.toThrow('was aborted');
   });
 
-  it('is replaced by a reloaded definition', async () => {
+  it('uses a hot-reloaded definition of the saga when it is passed to `run`', async () => {
     const scene = new Scene();
     expect(await scene.settle(scene.open([returning('old')]).run(returning('new'), 'o1'))).toBe('new');
   });

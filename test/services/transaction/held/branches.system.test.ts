@@ -46,7 +46,7 @@ onEachServer('a held branch', (here) => {
     expect(await balance()).toBe(110);
   });
 
-  it('leaves nothing when it is cancelled, or when its work fails', async () => {
+  it('rolls back when it is cancelled or its work throws', async () => {
     const [context, failing] = [await start(), await start()];
     await credit.run(context);
     await credit.cancel(context);
@@ -61,7 +61,7 @@ onEachServer('a held branch', (here) => {
     expect([await balance(), held.size]).toEqual([100, 0]);
   });
 
-  it('does no work after it was cancelled', async () => {
+  it('rejects `run` after it was cancelled', async () => {
     const [early, late] = [await start(), await start()];
     await credit.cancel(early);
     await credit.run(late);
@@ -70,7 +70,7 @@ onEachServer('a held branch', (here) => {
     await expect(credit.run(late)).rejects.toMatchObject({ code: 'branch-ended' });
   });
 
-  it('does as the coordinator decided when it is not told in time', async () => {
+  it('looks up and applies the decision if the coordinator does not deliver it in time', async () => {
     const impatient = open({ askAfterMs: 50 }).branch(add);
     const [done, undone] = [await start(), await start()];
     await impatient.run(done);
@@ -85,7 +85,7 @@ onEachServer('a held branch', (here) => {
   it.each([
     ['does not answer', { store: { get: () => new Promise<null>(() => {}) } }],
     ['cannot be reached', { store: { get: () => Promise.reject(new Error('down')) } }],
-    ['decides nothing', { maxHoldMs: 100 }],
+    ['never decides', { maxHoldMs: 100 }],
   ])('rolls back when the coordinator %s', async (_, options) => {
     const branches = open({ askAfterMs: 50, ...options });
     const context = await start();
@@ -95,14 +95,14 @@ onEachServer('a held branch', (here) => {
     await expect(branches.branch(add).confirm(context)).rejects.toMatchObject({ code: 'branch-lost' });
   });
 
-  it('does not count its own work as waiting for the coordinator', async () => {
+  it('does not count the duration of its work as time spent waiting for the coordinator', async () => {
     const branches = open({ askAfterMs: 10, store: { get: () => Promise.reject(new Error('down')) } });
     const sleep = here.dialect === 'postgres' ? 'SELECT pg_sleep(0.2)' : 'SELECT SLEEP(0.2)';
     expect(await branches.branch((query) => query(sleep)).run(await start())).toHaveLength(1);
     await until(async () => branches.size === 0);
   });
 
-  it('refuses more branches than the pool should lend', async () => {
+  it('rejects branches beyond maxOpen', async () => {
     const few = open({ maxOpen: 1 });
     const [first, second] = [await start(), await start()];
     await few.branch(add).run(first);
@@ -112,7 +112,7 @@ onEachServer('a held branch', (here) => {
     await few.branch(add).cancel(second);
   });
 
-  it('does not promise that all branches end alike: one is lost when the database ends after the decision', async () => {
+  it('is not atomic: a branch is lost if the database restarts after the commit decision', async () => {
     const other = held.branch((query) => query('UPDATE accounts SET balance = balance - 10 WHERE id = 2'));
     const transaction = await coordinator.begin();
     const [debit, deposit] = ['debit', 'credit'].map((name) => coordinator.context(transaction, name));

@@ -26,7 +26,7 @@ it.each([
   ['confirm', ['a'], 'cancel', 'branch-committed'],
   ['cancel', [], 'confirm', 'branch-lost'],
 ] as const)(
-  'a held branch ends once by %s, and refuses more work and the other end',
+  '%s of a held branch is idempotent, and later work or the opposite decision is rejected',
   async (end, notes, other, code) => {
     const branch = open().branch(server.note('a'));
     expect([await branch.run(of('a')), await branch.run(of('a')), server.notes]).toEqual(['a', 'a', []]);
@@ -38,7 +38,7 @@ it.each([
   },
 );
 
-it('a held branch that is cancelled during its work leaves nothing', async () => {
+it('a held branch that is cancelled during its work rolls back', async () => {
   const done = new Moment();
   const branch = open().branch((query) => done.comes.then(() => server.note('a')(query)));
   const running = expect(branch.run(of('a'))).rejects.toMatchObject({ code: 'branch-ended' });
@@ -50,20 +50,23 @@ it('a held branch that is cancelled during its work leaves nothing', async () =>
 it.each([
   ['committing', ['a']],
   ['aborting', []],
-] as const)('a held branch that is not told asks the store, and follows "%s"', async (state, notes) => {
-  const held = open({ store: knowing(state) });
-  await held.branch(server.note('a')).run(of('a'));
-  await server.clock.run(7999);
-  expect(held.size).toBe(1);
-  await server.clock.run(2);
-  expect([held.size, server.notes, errors]).toEqual([0, notes, []]);
-});
+] as const)(
+  'a held branch that receives no decision reads the store and follows the state "%s"',
+  async (state, notes) => {
+    const held = open({ store: knowing(state) });
+    await held.branch(server.note('a')).run(of('a'));
+    await server.clock.run(7999);
+    expect(held.size).toBe(1);
+    await server.clock.run(2);
+    expect([held.size, server.notes, errors]).toEqual([0, notes, []]);
+  },
+);
 
 it.each([
   ['does not answer', { get: () => new Promise<null>(() => {}) }, 16_000, /store of decisions had no answer/],
   ['cannot be reached', { get: () => Promise.reject(new Error('down')) }, 8000, /down/],
   ['has no decision', knowing('open'), 64_000, /coordinator had no answer within 60000/],
-])('a held branch rolls back and says why when the store %s', async (_, store, ms, reason) => {
+])('a held branch rolls back and reports the reason when the store %s', async (_, store, ms, reason) => {
   const held = open({ store });
   await held.branch(server.note('a')).run(of('a'));
   await server.clock.run(ms - 1);
@@ -75,7 +78,7 @@ it.each([
 it.each([
   ['branch-lost', Object.assign(new Error('could not serialize access'), { code: '40001' })],
   ['commit-unknown', cut()],
-])('a held branch whose COMMIT fails reports %s, and does not work again', async (code, error) => {
+])('a held branch whose COMMIT fails reports %s, and does not rerun its work', async (code, error) => {
   let runs = 0;
   await open({ store: knowing('committing') })
     .branch(() => runs++)
@@ -100,7 +103,7 @@ it('held branches refuse SQLite, which has one writer', () => {
   expect(() => new HeldBranches(database, { store: knowing('open') })).toThrow(/use AtBranches/);
 });
 
-it('the held branches of one transaction end apart', async () => {
+it('the held branches of one transaction are confirmed or cancelled independently', async () => {
   const held = open();
   const contexts = ['x', 'y', 'z'].map((name) => ({ ...of('t'), branch: name }));
   const branch = held.branch((query, context) => server.note(context.branch)(query));
@@ -110,7 +113,7 @@ it('the held branches of one transaction end apart', async () => {
   expect([server.notes, held.size]).toEqual([['y'], 1]);
 });
 
-it('a held branch asks again until there is a decision', async () => {
+it('a held branch polls the store until there is a decision', async () => {
   const states: TransactionState[] = ['open', 'open', 'committing'];
   await open({ store: { get: async () => ({ state: states.shift()! }) } })
     .branch(server.note('a'))
@@ -136,7 +139,7 @@ it.each(['confirm', 'cancel', 'failure'] as const)(
   },
 );
 
-it('a held branch follows the first of two decisions that come together', async () => {
+it('a held branch applies the first of two concurrent decisions', async () => {
   const branch = open().branch(server.note('a'));
   await branch.run(of('a'));
   const ends = await server.settle(Promise.allSettled([branch.cancel(of('a')), branch.confirm(of('a'))]));
@@ -152,7 +155,7 @@ it('confirm has an unknown outcome when the answer to COMMIT is lost', async () 
   await expect(branch.confirm(of('a'))).rejects.toMatchObject({ code: 'commit-unknown', outcome: 'unknown' });
 });
 
-it('a held branch that is not told rolls back if its step failed in a transaction that commits', async () => {
+it('a held branch that polls the store rolls back if its step failed, even if the saga committed', async () => {
   const get = vi.fn(async () => ({ state: 'committed' as const, steps: [{ name: 'credit', value: '{"error":{}}' }] }));
   const held = open({ store: { get } });
   await held.branch(server.note('a')).run(of('a'));
@@ -160,7 +163,7 @@ it('a held branch that is not told rolls back if its step failed in a transactio
   expect([get.mock.calls, held.size, server.notes]).toEqual([[['a']], 0, []]);
 });
 
-it('the time that a branch may be held begins after its work', async () => {
+it("maxHoldMs counts from the end of the branch's work", async () => {
   const held = open({ askAfterMs: 10, maxHoldMs: 30 });
   const running = held.branch(() => new Promise<void>((end) => server.clock.after(100, end))).run(of('a'));
   await server.clock.run(129);

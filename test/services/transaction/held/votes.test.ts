@@ -45,7 +45,7 @@ it.each([false, true])('a saga aborts if a held branch has timed out (pivot: %s)
 });
 
 it.each([true, false])(
-  'a saga with a held branch stays in its process (asleep, or else in backoff: %s)',
+  'a saga with a held branch keeps its claim during a sleep or backoff (sleep: %s)',
   async (sleeps) => {
     const states = await run(async (step) => {
       await step('debit', book('debit'));
@@ -57,14 +57,14 @@ it.each([true, false])(
   },
 );
 
-it('a saga aborts if the connection of a held branch has ended', async () => {
+it('a saga aborts if a held branch has lost its connection', async () => {
   server.before = (text) => {
     if (text.startsWith('SET CONSTRAINTS')) throw cut();
   };
   expect([await run((step) => step('debit', book('debit'))), server.notes]).toEqual([['aborted'], []]);
 });
 
-it('a branch that has voted outlasts maxHoldMs and failed reads of the store', async () => {
+it('a held branch that has voted stays open despite maxHoldMs and failed store reads', async () => {
   await run(async (step) => {
     await step('debit', book('debit'));
     vi.spyOn(store, 'get').mockRejectedValueOnce(cut());
@@ -73,7 +73,7 @@ it('a branch that has voted outlasts maxHoldMs and failed reads of the store', a
   expect(server.notes).toEqual(['debit']);
 });
 
-it('a branch times out again after a refused pivot', async () => {
+it('a held branch can time out again after the pivot is rejected', async () => {
   await run(async (step) => {
     await step('debit', book('debit'));
     await step('pay', () => Promise.reject(new FinalError('no')), { pivot: true }).catch(() => step.event('card'));
@@ -81,20 +81,23 @@ it('a branch times out again after a refused pivot', async () => {
   expect(banks[0]!.size).toBe(0);
 });
 
-it.each([false, true])('a close after the vote commits the branches (pivot: %s)', async (pivot) => {
-  server.before = (text) => {
-    if (text.startsWith('SET CONSTRAINTS') && !pivot) void close();
-  };
-  const body = async (step: SagaStep) => {
-    await step('debit', book('debit'));
-    if (pivot) await step('pay', ({ signal }) => pause(server.clock, 1000, signal), { pivot });
-  };
-  await run(body, 1, 100);
-  await server.settle(close());
-  expect(server.notes).toEqual(['debit']);
-});
+it.each([false, true])(
+  'closing the coordinator after the vote commits the held branches (pivot: %s)',
+  async (pivot) => {
+    server.before = (text) => {
+      if (text.startsWith('SET CONSTRAINTS') && !pivot) void close();
+    };
+    const body = async (step: SagaStep) => {
+      await step('debit', book('debit'));
+      if (pivot) await step('pay', ({ signal }) => pause(server.clock, 1000, signal), { pivot });
+    };
+    await run(body, 1, 100);
+    await server.settle(close());
+    expect(server.notes).toEqual(['debit']);
+  },
+);
 
-it('opposite transfers beyond maxOpen wait, and a deadlock aborts only one', async () => {
+it('transfers in opposite directions queue beyond maxOpen, and a deadlock aborts only one saga', async () => {
   const body = async (step: SagaStep, at: number) => {
     await step('debit', book(`debit ${at}`, at % 2));
     await step('credit', book(`credit ${at}`, 1 - (at % 2)));

@@ -7,17 +7,20 @@ import { bundledForTests } from '../../../e2e/process/bundle.js';
 import { onEachDatabase } from '../databases.js';
 import type { Orders, Transfer } from './teller.js';
 
-/** The last write at which a process is killed: by then each does what several before it have left. */
+/**
+ * The highest write number at which a process is killed. By then, each process is also recovering work left by several
+ * earlier processes.
+ */
 const LAST_WRITE = 45;
 
-/** One in so many writes has a kill. */
+/** The interval between kill points, in writes. */
 const STEP = budget(9, 3);
 
 const BALANCE = 20;
 
 const program = bundledForTests(['test/services/transaction/kills/teller.ts']);
 
-/** Runs a process until it is done, and resolves with what it says; `null` if it was killed. */
+/** Runs a teller process, and resolves with whether each transfer committed, or `null` if the process was killed. */
 function live(address: string, orders: Orders): Promise<readonly boolean[] | null> {
   const child = fork(program('teller'), [address, JSON.stringify(orders)], {
     stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
@@ -34,7 +37,7 @@ function live(address: string, orders: Orders): Promise<readonly boolean[] | nul
   });
 }
 
-onEachDatabase('money is counted after a kill at each write', (here) => {
+onEachDatabase('transfers whose process is killed at successive writes', (here) => {
   beforeAll(async () => {
     const { database } = here;
     await new TransactionTable(database).createTables();
@@ -45,7 +48,7 @@ onEachDatabase('money is counted after a kill at each write', (here) => {
   });
 
   const kinds = (['saga', 'AT', 'XA'] as const).filter((kind) => kind !== 'XA' || here.dialect !== 'sqlite');
-  it.each(kinds)('by %s', { timeout: 600_000 }, async (kind) => {
+  it.each(kinds)('%s transfers leave every balance correct', { timeout: 600_000 }, async (kind) => {
     const accounts = [0, 1, 2];
     await here.database.transaction(async (query) => {
       await query('DELETE FROM accounts');
@@ -58,7 +61,7 @@ onEachDatabase('money is counted after a kill at each write', (here) => {
       const count = transfers.length;
       transfers.push({ id: `${kind} ${count}`, from: count % 3, to: (count + 1) % 3, amount: 1 + ((count * 7) % 15) });
       const life = live(here.address, { ...orders, transfers: transfers.slice(-2), diesAt });
-      if (count % 4 === 3) await here.server?.restart(); // it loses its database, too
+      if (count % 4 === 3) await here.server?.restart(); // the process also loses its database
       await life;
     }
     const ends = (await live(here.address, { ...orders, transfers, diesAt: null }))!;
@@ -68,7 +71,7 @@ onEachDatabase('money is counted after a kill at each write', (here) => {
     );
     const rows = await here.database.connection((query) => query('SELECT balance FROM accounts ORDER BY id'));
     expect(rows.map(({ balance }) => Number(balance))).toEqual(expected);
-    const last = { id: `${kind} last`, from: 0, to: 1, amount: 0 }; // those before may all have been aborted, since each lost its process
+    const last = { id: `${kind} last`, from: 0, to: 1, amount: 0 }; // the earlier transfers may all have aborted, since each lost its process
     expect(await live(here.address, { ...orders, transfers: [last], diesAt: null })).toEqual([true]);
     if (kind === 'XA') expect(await new XaBranches(here.database, { coordinator }).prepared()).toEqual([]);
   });

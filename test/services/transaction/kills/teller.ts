@@ -1,6 +1,6 @@
 /*
- * A process that moves money between accounts of a database, and kills itself in the middle: `teller.ts ADDRESS ORDERS`. It tells its parent how the
- * transfers ended, and ends with it.
+ * A process that transfers money between accounts and kills itself partway through: `teller.ts ADDRESS ORDERS`. It
+ * sends the outcomes to its parent, and exits when the parent does.
  */
 import Sqlite from 'libsql';
 import { createPool } from 'mysql2/promise';
@@ -32,13 +32,16 @@ export interface Transfer {
   readonly amount: number;
 }
 
-/** What a process is started for. */
+/** The instructions for a teller process. */
 export interface Orders {
   readonly kind: 'saga' | 'AT' | 'XA';
   /** The UUID of the coordinator. */
   readonly coordinator: string;
   readonly transfers: readonly Transfer[];
-  /** The number of the write at which it is killed, from 1; `null` to let it live. Every other kill comes when the write is sent. */
+  /**
+   * The one-based number of the write at which the process dies, or `null` for never. For even numbers, the write is
+   * sent before the kill.
+   */
   readonly diesAt: number | null;
 }
 
@@ -80,7 +83,7 @@ const coordinator = openCoordinator({
   onProblem: () => {},
 });
 
-/** Asks until it is known whether money has moved. */
+/** Retries until the transfer's outcome is known, and returns whether it committed. */
 async function isDone(order: Transfer): Promise<boolean> {
   for (;;) {
     try {
@@ -88,7 +91,7 @@ async function isDone(order: Transfer): Promise<boolean> {
       return true;
     } catch (error) {
       if (isQuorateError(error, 'transaction-aborted')) return false;
-      await pauseInBackground(systemClock, 50); // the database is away
+      await pauseInBackground(systemClock, 50); // the database is unavailable
     }
   }
 }

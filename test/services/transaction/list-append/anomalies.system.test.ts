@@ -26,12 +26,12 @@ const [CLIENTS, TRANSACTIONS] = [budget(3, 4), budget(6, 12)];
 /** Lists whose names begin with x are in the first database, the others in the second one. */
 const LISTS = ['x', 'x2', 'y', 'y2'] as const;
 
-/** What no kind may do. */
+/** Anomalies that no kind of transaction may show. */
 const NEVER: readonly Anomaly[] = ['lost', 'repeated', 'reordered'];
 
 type ReadStep = 'read' | 'locked read';
 
-/** A transaction whose branches the test runs and ends in an order of its own. */
+/** A transaction whose branches the test runs and ends manually, to control the interleaving. */
 class SteppedTransaction {
   readonly #coordinator: TestCoordinator;
   readonly #make: MakeListBranch;
@@ -51,7 +51,7 @@ class SteppedTransaction {
     return { isCommitted: this.#isCommitted, operations: this.#operations };
   }
 
-  /** Does a step in a branch of its own. */
+  /** Runs a step in a new branch. */
   async run(...step: ListStep): Promise<void> {
     const branch = this.#make([step]);
     const context = this.#coordinator.context(await this.#id, `b${this.#branches.length}`);
@@ -59,7 +59,7 @@ class SteppedTransaction {
     this.#operations.push(...(await branch.run(context)));
   }
 
-  /** Ends the branches of some lists, by default of all. */
+  /** Ends the branches of the given lists (all lists by default). */
   async end(decision: 'commit' | 'abort', lists: readonly string[] = LISTS): Promise<void> {
     this.#isCommitted = decision === 'commit';
     await this.#coordinator.decide(await this.#id, decision);
@@ -70,7 +70,10 @@ class SteppedTransaction {
 
 type Schedule = (first: SteppedTransaction, second: SteppedTransaction, read: ReadStep) => Promise<void>;
 
-/** Who reads with a lock waits for the other one: so it ends later, and is not waited for at once. */
+/**
+ * Interleavings that provoke each anomaly. A locking read blocks until the other transaction ends, so it is awaited
+ * later.
+ */
 const schedules = {
   async G0(first, second) {
     await first.run('x', 1);
@@ -109,11 +112,14 @@ const schedules = {
   },
 } satisfies Partial<Record<Anomaly, Schedule>>;
 
-/** What each kind excludes, without and with locks for reads, and what it shows if reads have none. SQLite has the first three. */
+/**
+ * For each kind of transaction: the anomalies that it prevents, with and without locking reads, and the anomalies that
+ * plain reads show. SQLite supports the first three kinds.
+ */
 const kinds: readonly {
   readonly kind: Kind;
   readonly excludes: readonly Anomaly[];
-  /** Missing where locks end with each branch. */
+  /** Absent for kinds that release their locks at the end of each branch. */
   readonly excludesWithLocks?: readonly Anomaly[];
   readonly shows: readonly (keyof typeof schedules)[];
 }[] = [
@@ -128,7 +134,10 @@ const kinds: readonly {
   })),
 ];
 
-/** Transactions of several clients at the same time, as a coordinator runs them, and a last one that reads all lists. */
+/**
+ * Runs random transactions from concurrent clients through a coordinator, then a final transaction that reads all
+ * lists.
+ */
 async function runAtRandom(
   make: MakeListBranch,
   coordinator: TestCoordinator,
@@ -183,7 +192,7 @@ function testKinds(here: DatabasesHere, tested: typeof kinds): void {
   });
   afterAll(() => other.stop());
 
-  describe.each(tested)('by $kind', ({ kind, excludes, excludesWithLocks, shows }) => {
+  describe.each(tested)('$kind transactions', ({ kind, excludes, excludesWithLocks, shows }) => {
     const coordinator = new TestCoordinator();
     let lists: readonly Lists[];
     let make: MakeListBranch;
@@ -216,19 +225,21 @@ function testKinds(here: DatabasesHere, tested: typeof kinds): void {
       expect(history.filter(({ isCommitted }) => isCommitted).length).toBeGreaterThan(3);
     };
 
-    it.each(shows)('show %s', async (anomaly) => {
+    it.each(shows)('plain reads can show the anomaly %s', async (anomaly) => {
       expect(await play(anomaly, 'read')).toContain(anomaly);
     });
 
-    it('lose and repeat nothing, and show no more than they may', () => expectNone('read', excludes));
+    it('a random workload loses and duplicates no append, and shows only the permitted anomalies', () =>
+      expectNone('read', excludes));
 
     if (excludesWithLocks === undefined) return;
 
-    it.each(shows)('do not show %s to those who lock what they read', async (anomaly) => {
+    it.each(shows)('locking reads prevent the anomaly %s', async (anomaly) => {
       expect([...(await play(anomaly, 'locked read'))]).toEqual([]);
     });
 
-    it('show less to those who lock what they read', () => expectNone('locked read', excludesWithLocks));
+    it('a random workload with locking reads meets the stronger isolation guarantees', () =>
+      expectNone('locked read', excludesWithLocks));
   });
 }
 

@@ -57,6 +57,6 @@ const histories: [title: string, anomalies: readonly Anomaly[], ...history: List
   ],
 ];
 
-it.each(histories)('finds %s', (...[, anomalies, ...history]) => {
+it.each(histories)('findAnomalies classifies the history "%s"', (...[, anomalies, ...history]) => {
   expect([...findAnomalies(history)].sort()).toEqual([...anomalies].sort());
 });

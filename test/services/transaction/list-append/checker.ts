@@ -1,4 +1,4 @@
-/** What a transaction did with a list: it appended a value that no other one appends, or it read all of it. */
+/** An operation on a list: appending a unique value, or reading the whole list. */
 export type ListOperation =
   | { readonly list: string; readonly append: number }
   | { readonly list: string; readonly read: readonly number[] };
@@ -6,19 +6,21 @@ export type ListOperation =
 /** A transaction that has ended. */
 export interface ListTransaction {
   readonly isCommitted: boolean;
-  /** In their order. Reads of transactions that were aborted count for nothing. */
+  /** The operations in order. Reads of aborted transactions are ignored. */
   readonly operations: readonly ListOperation[];
 }
 
 /**
- * What isolation can exclude, by the names of Adya. G0: two transactions overwrite each other. G1a: a read has what was aborted. G1b: it has
- * a half of what another one appended to a list. G1c: two transactions see each other. G-single: one misses a part of what it sees of another one.
- * G2: each misses what the other one did. `lost`: a value is gone, though its transaction committed. `repeated`: a value is there twice.
- * `reordered`: two reads have the same values in different orders.
+ * Isolation anomalies, using Adya's names. G0: write cycle. G1a: aborted read. G1b: intermediate read. G1c: circular
+ * information flow. G-single: read skew. G2: anti-dependency cycle (write skew). `lost`: a committed value is missing.
+ * `repeated`: a value appears twice. `reordered`: two reads have the same values in different orders.
  */
 export type Anomaly = 'G0' | 'G1a' | 'G1b' | 'G1c' | 'G-single' | 'G2' | 'lost' | 'repeated' | 'reordered';
 
-/** `ww`: the second one appended after the first. `wr`: it read what the first appended. `rw`: it appended what the first had not read yet. */
+/**
+ * How transaction B depends on A. `ww`: B appended after A. `wr`: B read a value that A appended. `rw`: B appended a
+ * value that A's read did not see.
+ */
 type Dependency = 'ww' | 'wr' | 'rw';
 
 interface Edge {
@@ -28,8 +30,8 @@ interface Edge {
 }
 
 /**
- * Finds what went wrong among transactions on lists. The order of appends is that of the longest read, so let a transaction read all lists at
- * the end.
+ * Finds the anomalies in a list-append history. The order of appends is taken from the longest read, so the history
+ * should end with a read of all lists.
  */
 export function findAnomalies(history: readonly ListTransaction[]): ReadonlySet<Anomaly> {
   const found = new Set<Anomaly>();
@@ -48,7 +50,7 @@ export function findAnomalies(history: readonly ListTransaction[]): ReadonlySet<
   return found;
 }
 
-/** Whether dependencies of these types lead from a transaction to another one. */
+/** Whether a path of dependencies of these types leads from `from` to `to`. */
 function reaches(
   edges: readonly Edge[],
   from: ListTransaction,
@@ -63,7 +65,7 @@ function reaches(
   return false;
 }
 
-/** What happened to one list. */
+/** The reads and appends of one list. */
 class ListHistory {
   readonly #reads: { readonly by: ListTransaction; readonly values: readonly number[] }[] = [];
   readonly #writers = new Map<number, ListTransaction>();
@@ -101,7 +103,7 @@ class ListHistory {
     this.#reads.push({ by, values });
   }
 
-  /** How transactions depend on each other by this list. */
+  /** Returns the dependencies between transactions that this list implies. */
   edges(): readonly Edge[] {
     const order = this.#reads.reduce<readonly number[]>(
       (longest, { values }) => (values.length > longest.length ? values : longest),

@@ -11,19 +11,19 @@ import {
 } from '../../../../src/entries/transaction.js';
 import type { ListOperation } from './checker.js';
 
-/** What is done with a list: a value is appended, or the list is read. */
+/** One step on a list: a value to append, or a kind of read. */
 export type ListStep = readonly [list: string, what: number | 'read' | 'locked read'];
 
-/** Makes the branch that does this in its database, one step after the other. It resolves with what was done. */
+/** Creates a branch that runs the steps in order, and resolves with the operations that it performed. */
 export type MakeListBranch = (steps: readonly ListStep[]) => Branch<readonly ListOperation[]>;
 
 /** The kinds of branches. */
 export type Kind = 'saga' | 'TCC' | 'AT' | 'XA' | 'held';
 
-/** How a transaction asks for a list that nobody else is changing. */
+/** How a locking read waits for other writers: with a row lock, or through the AT triggers. */
 type Lock = 'row' | 'trigger';
 
-/** The lists that a database has for one kind of branches. */
+/** The table of lists for one kind of branch. */
 export class Lists {
   readonly #database: Database;
   readonly #table: string;
@@ -51,7 +51,7 @@ export class Lists {
     });
   }
 
-  /** @param coordinator - the UUID of the coordinator, and where its decisions are */
+  /** @param coordinator - the coordinator's UUID and decision store */
   branches(coordinator: { readonly id: string; readonly store: DecisionStore }): MakeListBranch {
     const database = this.#database;
     const work = (steps: readonly ListStep[]) => (query: Query) => this.#run(query, steps, 'row');
@@ -101,7 +101,7 @@ export class Lists {
 
   async #read(query: Query, list: string, lock: Lock | null): Promise<number[]> {
     if (lock === 'trigger') await query(`UPDATE ${this.#table} SET name = name WHERE name = '${list}'`);
-    // A plain SELECT of MySQL shows what was there at the first read of the transaction.
+    // On MySQL, a plain SELECT returns the snapshot taken at the transaction's first read.
     const how = lock === 'row' || (lock === 'trigger' && this.#database.dialect === 'mysql') ? 'FOR UPDATE' : '';
     const [row] = await query(`SELECT items FROM ${this.#table} WHERE name = '${list}' ${how}`);
     return String(row!['items']).split(',').filter(Boolean).map(Number);

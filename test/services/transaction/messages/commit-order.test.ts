@@ -6,13 +6,13 @@ import { refusal, script } from '../script.js';
 it.each([
   ['mysql', refusal(1062), 'NOW(6)'],
   ['postgres', [], 'clock_timestamp()'],
-] as const)('a second stamp in %s replaces the first', async (dialect, answer, now) => {
+] as const)('on %s, a second commit timestamp replaces the first', async (dialect, answer, now) => {
   const { database, query, sent } = script(dialect, { INSERT: answer });
   await new CommitOrder(new BranchFence(database)).stamp(query, 'a');
   expect(sent.find((text) => text.startsWith('UPDATE'))).toContain(now);
 });
 
-it('a stamp does not hide a deadlock', async () => {
+it('writing a commit timestamp propagates a deadlock error', async () => {
   const { database, query } = script('mysql', { INSERT: refusal(1213) });
   await expect(new CommitOrder(new BranchFence(database)).stamp(query, 'a')).rejects.toThrow('1213');
 });
@@ -21,7 +21,7 @@ it.each([
   ['a', 9, ['c', 'b']],
   ['c', null, ['a', 'b']],
   ['absent', 9, []],
-])('the commits before %s go by stamps only if all have one', (id, stamp, earlier) => {
+])('orders the commits before %s by timestamp only if all of them have a timestamp', (id, stamp, earlier) => {
   expect(
     earlierThan(id, [
       { id: 'a', stamp: 100 },
@@ -31,12 +31,12 @@ it.each([
   ).toEqual(earlier);
 });
 
-it('a first stamp in MySQL needs no UPDATE privilege', async () => {
+it('on MySQL, the first commit timestamp needs no UPDATE privilege', async () => {
   const { database, query } = script('mysql', { UPDATE: refusal(1142) });
   await expect(new CommitOrder(new BranchFence(database)).stamp(query, 'a')).resolves.toBeUndefined();
 });
 
-it('only a row of its own commit shows that a transaction committed, with or without a stamp', async () => {
+it('a transaction counts as committed only if it has a commit row, with or without a timestamp', async () => {
   const rows = ['a commit', 'a stamp 7.25', 'b stamp 1', 'c commit', 'd check'].map((text) => {
     const [transaction_id, inserted_by, result] = text.split(' ');
     return { transaction_id, inserted_by, result };

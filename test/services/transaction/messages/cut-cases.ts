@@ -12,13 +12,13 @@ import { budget } from '../../../support/budget.js';
 import type { DatabasesHere } from '../databases.js';
 import { cut, intercept } from '../intercept.js';
 
-/** Where a connection is cut: at which statement from now on, and whether the database runs it. */
+/** Where to drop a connection: at which upcoming statement, and whether the database still executes that statement. */
 interface Cut {
   readonly at: number;
   readonly isRun: boolean;
 }
 
-/** Connections of which one is cut, and then, if the process dies, all others. */
+/** Injects a dropped connection. With `dies`, all later statements fail too, as if the process had crashed. */
 class Faults {
   #cut: Cut = { at: 0, isRun: false };
   #count = 0;
@@ -53,7 +53,7 @@ class Faults {
   }
 }
 
-/** Does something for each statement that it runs, or each third one, with a connection that is cut there. */
+/** Repeats `attempt`, dropping the connection at each statement in turn (every third statement in quick runs). */
 async function atEachStatement(faults: Faults, attempt: (name: string) => Promise<void>): Promise<void> {
   for (let at = 1; at === 1 || faults.hasCut; at += budget(3, 1)) {
     for (const isRun of [false, true]) {

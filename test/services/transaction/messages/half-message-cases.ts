@@ -37,7 +37,7 @@ export function halfMessageCases(here: DatabasesHere): void {
       return 'done';
     });
 
-  /** How many orders and messages there are after all checks that are due. */
+  /** Runs all due checks and the relay, then returns the number of orders and the ids of the sent messages. */
   const outcome = async (): Promise<{ orders: number; sent: string[] }> => {
     clock.advance(6000);
     await using check = producer().check();
@@ -51,13 +51,13 @@ export function halfMessageCases(here: DatabasesHere): void {
     return { orders: orders.length, sent };
   };
 
-  it('sends the message of a transaction that committed, once', async () => {
+  it('sends the message of a committed transaction exactly once', async () => {
     expect(await order(producer())).toBe('done');
     expect(await order(producer())).toBe('done');
     expect(await outcome()).toEqual({ orders: 1, sent: [`order-${number}`] });
   });
 
-  it('sends the message when a transaction is repeated that had committed, but could not submit it', async () => {
+  it('sends the message on a retry if the first call committed but failed to submit it', async () => {
     const failing = intercept(
       local,
       (text, run) => (/^INSERT.* INTO half_outbox/.test(text) ? Promise.reject(cut()) : run()),
@@ -75,7 +75,7 @@ export function halfMessageCases(here: DatabasesHere): void {
     expect(await outcome()).toEqual({ orders: 1, sent: [`order-${number}`] });
   });
 
-  it('sends nothing when the local transaction fails, which can be repeated', async () => {
+  it('sends nothing when the local transaction fails, and allows a retry', async () => {
     const failing = producer().send({ id: `order-${number}`, key: 'a', body: 1 }, () => {
       throw new Error('sold out');
     });
@@ -94,7 +94,7 @@ export function halfMessageCases(here: DatabasesHere): void {
     throw new Error('sold out');
   };
 
-  it('keeps the message for a call that is under way when another with the same id fails', async () => {
+  it('keeps the message for a call in flight when another call with the same id fails', async () => {
     const { half, waits, begin } = slowProducer();
     const slow = order(half);
     await waits.comes;
@@ -115,7 +115,7 @@ export function halfMessageCases(here: DatabasesHere): void {
     expect((await half.status()).waiting).toBe(0);
   });
 
-  it('sends the messages of a key in the order of their transactions, however they were stored and released', async () => {
+  it("sends a key's messages in commit order, regardless of when they were stored or released", async () => {
     const [first, second] = [`first-${number}`, `second-${number}`];
     const { half, waits, begin } = slowProducer();
     const slow = half.send({ id: second, key: 'a', body: 2 }, () => {});
@@ -130,7 +130,7 @@ export function halfMessageCases(here: DatabasesHere): void {
     expect((await outcome()).sent).toEqual([first, second]);
   });
 
-  // SQLite runs one transaction after another.
+  // SQLite runs only one transaction at a time.
   it.runIf(here.dialect !== 'sqlite')('reports a transaction that stays open, and does not wait for it', async () => {
     const errors: unknown[] = [];
     await producer().send({ id: `order-${number}`, key: 'a', body: 1 }, async () => {
@@ -142,7 +142,7 @@ export function halfMessageCases(here: DatabasesHere): void {
     expect((await outcome()).sent).toEqual([`order-${number}`]);
   });
 
-  it('leaves a message alone until its check is due, also when a later one of its key is sent', async () => {
+  it('does not check a message before it is due, even if a later message with its key is sent', async () => {
     const { half, waits, begin } = slowProducer();
     const slow = half.send({ id: `slow-${number}`, key: 'a', body: { n: 2 } }, () => {});
     await waits.comes;
@@ -169,7 +169,7 @@ export function halfMessageCases(here: DatabasesHere): void {
     expect(await outcome()).toEqual({ orders: 0, sent: [] });
   });
 
-  it('MsgDoAndSubmitBusiLater: refuses a transaction that begins after its check', async () => {
+  it('rejects a transaction that begins after its check (dtm: MsgDoAndSubmitBusiLater)', async () => {
     let hasWaited = false;
     const wait: Interceptor = async (_, run) => {
       if (!hasWaited) {
@@ -183,7 +183,7 @@ export function halfMessageCases(here: DatabasesHere): void {
     expect(await outcome()).toEqual({ orders: 0, sent: [] });
   });
 
-  it('MsgDoAndSubmitCommitAfterFailed: sends the message when COMMIT works and reports an error', async () => {
+  it('sends the message if COMMIT succeeds but throws (dtm: MsgDoAndSubmitCommitAfterFailed)', async () => {
     let isOrdering = false; // on MariaDB, the check of the table's format has an earlier COMMIT
     const halfMessages = producer(async (text, run) => {
       const result = await run();
@@ -196,8 +196,8 @@ export function halfMessageCases(here: DatabasesHere): void {
     expect(await outcome()).toEqual({ orders: 1, sent: [`order-${number}`] });
   });
 
-  it('keeps a message whose checks fail, and says so', async () => {
-    const halfMessages = producer(() => Promise.reject(cut())); // the database of the orders is away
+  it('keeps a message whose checks fail, and calls onAlarm', async () => {
+    const halfMessages = producer(() => Promise.reject(cut())); // the orders database is unavailable
     await expect(order(halfMessages)).rejects.toMatchObject({ code: 'database-unavailable' });
     const alarms: FailingMessage[] = [];
     await using check = halfMessages.check({ pausesMs: [1000], alarmAfter: 3, onAlarm: (half) => alarms.push(half) });
@@ -215,14 +215,14 @@ export function halfMessageCases(here: DatabasesHere): void {
     expect((await outcome()).sent).toEqual([id]);
   });
 
-  it('replaces a stamp that is left from an earlier use of an id', async () => {
+  it('replaces a commit timestamp left by an earlier use of the same id', async () => {
     const commits = new CommitOrder(new BranchFence(local));
     await local.transaction((query) => commits.stamp(query, 'third'));
     for (const id of ['first', 'second', 'third']) await order(producer(), id);
     expect(earlierThan('third', await commits.committed(['third', 'second', 'first']))).toEqual(['first', 'second']);
   });
 
-  it('refuses a producer without a name of its own', () => {
+  it('requires the `producer` option', () => {
     const options = { outbox, fence: new BranchFence(local) };
     expect(() => new HalfMessages({ ...options } as never)).toThrow('producer is undefined');
   });

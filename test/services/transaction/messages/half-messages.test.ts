@@ -22,7 +22,7 @@ async function waitingMessage() {
 it.each([
   ['submit', 1],
   ['discard', 0],
-] as const)('%s ends a half message for good', async (end, sent) => {
+] as const)('%s resolves a half message permanently', async (end, sent) => {
   const { half, outbox } = await waitingMessage();
   expect([await half[end]('a'), await half.submit('a'), await half.discard('a')]).toEqual([true, false, false]);
   expect((await outbox.status()).waiting).toBe(sent);
@@ -41,7 +41,7 @@ it.each(['producer', 'check'])(
 );
 
 it.each([{ producer: 'a.b' }, { producer: 'p'.repeat(21) }, { outbox: {} }, { fence: {} }])(
-  'half messages refuse %j',
+  'the HalfMessages constructor rejects %j',
   (wrong: object) => {
     const { database } = script('postgres');
     const options = { producer: 'p', outbox: new Outbox(database), fence: new BranchFence(database), ...wrong };

@@ -9,7 +9,7 @@ export function inboxCases(here: DatabasesHere): void {
     await inbox.createTable();
   });
 
-  it('handles a message once for each consumer, and repeats the answer', async () => {
+  it('handles a message once per consumer, and returns the stored result for a duplicate', async () => {
     let handled = 0;
     const receive = (consumer: string): Promise<unknown> =>
       inbox.run({ consumer, id: 'order-7' }, () => ({ handled: ++handled }));
@@ -18,24 +18,24 @@ export function inboxCases(here: DatabasesHere): void {
     expect(await receive('invoices')).toEqual({ isRepeated: false, result: { handled: 2 } });
   });
 
-  it('handles a message in a transaction of your own', async () => {
+  it("deduplicates a message inside the caller's own transaction", async () => {
     const receive = (): Promise<boolean> =>
       here.database.transaction((query) => inbox.enter(query, { consumer: 'stock', id: 'order-8' }));
     expect([await receive(), await receive()]).toEqual([true, false]);
   });
 
-  it('forgets old messages, a limited number at once', async () => {
+  it('deletes old message records in batches', async () => {
     for (const id of ['1', '2', '3']) await inbox.run({ consumer: 'old', id }, () => null);
     expect(await inbox.clean(3_600_000)).toBe(0);
     expect(await inbox.clean(0, 2)).toBe(2);
   });
 
-  it('says which name is missing', async () => {
+  it('rejects a message without an id, and names the missing field', async () => {
     const nameless = inbox.run({ consumer: 'stock' } as never, () => null);
     await expect(nameless).rejects.toThrow('id is undefined');
   });
 
-  it('repeats no answer for a message that had none, whatever the one before had', async () => {
+  it('returns undefined for a duplicate whose handler returned nothing, not an earlier result', async () => {
     await inbox.run({ consumer: 'mail', id: 'a' }, () => 'sent');
     const receive = (): Promise<unknown> => inbox.run({ consumer: 'mail', id: 'b' }, () => {});
     await receive();

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { SendScheduler } from '../../../../src/services/transaction/messages/send-scheduler.js';
 
-/** Capital letters are the keys of suspect groups. */
+/** Queues one group per letter and starts as many as fit. A capital letter marks a suspect (failing or slow) group. */
 function start(concurrency: number, keys: string) {
   const lanes = new SendScheduler(concurrency);
   for (const key of keys) lanes.add({ key, messages: [], read: 0, isSuspect: key < 'a' });
@@ -12,7 +12,7 @@ it.each([
   [5, 'ABCabcd', 'AaBbc'],
   [5, 'ABC', 'AB'],
   [1, 'AB', 'A'],
-])('%i lanes given %s send %s: suspects alternate, and get at most half', (concurrency, keys, sent) => {
+])('with %i slots and keys %s, sends %s: suspect groups alternate and get at most half', (concurrency, keys, sent) => {
   expect(
     start(concurrency, keys)
       .sending.map(({ key }) => key)
@@ -20,14 +20,14 @@ it.each([
   ).toBe(sent);
 });
 
-it('a group becomes a suspect only while suspects have room', () => {
+it('markSuspect succeeds only while a slot for suspect groups is free', () => {
   const { lanes, sending } = start(4, 'abc');
   expect([...sending, sending[0]!].map((group) => lanes.markSuspect(group))).toEqual([true, true, false, true]);
   lanes.end(sending[0]!);
   expect(lanes.markSuspect(sending[2]!)).toBe(true);
 });
 
-it('suspects that are taken out are not sent', () => {
+it('groups removed by takeSuspects are not sent', () => {
   const { lanes, sending } = start(1, 'ABC');
   expect(lanes.capacity).toEqual({ fresh: true, retries: false });
   lanes.end(sending[0]!);

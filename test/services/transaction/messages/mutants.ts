@@ -3,17 +3,17 @@ import type { Mutant } from '../../../support/mutants.js';
 const folder = 'services/transaction/messages';
 const outbox = 'test/services/transaction/messages/on-sqlite.test.ts';
 
-/** Bugs that outboxes, half messages and notifications of others have had. */
+/** Mutants modelled on bugs in other outbox, half message and notification implementations. */
 export const messagesMutants: readonly Mutant[] = [
   {
-    name: 'an outbox sends later messages of a key whose first one waits',
+    name: 'an outbox sends later messages of a key whose first message is waiting',
     suite: outbox,
     file: `${folder}/message-table.ts`,
     find: '${this.#isNotHeldBack(inRanges)}',
     replace: 'due = 0',
   },
   {
-    name: 'an outbox reads on from the highest id that it has seen',
+    name: 'an outbox reads only ids above the highest that it has seen',
     suite: outbox,
     file: `${folder}/message-table.ts`,
     find: "const messages = await this.#select(parts.join(' UNION ALL '), ...busy);",
@@ -22,7 +22,7 @@ export const messagesMutants: readonly Mutant[] = [
     cursor.seen = Math.max(cursor.seen ?? 0, ...messages.map(({ place }) => place));`,
   },
   {
-    name: 'a relay takes keys that another one has',
+    name: 'a relay takes keys that another relay holds',
     suite: outbox,
     file: `${folder}/range-leases.ts`,
     find: 'isAssigned(range) && !this.#isAlive(lease, now)',
@@ -36,14 +36,14 @@ export const messagesMutants: readonly Mutant[] = [
     replace: '',
   },
   {
-    name: 'messages that have failed take all places of a relay',
+    name: 'failed messages occupy all slots of a relay',
     suite: 'test/services/transaction/messages/relay.test.ts',
     file: `${folder}/send-scheduler.ts`,
     find: 'Math.max(Math.floor(concurrency / 2), 1)',
     replace: 'concurrency',
   },
   {
-    name: 'a slow key keeps its place until all its messages are sent',
+    name: 'a slow key keeps its slot until all its messages are sent',
     suite: 'test/services/transaction/messages/relay.test.ts',
     file: `${folder}/relay.ts`,
     find: 'const TURN_MS = 1000;',
@@ -57,14 +57,14 @@ export const messagesMutants: readonly Mutant[] = [
     replace: 'true',
   },
   {
-    name: 'a relay takes the answer 503 for a success',
+    name: 'a relay treats a 503 response as a success',
     suite: outbox,
     file: `${folder}/message.ts`,
     find: 'if (ok !== false)',
     replace: 'if (ok !== null)',
   },
   {
-    name: 'a half message is removed when COMMIT works and reports an error',
+    name: 'a half message is removed when COMMIT succeeds but reports an error',
     suite: 'test/services/transaction/messages/on-sqlite.test.ts',
     file: `${folder}/half-messages.ts`,
     find: '(hasFailed ? this.#table.release(id) : this.#settle(half))',
@@ -85,14 +85,14 @@ export const messagesMutants: readonly Mutant[] = [
     replace: '0',
   },
   {
-    name: 'a transaction begins after its half message was given up',
+    name: 'a transaction begins after its half message was discarded',
     suite: 'test/services/transaction/messages/on-sqlite.test.ts',
     file: `${folder}/half-messages.ts`,
     find: "if (answer.verdict === 'late') {",
     replace: "if (answer.verdict === 'empty') {",
   },
   {
-    name: 'a notice whose last attempt failed is given up without a word',
+    name: 'a notification whose last attempt failed is abandoned silently',
     suite: 'test/services/transaction/messages/on-sqlite.test.ts',
     file: `${folder}/notifications.ts`,
     find: 'if (isDead) tell(() => onAlarm(failed));',
@@ -106,7 +106,7 @@ export const messagesMutants: readonly Mutant[] = [
     replace: "answer.verdict === 'repeated'",
   },
   {
-    name: 'a lease of ranges counts from the answer of the database',
+    name: "a range lease counts from the database's response",
     suite: 'test/services/transaction/messages/relay.test.ts',
     file: 'services/transaction/messages/range-leases.ts',
     find: 'this.#heldUntil = now + this.#ttlMs;',
@@ -120,21 +120,21 @@ export const messagesMutants: readonly Mutant[] = [
     replace: "'WHERE message_id = $1'",
   },
   {
-    name: 'notices that were given up are never deleted',
+    name: 'abandoned notifications are never deleted',
     suite: 'test/services/transaction/messages/on-sqlite.test.ts',
     file: 'services/transaction/messages/message-table.ts',
     find: '`(due = 0 OR due = ${NEVER})`',
     replace: "'(due = 0)'",
   },
   {
-    name: 'a notice that is retried has no attempts left',
+    name: 'a retried notification has no attempts left',
     suite: 'test/services/transaction/messages/on-sqlite.test.ts',
     file: 'services/transaction/messages/message-table.ts',
     find: 'SET due = 1, attempts = 0',
     replace: 'SET due = 1',
   },
   {
-    name: 'an operation without a result repeats that of the one before',
+    name: "an operation without a result returns the previous operation's result",
     suite: 'test/services/transaction/messages/on-sqlite.test.ts',
     file: 'services/transaction/fence.ts',
     find: 'if (text !== predicted) await',
@@ -155,7 +155,7 @@ export const messagesMutants: readonly Mutant[] = [
     replace: 'if (false)',
   },
   {
-    name: 'an outage of the database makes dead letters in RabbitMQ',
+    name: 'a database outage dead-letters messages in RabbitMQ',
     suite: 'test/services/transaction/rabbitmq/rabbitmq.test.ts',
     file: 'services/transaction/rabbitmq/consumer.ts',
     find: 'let hasReachedHandler = false;',

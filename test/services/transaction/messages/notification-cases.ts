@@ -27,12 +27,12 @@ export function notificationCases(here: DatabasesHere): void {
   const add = (id: string, about = 'order-7'): Promise<string> =>
     database.transaction((query) => notifications.add(query, { id, about, to: 'https://shop.example', body: { id } }));
 
-  it('sends a notice with the same id until it is received, for days', async () => {
+  it('retries a notification with the same id for days, until it is received', async () => {
     await add('paid');
     const attempts: [days: number, id: string][] = [];
     await using relay = notifications.relay(({ id }) => {
       attempts.push([Math.floor(clock.now() / DAY), id]);
-      return { ok: clock.now() > 2 * DAY, status: 502 }; // the receiver is away for two days
+      return { ok: clock.now() > 2 * DAY, status: 502 }; // the receiver is down for two days
     });
     for (let hours = 0; hours <= 72; hours++) {
       await relay.idle();
@@ -44,7 +44,7 @@ export function notificationCases(here: DatabasesHere): void {
     expect(await notifications.about('order-7')).toMatchObject([{ id: 'paid', state: 'received', reason: null }]);
   });
 
-  it('says when the last attempt was in vain, and begins again when told to', async () => {
+  it('calls onAlarm when the last attempt fails, and starts over on `retry`', async () => {
     await add('paid');
     let isUp = false;
     const alarms: FailingMessage[] = [];
@@ -72,7 +72,7 @@ export function notificationCases(here: DatabasesHere): void {
     expect(await notifications.about('order-7')).toMatchObject([{ state: 'received' }]);
   });
 
-  it('a notice that fails holds back no other, and the sequence tells which is older', async () => {
+  it('a failing notification does not block later ones, and `sequence` shows their original order', async () => {
     await add('created');
     await add('paid');
     const received: Notice[] = [];
@@ -90,7 +90,7 @@ export function notificationCases(here: DatabasesHere): void {
     expect(received[0]!.sequence).toBeGreaterThan(received[1]!.sequence);
   });
 
-  it('adds a notice once, and none of a transaction that was rolled back', async () => {
+  it('ignores a duplicate notification, and adds none if the transaction rolls back', async () => {
     await add('paid');
     await add('paid');
     const failing = database.transaction(async (query) => {
@@ -101,7 +101,7 @@ export function notificationCases(here: DatabasesHere): void {
     expect(await notifications.about('order-7')).toHaveLength(1);
   });
 
-  it('signs what it sends, as Standard Webhooks says', async () => {
+  it('signs notifications according to Standard Webhooks', async () => {
     await add('paid');
     const notices: Notice[] = [];
     const sign = (content: string): string => `v1,${createHmac('sha256', 'key').update(content).digest('base64')}`;
@@ -114,7 +114,7 @@ export function notificationCases(here: DatabasesHere): void {
     });
   });
 
-  it('sends the sequence as a header, and tells the signer the receiver', async () => {
+  it('sends the sequence as a header, and passes the receiver to `sign`', async () => {
     for (const id of 'abc') await add(id);
     const sent: Record<string, unknown> = {};
     await using relay = notifications.relay(({ id, headers }) => (sent[id] = headers), { sign: (_, { to }) => to });
@@ -122,13 +122,13 @@ export function notificationCases(here: DatabasesHere): void {
     expect(sent['c']).toMatchObject({ 'webhook-sequence': '3', 'webhook-signature': 'https://shop.example' });
   });
 
-  it('lists the notices of a subject in pages', async () => {
+  it('paginates the notifications of a subject', async () => {
     for (const id of 'abcde') await add(id);
     const after = (await notifications.about('order-7', { limit: 2 })).at(-1)!.sequence;
     expect(await notifications.about('order-7', { limit: 2, after })).toMatchObject([{ id: 'c' }, { id: 'd' }]);
   });
 
-  it('counts no notice that was received, dropped or given up', async () => {
+  it('status excludes received, dropped and abandoned notifications', async () => {
     for (const id of 'abcd') await add(id);
     await using relay = notifications.relay(({ id }) => ({ ok: id === 'a' }), { pausesMs: [10], onAlarm() {} });
     await relay.idle();
@@ -139,7 +139,7 @@ export function notificationCases(here: DatabasesHere): void {
     expect(await notifications.status()).toEqual({ waiting: 0, failing: 0, oldestMs: 0 });
   });
 
-  it('deletes old notices that were received, a limited number at once', async () => {
+  it('deletes old received notifications in batches', async () => {
     for (const id of ['a', 'b', 'c']) await add(id);
     const relay = notifications.relay(() => {});
     await relay.idle();
@@ -149,13 +149,13 @@ export function notificationCases(here: DatabasesHere): void {
     expect([await notifications.clean(0, 2), await notifications.clean(0, 2)]).toEqual([2, 1]);
   });
 
-  it('has the pauses that others publish', () => {
+  it('publishedPauses matches the retry schedules of WeChat Pay and Svix', () => {
     const hours = (pauses: readonly number[]): number => pauses.reduce((sum, ms) => sum + ms, 0) / 3_600_000;
     expect([publishedPauses.weChatPay.length, hours(publishedPauses.weChatPay)]).toEqual([15, 24 + 4 / 60]);
     expect(hours(publishedPauses.svix)).toBeCloseTo(27.58, 1);
   });
 
-  it('gives a notice all its attempts again when it is retried', async () => {
+  it("`retry` resets a notification's attempt count", async () => {
     await add('paid');
     await using relay = notifications.relay(() => ({ ok: false }), { pausesMs: [1000], onAlarm() {} });
     await relay.idle();
@@ -164,7 +164,7 @@ export function notificationCases(here: DatabasesHere): void {
     expect(await notifications.about('order-7')).toMatchObject([{ state: 'waiting', attempts: 1 }]);
   });
 
-  it('deletes old notices that were given up, and none that waits', async () => {
+  it('deletes old abandoned notifications, but not waiting notifications', async () => {
     await add('paid');
     await using relay = notifications.relay(() => ({ ok: false }), { pausesMs: [10], onAlarm() {} });
     await relay.idle();
@@ -174,7 +174,7 @@ export function notificationCases(here: DatabasesHere): void {
     expect(await notifications.clean(0)).toBe(1);
   });
 
-  it('sends each attempt after its own pause, to the same place, with a new time and signature', async () => {
+  it('sends each attempt after its backoff, to the same URL, with a new timestamp and signature', async () => {
     await add('paid');
     const sent: string[] = [];
     const refuse = ({ to, attempt, headers }: Notice) => (

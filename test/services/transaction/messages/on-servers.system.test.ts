@@ -7,10 +7,10 @@ import { outboxCases } from './outbox-cases.js';
 import { targetCases } from './target-cases.js';
 import { traceCases } from './trace-cases.js';
 
-onEachServer('a connection is cut at any statement', cutCases);
+onEachServer('a connection that drops at any statement', cutCases);
 onEachServer('half messages', halfMessageCases);
 onEachServer('an inbox', inboxCases);
 onEachServer('notifications', notificationCases);
 onEachServer('an outbox', outboxCases);
-onEachServer('the trace of a message', traceCases);
-onEachServer('relays of several processes', targetCases);
+onEachServer('message tracing', traceCases);
+onEachServer('relays in several processes', targetCases);

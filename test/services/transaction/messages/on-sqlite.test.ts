@@ -7,10 +7,10 @@ import { outboxCases } from './outbox-cases.js';
 import { targetCases } from './target-cases.js';
 import { traceCases } from './trace-cases.js';
 
-onSqlite('a connection is cut at any statement', cutCases);
+onSqlite('a connection that drops at any statement', cutCases);
 onSqlite('half messages', halfMessageCases);
 onSqlite('an inbox', inboxCases);
 onSqlite('notifications', notificationCases);
 onSqlite('an outbox', outboxCases);
-onSqlite('the trace of a message', traceCases);
-onSqlite('relays of several processes', targetCases);
+onSqlite('message tracing', traceCases);
+onSqlite('relays in several processes', targetCases);

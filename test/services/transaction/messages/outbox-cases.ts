@@ -28,7 +28,7 @@ export function outboxCases(here: DatabasesHere): void {
   const send = ({ body }: Message<string>): void => void sent.push(body);
   const sentOf = (key: string): string[] => sent.filter((body) => body.startsWith(key));
 
-  it('sends what was added, in order for each key, and only once', async () => {
+  it('sends each message once, in order per key', async () => {
     await add('a1', 'b1', 'a2', 'b2', 'a3');
     await using relay = outbox.relay(send);
     await relay.idle();
@@ -40,7 +40,7 @@ export function outboxCases(here: DatabasesHere): void {
     expect(await outbox.status()).toEqual({ waiting: 0, failing: 0, oldestMs: 0 });
   });
 
-  it('sends nothing of a transaction that was rolled back', async () => {
+  it('sends no message from a transaction that rolled back', async () => {
     const failure = new Error('no money');
     const failing = database.transaction(async (query) => {
       await outbox.add(query, { key: 'a', body: 'a1' });
@@ -52,15 +52,15 @@ export function outboxCases(here: DatabasesHere): void {
     expect(sent).toEqual([]);
   });
 
-  it('sends at once what this process commits', async () => {
+  it('immediately sends a message committed by the same process', async () => {
     const arrival = new Moment<unknown>();
     await using relay = outbox.relay(({ body }) => arrival.come(body));
     await relay.idle();
-    await add('a1'); // time stands still, so nothing but the commit wakes the relay
+    await add('a1'); // the clock is frozen, so only the commit can wake the relay
     expect(await arrival.comes).toBe('a1');
   });
 
-  it('finds what other processes added when it looks again', async () => {
+  it('finds messages added by other processes at the next poll', async () => {
     const arrival = new Moment<unknown>();
     await using relay = outbox.relay(({ body }) => arrival.come(body), { pollMs: 500 });
     await relay.idle();
@@ -70,7 +70,7 @@ export function outboxCases(here: DatabasesHere): void {
     expect(await arrival.comes).toBe('a1');
   });
 
-  it('holds back only the key of a message that fails, for longer each time', async () => {
+  it('blocks only the key of a failing message, with increasing backoff', async () => {
     await add('a1', 'a2', 'b1');
     let failures = 0;
     const options = { pausesMs: [1000, 5000] };
@@ -98,7 +98,7 @@ export function outboxCases(here: DatabasesHere): void {
     expect(sentOf('a')).toEqual(['a1', 'a2', 'a3']);
   });
 
-  it('reports a message that fails too often, and sends it again or drops it as told', async () => {
+  it('calls onAlarm for a message that keeps failing, and lets an operator drop or retry it', async () => {
     await add('a1', 'a2');
     let isUp = false;
     const alarms: FailingMessage[] = [];
@@ -125,7 +125,7 @@ export function outboxCases(here: DatabasesHere): void {
     expect(sent).toEqual(['a2']);
   });
 
-  it('drops and retries only the failing message that is named, which stays ahead of its key', async () => {
+  it('drop and retry affect only the given message, and preserve the order of its key', async () => {
     await add('a1', 'b1', 'c1', 'a2', 'b2', 'c2');
     let isUp = false;
     await using relay = outbox.relay((message: Message<string>) => (isUp ? send(message) : { ok: false }), {
@@ -142,7 +142,7 @@ export function outboxCases(here: DatabasesHere): void {
     expect(await outbox.status()).toEqual({ waiting: 2, failing: 1, oldestMs: 37 });
   });
 
-  it('keeps a message whose error quotes bytes that databases refuse', async () => {
+  it('stores a failure reason that contains a NUL byte or a lone surrogate', async () => {
     await add('a1');
     await using relay = outbox.relay(() => {
       throw new Error('unexpected NUL \0 and half \ud83d');
@@ -151,7 +151,7 @@ export function outboxCases(here: DatabasesHere): void {
     expect(await outbox.failing()).toMatchObject([{ reason: 'unexpected NUL \ufffd and half \ufffd' }]);
   });
 
-  it('gives up a message that takes too long, and sends it again', async () => {
+  it('aborts a send that exceeds timeoutMs, and retries it', async () => {
     await add('a1');
     const begun = new Moment<AbortSignal>();
     await using relay = outbox.relay(
@@ -168,7 +168,7 @@ export function outboxCases(here: DatabasesHere): void {
     expect([signal.aborted, sent]).toEqual([true, ['a1']]);
   });
 
-  it('never sends more at the same time than it may', async () => {
+  it('sends at most `concurrency` messages at once', async () => {
     await add(...'abcdefghijklmnopqrstuvwxyz');
     let [underWay, most] = [0, 0];
     const options = { concurrency: 3 };
@@ -182,7 +182,7 @@ export function outboxCases(here: DatabasesHere): void {
     expect([most, sent.length]).toEqual([3, 26]);
   });
 
-  it('sends other keys while one with many messages is slow', async () => {
+  it('keeps sending other keys while a key with many messages is slow', async () => {
     await add(...Array.from({ length: 250 }, (_, i) => `a${i}`), 'b');
     const blocked = new Moment();
     const other = new Moment();
@@ -197,7 +197,7 @@ export function outboxCases(here: DatabasesHere): void {
     expect(sentOf('a')).toEqual(Array.from({ length: 250 }, (_, i) => `a${i}`));
   });
 
-  it('closes when what is under way has ended, and leaves the rest to the next relay', async () => {
+  it('close waits for sends in flight, and leaves the remaining messages to the next relay', async () => {
     await add('a1', 'a2');
     const begun = new Moment();
     const end = new Moment();
@@ -219,7 +219,7 @@ export function outboxCases(here: DatabasesHere): void {
   describe('with several relays', () => {
     const keys = [...'abcdefghijklmnopqrstuvwxyz'];
 
-    it('divides the keys, so that none is sent twice or out of order', async () => {
+    it('splits the keys between relays without duplicating or reordering messages', async () => {
       const counts = [0, 0];
       const count = (relay: 0 | 1) => (message: Message<string>) => {
         counts[relay]!++;
@@ -241,7 +241,7 @@ export function outboxCases(here: DatabasesHere): void {
 
     // In SQLite a frozen writer stops all others.
     it.runIf(here.dialect !== 'sqlite')(
-      'takes over from a process that froze after any statement on the leases, and says so',
+      'takes over, with a warning, from a process that freezes after any lease statement',
       async () => {
         const log = vi.fn();
         await using healthy = outbox.relay(send, { ttlMs: 3000, log });
@@ -283,7 +283,7 @@ export function outboxCases(here: DatabasesHere): void {
     });
   });
 
-  it('tells other processes by NOTIFY of PostgreSQL, and refuses to elsewhere', async () => {
+  it('`notify` wakes other processes through PostgreSQL NOTIFY, and throws on other databases', async () => {
     const make = (): Outbox => new Outbox(database, { table, notify: true });
     if (here.dialect !== 'postgres') return expect(make).toThrow('only PostgreSQL has NOTIFY');
     const client = new pg.Client({ host: '127.0.0.1', port: here.server!.port, user: 'postgres' });
@@ -297,15 +297,15 @@ export function outboxCases(here: DatabasesHere): void {
   });
 
   it('refuses a body of more than a million characters', async () => {
-    const adding = add('a'.repeat(1_000_000)); // and two quotation marks
+    const adding = add('a'.repeat(1_000_000)); // plus two quotation marks in JSON
     await expect(adding).rejects.toMatchObject({ code: 'too-large' });
     await add('a'.repeat(999_998));
     expect((await outbox.status()).waiting).toBe(1);
   });
 
-  // SQLite runs one transaction after another.
+  // SQLite runs only one transaction at a time.
   it.runIf(here.dialect !== 'sqlite')(
-    'deletes what was sent while another transaction is adding a message',
+    'deletes sent messages while another transaction is adding a message',
     async () => {
       await add(...'abcdefghijklmnopqrstuvwxy');
       await database.transaction(async (query) => {
@@ -317,7 +317,7 @@ export function outboxCases(here: DatabasesHere): void {
     },
   );
 
-  it.runIf(here.dialect === 'mysql')('sends each message once where autocommit is off', async () => {
+  it.runIf(here.dialect === 'mysql')('sends each message once when autocommit is off', async () => {
     await database.connection((query) => query('SET GLOBAL autocommit = 0'));
     try {
       await using relay = new Outbox(withClock(here.open(), clock), { table }).relay(send);
@@ -329,7 +329,7 @@ export function outboxCases(here: DatabasesHere): void {
   });
 
   it.runIf(here.dialect === 'postgres')(
-    'lets PostgreSQL read the failing keys once, and a backlog only up to the next batch',
+    'polls PostgreSQL with an index scan and no per-row subquery, even with a large backlog',
     async () => {
       const looks: string[] = [];
       const noting = intercept(
@@ -351,8 +351,8 @@ export function outboxCases(here: DatabasesHere): void {
     },
   );
 
-  // SQLite runs one transaction after another.
-  it.runIf(here.dialect !== 'sqlite')('sends what was added early and committed late', async () => {
+  // SQLite runs only one transaction at a time.
+  it.runIf(here.dialect !== 'sqlite')('sends a message that was added first but committed last', async () => {
     await using relay = outbox.relay(send);
     const late = new Moment();
     const added = new Moment();

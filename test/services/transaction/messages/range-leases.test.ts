@@ -30,14 +30,14 @@ async function renew(rounds: number, which = relays, busy: readonly number[] = [
 
 const shares = () => relays.map(({ open }) => open.length);
 
-it('a range moves only when its last message is sent, and gets no new ones meanwhile', async () => {
+it('a range moves only after its last message is sent, and takes no new messages meanwhile', async () => {
   await renew(6, relays, [4, 5]);
   expect([shares(), relays[0]!.has(4), relays[0]!.has(5)]).toEqual([[6, 4, 4], true, true]);
   await renew(1);
   expect(shares()).toEqual([6, 5, 5]);
 });
 
-it('the ranges of a frozen relay go to the others, and come back when it goes on', async () => {
+it("a frozen relay's ranges move to the other relays, and return when it resumes", async () => {
   await renew(2);
   await renew(5, relays.slice(1));
   expect(shares()).toEqual([0, 8, 8]);
@@ -45,14 +45,14 @@ it('the ranges of a frozen relay go to the others, and come back when it goes on
   expect(shares()).toEqual([6, 5, 5]);
 });
 
-it('a relay that closes gives up its own ranges at once, and no others', async () => {
+it('a closing relay immediately releases its own ranges, and only those', async () => {
   await renew(2);
   await relays[2]!.release();
   await renew(2, relays.slice(0, 2));
   expect(shares()).toEqual([8, 8, 0]);
 });
 
-it('a lease counts from before the database was asked', async () => {
+it('a range lease counts from the start of the renewal request', async () => {
   const renewed = relays[0]!.renew(() => false);
   clock.advance(999);
   await renewed;
@@ -72,7 +72,7 @@ it('each relay that has died is reported once', async () => {
   ]);
 });
 
-it('a relay that finds a rival right after it has joined leaves at once', async () => {
+it('a relay that finds a conflicting relay right after joining leaves immediately', async () => {
   const objection = (_: unknown, hasJoined: boolean) => (hasJoined ? new Error('rival') : undefined);
   await expect(new RangeLeases(database, 'leases', 'd', 1000, { objection }).renew(() => false)).rejects.toThrow(
     'rival',
@@ -81,6 +81,6 @@ it('a relay that finds a rival right after it has joined leaves at once', async 
   expect(shares()).toEqual([16, 0, 0]);
 });
 
-it('keys keep the ranges that earlier versions have stored', () => {
+it('keys hash to the same ranges as in earlier versions', () => {
   expect(['a', 'abc', '123456789'].map(rangeOf)).toEqual([3, 2, 6]);
 });

@@ -10,7 +10,7 @@ import { Moment } from '../moment.js';
 
 let clock: VirtualClock;
 let outbox: Outbox;
-/** The statements that fail. */
+/** Statements that match this pattern fail. */
 let failing: RegExp | null;
 let sent: unknown[];
 beforeEach(async () => {
@@ -26,7 +26,7 @@ const add = (...bodies: unknown[]) =>
   });
 const send = ({ body }: { readonly body: unknown }): void => void sent.push(body);
 
-/** Lets time pass, and the statements of each tenth of a second come to their end. */
+/** Advances the clock in steps of 100 ms, letting pending statements finish after each step. */
 async function pass(ms: number): Promise<void> {
   for (let left = ms; left >= 0; left -= 100) {
     await new Promise((resolve) => setImmediate(resolve));
@@ -34,7 +34,7 @@ async function pass(ms: number): Promise<void> {
   }
 }
 
-it('a relay sends twelve messages of a key in order, with odd bodies, and is idle after it has closed', async () => {
+it('a relay sends unusual bodies unchanged and in order, and `idle` resolves after close', async () => {
   const bodies = [null, 0, '', false, '\0\ud800€', { a: [] }, 6, 7, 8, 9, 10, 11];
   await add(...bodies);
   const relay = outbox.relay(send);
@@ -44,7 +44,7 @@ it('a relay sends twelve messages of a key in order, with odd bodies, and is idl
   expect(sent).toEqual(bodies);
 });
 
-it('a relay does not send a message again while it cannot delete it, and reports each attempt', async () => {
+it('a relay does not resend a message that it cannot delete, and reports each failed delete', async () => {
   const onError = vi.fn();
   await add('a');
   failing = /^DELETE FROM quorate_outbox /;
@@ -56,7 +56,7 @@ it('a relay does not send a message again while it cannot delete it, and reports
   expect([sent, (await outbox.status()).waiting]).toEqual([['a'], 0]);
 });
 
-it('a relay closes though it cannot delete a message, which the next one sends again', async () => {
+it('a relay closes even if it cannot delete a message, which the next relay then resends', async () => {
   await add('a');
   failing = /^DELETE FROM quorate_outbox /;
   const first = outbox.relay(send, { onError() {} });
@@ -80,7 +80,7 @@ it('a relay stops sending a key when it could not renew its lease', async () => 
   expect(sent).toEqual(['a']);
 });
 
-it('relays whose database is away do not ask in step', async () => {
+it('relays retry an unavailable database with jitter', async () => {
   failing = /./;
   const times = new Set<number>();
   const relays = Array.from({ length: 10 }, () => outbox.relay(send, { onError: () => times.add(clock.now()) }));
@@ -89,7 +89,7 @@ it('relays whose database is away do not ask in step', async () => {
   await Promise.all(relays.map((relay) => relay.close()));
 });
 
-it('a message that fails waits half to all of a time that doubles, up to ten minutes', async () => {
+it('a failing message backs off exponentially with jitter, up to ten minutes', async () => {
   await add('a');
   await using relay = outbox.relay(() => Promise.reject(new Error('down')), { onError() {} });
   for (const seconds of [1, 2, 4, 8, 16, 32, 64, 128, 256, 512, 600, 600]) {
@@ -100,7 +100,7 @@ it('a message that fails waits half to all of a time that doubles, up to ten min
   }
 });
 
-it('a message that fails while the clock is a year ahead is sent again after its pause', async () => {
+it('a message that fails while the clock is a year ahead is retried after the normal backoff', async () => {
   const wrong = wrongWall(clock);
   await add('a', 'b');
   let attempts = 0;
@@ -116,7 +116,7 @@ it('a message that fails while the clock is a year ahead is sent again after its
   expect(sent).toEqual(['a', 'b']);
 });
 
-it('a notice that is added while the clock is a year ahead is sent', async () => {
+it('a notification added while the clock is a year ahead is still sent', async () => {
   const wrong = wrongWall(clock);
   const notifications = new Notifications(withClock(outbox.database, wrong));
   await notifications.createTable();
@@ -130,7 +130,7 @@ it('a notice that is added while the clock is a year ahead is sent', async () =>
   expect(sent).toHaveLength(2);
 });
 
-it('refuses wrong messages and pauses, and warns of unknown options', async () => {
+it('rejects invalid messages and pausesMs values, and warns of unknown options', async () => {
   const [warnings, notifications] = [catchWarnings(), new Notifications(outbox.database)];
   await expect(add(undefined)).rejects.toMatchObject({ option: 'body' });
   await expect(notifications.add(vi.fn(), { to: '', about: 'a', body: 1 })).rejects.toMatchObject({ option: 'to' });
@@ -141,7 +141,7 @@ it('refuses wrong messages and pauses, and warns of unknown options', async () =
   expect(warnings.map(({ message }) => message.split('mean ')[1])).toEqual(['pollMs?', 'limit?']);
 });
 
-it('the lease of a relay counts from when it was asked for, however late the answer comes', async () => {
+it("a relay's lease counts from the request, however late the response arrives", async () => {
   const slow = intercept(
     outbox.database,
     (text, run) => {
@@ -163,7 +163,7 @@ it('a message that has not failed is not dropped', async () => {
   expect([await outbox.drop(id), (await outbox.status()).waiting]).toEqual([false, 1]);
 });
 
-it('a message raises an alarm at each failure from the limit on', async () => {
+it('a message triggers onAlarm at every failure once alarmAfter is reached', async () => {
   const alarms: number[] = [];
   await add('a');
   await using relay = outbox.relay(() => ({ ok: false }), {
@@ -184,7 +184,7 @@ const addEach = (keys: Iterable<string>) =>
     for (const key of keys) await outbox.add(query, { key, body: key });
   });
 
-it('messages that have failed and now hang leave half of the places to others', async () => {
+it("retries that hang use at most half of the relay's slots", async () => {
   await addEach('abcdefgh');
   let hanging = 0;
   const relay = outbox.relay(
@@ -198,7 +198,7 @@ it('messages that have failed and now hang leave half of the places to others', 
   void relay.close();
 });
 
-it('a slow key with many messages lets others have its place, and keeps its order', async () => {
+it('a slow key with many messages yields its slot to other keys, and keeps its order', async () => {
   await add(1, 2, 3, 4);
   await addEach('z');
   const slowly = (message: { body: unknown }) => new Promise<void>((end) => (send(message), clock.after(600, end)));
@@ -207,7 +207,7 @@ it('a slow key with many messages lets others have its place, and keeps its orde
   expect(sent).toEqual([1, 2, 'z', 3, 4]);
 });
 
-it('notices for a receiver that does not answer are set aside, without an attempt', async () => {
+it('notifications for an unresponsive receiver are postponed without using an attempt', async () => {
   const notifications = new Notifications(outbox.database);
   await notifications.createTable();
   await outbox.database.transaction(async (query) => {
@@ -225,22 +225,25 @@ it.each([
   { hosts: 1, tookMs: 20_000 },
   { hosts: 3, tookMs: 5000 },
   { hosts: 1, tookMs: 1100 },
-])('$hosts hosts that take $tookMs ms leave slots free, and keep using their share', async ({ hosts, tookMs }) => {
-  const notifications = new Notifications(outbox.database);
-  await notifications.createTable();
-  const notify = (to: string) =>
-    outbox.database.transaction((query) => notifications.add(query, { to, about: 'a', body: to }));
-  for (let n = 0; n < 120; n++) await notify(`https://slow${n % hosts}.example/${n}`);
-  const slowly = () => new Promise<void>((end) => clock.after(tookMs, end));
-  const relay = notifications.relay((notice) => (notice.to === 'fast' ? send(notice) : slowly()));
-  await clock.run(2.5 * tookMs);
-  await notify('fast');
-  await clock.run(0);
-  expect(sent).toEqual(['fast']);
-  await clock.run(22 * tookMs);
-  expect(await notifications.status()).toMatchObject({ waiting: 0 });
-  await relay.close();
-});
+])(
+  '$hosts slow hosts ($tookMs ms each) leave slots free for others, and still make progress',
+  async ({ hosts, tookMs }) => {
+    const notifications = new Notifications(outbox.database);
+    await notifications.createTable();
+    const notify = (to: string) =>
+      outbox.database.transaction((query) => notifications.add(query, { to, about: 'a', body: to }));
+    for (let n = 0; n < 120; n++) await notify(`https://slow${n % hosts}.example/${n}`);
+    const slowly = () => new Promise<void>((end) => clock.after(tookMs, end));
+    const relay = notifications.relay((notice) => (notice.to === 'fast' ? send(notice) : slowly()));
+    await clock.run(2.5 * tookMs);
+    await notify('fast');
+    await clock.run(0);
+    expect(sent).toEqual(['fast']);
+    await clock.run(22 * tookMs);
+    expect(await notifications.status()).toMatchObject({ waiting: 0 });
+    await relay.close();
+  },
+);
 
 it('a closing relay keeps its keys until a send that outlasts the lease has ended', async () => {
   await add(1, 2);
@@ -260,7 +263,7 @@ it('a relay warns of a success that came through a redirect', async () => {
   expect(log.mock.calls).toEqual([['warn', expect.stringContaining('to https://a.example;'), expect.anything()]]);
 });
 
-it('a relay reports a statement that has no answer, and closes without it', async () => {
+it('a relay reports a statement that hangs, and closes without waiting for it', async () => {
   const onError = vi.fn();
   const relay = new Outbox(intercept(outbox.database, never, clock)).relay(send, { ttlMs: 1000, onError });
   await pass(1100);
@@ -268,7 +271,7 @@ it('a relay reports a statement that has no answer, and closes without it', asyn
   await Promise.all([relay.close(), pass(2200)]);
 });
 
-it('an alarm and the list of failing messages have the body, and the log does not', async () => {
+it('onAlarm and `failing` include the message body, but the log does not', async () => {
   const [onAlarm, log, body] = [vi.fn(), vi.fn(), { item: 'kettle' }];
   await add(body);
   for (const options of [{ log }, { alarmAfter: 1, onAlarm }]) {
@@ -280,7 +283,7 @@ it('an alarm and the list of failing messages have the body, and the log does no
   expect(JSON.stringify(log.mock.calls)).toSatisfy((text: string) => /failed/.test(text) && !/kettle/.test(text));
 });
 
-it('a list of failing messages has 4 million characters of bodies at most, and shows text that is not JSON', async () => {
+it('`failing` returns at most 4 million characters of bodies, and returns invalid JSON as is', async () => {
   const insert = `INSERT INTO quorate_outbox (message_id, message_key, key_range, body, added, attempts, due)
     VALUES ('id', 'key', 0, $1, 0, 1, $2)`;
   const json = (length: number): string => JSON.stringify('a'.repeat(length - 2));
@@ -290,7 +293,7 @@ it('a list of failing messages has 4 million characters of bodies at most, and s
   expect(lengths).toEqual([999_998, 999_998, 999_998, 999_994, undefined, 4, undefined]);
 });
 
-it.each(['has sent all', 'closes'])('all who wait for a relay to be idle go on when it %s', async (event) => {
+it.each(['has sent all', 'closes'])('all pending `idle` calls resolve when the relay %s', async (event) => {
   const idle = vi.fn();
   failing = /./;
   await using relay = outbox.relay(send, { onError() {} });
@@ -303,7 +306,7 @@ it.each(['has sent all', 'closes'])('all who wait for a relay to be idle go on w
   expect(idle).toHaveBeenCalledTimes(3);
 });
 
-it('of the retries that wait for a place, a relay sends all but one that was dropped meanwhile', async () => {
+it('a relay skips a queued retry whose message was dropped in the meantime', async () => {
   const received = new Moment();
   await addEach('abc');
   await using _ = outbox.relay((message) => (message.attempt === 1 ? { ok: false } : (send(message), received.comes)), {
@@ -319,7 +322,7 @@ it('of the retries that wait for a place, a relay sends all but one that was dro
   expect(sent).toEqual(['a', 'c']);
 });
 
-it('the last of the given pauses repeats', async () => {
+it('the last value of pausesMs is used for all further retries', async () => {
   await add('a');
   await using relay = outbox.relay(() => ({ ok: false }), { pausesMs: [10, 30], onError() {} });
   for (const pauseMs of [10, 30, 30, 30]) {
@@ -329,7 +332,7 @@ it('the last of the given pauses repeats', async () => {
   }
 });
 
-it('a notice that takes too long has its signal aborted', async () => {
+it('a notification that exceeds timeoutMs has its signal aborted', async () => {
   const notifications = new Notifications(outbox.database);
   const signals: AbortSignal[] = [];
   await notifications.createTable();

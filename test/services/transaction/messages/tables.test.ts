@@ -4,7 +4,7 @@ import { HalfTable } from '../../../../src/services/transaction/messages/half-ta
 import { MessageTable, toMessage } from '../../../../src/services/transaction/messages/message-table.js';
 import { refusal, script, type Answers } from '../script.js';
 
-it('a message is new in MySQL unless its id is a duplicate, and other errors are thrown', async () => {
+it('on MySQL, insert returns false for a duplicate id, and rethrows other errors', async () => {
   const insert = (answers: Answers) => {
     const { database, query } = script('mysql', answers);
     return new MessageTable(database, 'm', 'due').insert(query, { id: 'a', key: 'k', text: '1' });
@@ -43,13 +43,13 @@ it.each([
   [null, [[7]]],
   ['calls: 12', [[7, 'calls: 11']]],
   ['the check failed', []],
-])('a call gives up its share of a locked half message with the reason %s', async (reason, writes) => {
+])("release decrements a half message's reference count only if it has one (reason: %s)", async (reason, writes) => {
   const { database, sent, values } = script('postgres', { 'FOR UPDATE': [{ id: 7, reason }] });
   await new HalfTable(database, 'm', 'due').release('a');
   expect(values.filter((_, at) => /^(UPDATE|DELETE)/.test(sent[at]!))).toEqual(writes);
 });
 
-it('the next page of half messages begins after the last row of a full one', async () => {
+it('the next page of half messages starts after the last row of a full page', async () => {
   const answers = { SELECT: Array.from({ length: 500 }, (_, n) => ({ id: 2 * n })) };
   const { database, values } = script('postgres', answers);
   const pages = new HalfTable(database, 'm', 'due').idsOf('k');
@@ -65,21 +65,21 @@ it('the next page of half messages begins after the last row of a full one', asy
   ]);
 });
 
-it('a half message is added again if another call takes it out before it can be shared', async () => {
+it('retain inserts a half message again if another call removes it concurrently', async () => {
   const table = new HalfTable(script('postgres').database, 'm', 'due');
   const add = vi.spyOn(table, 'add').mockResolvedValueOnce(false).mockResolvedValue(true);
   expect(await table.retain({ id: 'a', key: 'k', text: '1' })).toBe(true);
   expect(add).toHaveBeenCalledTimes(2);
 });
 
-it('new messages without an order of keys are taken the longest due first', async () => {
+it('without per-key ordering, new messages are taken in order of due time', async () => {
   const rows = [7, 5, 6].map((due, id) => ({ id, attempts: 0, due }));
   const { database } = script('postgres', { 'attempts = 0 ORDER BY due LIMIT 9': rows });
   const { fresh } = await new MessageTable(database, 'm', 'due').take([0], [], 9, { fresh: true, retries: false });
   expect(fresh.map(({ due }) => due)).toEqual([5, 6, 7]);
 });
 
-it.each([true, false])('an outbox sends NOTIFY outside XA only if it is asked to: %s', async (notify) => {
+it.each([true, false])('an outbox sends NOTIFY, outside XA, only if `notify` is set: %s', async (notify) => {
   const { database, query, sent } = script('postgres');
   await new Outbox(database, { notify }).add(query, { key: 'k', body: 1 });
   expect(sent[0]!.includes("('quorate.xa', true) = 'on' THEN '' ELSE pg_notify('quorate_outbox'")).toBe(notify);

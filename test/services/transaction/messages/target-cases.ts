@@ -43,7 +43,7 @@ export function targetCases(here: DatabasesHere): void {
     for (const relay of relays) await (clock.advance(1000), relay.idle());
   };
 
-  it('one with another target takes nothing and says so, until the first has ended', async () => {
+  it('a relay with a different target reports a conflict and sends nothing until the first closes', async () => {
     const [onError, undisturbed] = [vi.fn(), vi.fn()];
     const first = start(mail, { target: 'm'.repeat(80), onError: undisturbed });
     await first.idle();
@@ -58,7 +58,7 @@ export function targetCases(here: DatabasesHere): void {
     await expect.poll(() => (second.wake(), billed)).toEqual(keys);
   });
 
-  it('of two that join at the same moment, one leaves', async () => {
+  it('when two relays with different targets join concurrently, one of them withdraws', async () => {
     const onError = vi.fn();
     const first = start(mail, { target: 'mail', onError });
     await first.idle();
@@ -78,7 +78,7 @@ export function targetCases(here: DatabasesHere): void {
     expect([mailed, billed]).toEqual([[], keys]);
   });
 
-  it('one with another target takes over from one that died', async () => {
+  it('a relay with a different target takes over from a dead relay', async () => {
     const row = "'relay 1 to mail', 'relay 1 to mail', 0";
     await here.database.transaction((query) => query(`INSERT INTO ${table}_owners VALUES (${row})`));
     await addAll(outbox);
@@ -94,7 +94,7 @@ export function targetCases(here: DatabasesHere): void {
     ['a deploy with an edited function', bill, {}, {}],
     ['a deploy that adds a target', mail, {}, { target: 'mail' }],
     ['a deploy with a target and an edited function', bill, { target: 'mail' }, { target: 'mail' }],
-  ])('%s: they share the messages', async (_, send, before, after) => {
+  ])('two relays share the messages in the case of %s', async (_, send, before, after) => {
     const log = vi.fn();
     const first = start(mail, { ...before, log });
     await first.idle();

@@ -6,31 +6,34 @@ import { addAll, bill, conflict, forgetSent, keys, mail, mailed } from './target
 
 beforeEach(forgetSent);
 
-describe('relays of one process', () => {
+describe('relays in one process', () => {
   let outbox: Outbox;
   beforeEach(async () => {
     outbox = new Outbox(sqliteDatabase(new Sqlite(':memory:')));
     await outbox.createTable();
   });
 
-  it.each([{}, { target: 'mail' }])('share the messages with another function and %j', async (options) => {
-    const log = vi.fn();
-    await using first = outbox.relay(mail, { log() {} });
-    await using second = new Outbox(outbox.database).relay((message) => mail(message), { ...options, log });
-    expect(log).not.toHaveBeenCalled();
-    await addAll(outbox);
-    await Promise.all([first.idle(), second.idle()]);
-    expect(mailed.toSorted()).toEqual(keys);
-  });
+  it.each([{}, { target: 'mail' }])(
+    'relays with different send functions share the messages (options: %j)',
+    async (options) => {
+      const log = vi.fn();
+      await using first = outbox.relay(mail, { log() {} });
+      await using second = new Outbox(outbox.database).relay((message) => mail(message), { ...options, log });
+      expect(log).not.toHaveBeenCalled();
+      await addAll(outbox);
+      await Promise.all([first.idle(), second.idle()]);
+      expect(mailed.toSorted()).toEqual(keys);
+    },
+  );
 
-  it('are told apart by their targets, where they have some', async () => {
+  it('starting a second relay with a different target throws', async () => {
     await using _ = outbox.relay(mail, { target: 'mail' });
     expect(() => outbox.relay(mail, { target: 'bills' })).toThrow('a relay to "mail", but this relay sends to "bills"');
     expect(() => new Outbox(outbox.database).relay(bill, { target: 'bills' })).toThrow(conflict);
     await outbox.relay(bill, { target: 'mail' }).close();
   });
 
-  it('may differ on two tables, and after one has begun to close or has failed to start', async () => {
+  it('targets may differ between tables, or once the other relay is closing or failed to start', async () => {
     const other = new Outbox(outbox.database, { table: 'other' });
     await other.createTable();
     expect(() => outbox.relay(bill, { target: 'bills', pollMs: -1 })).toThrow('pollMs');
@@ -39,12 +42,12 @@ describe('relays of one process', () => {
     await Promise.all([first.close(), outbox.relay(bill, { target: 'bills', log() {} }).close()]);
   });
 
-  it.each(['', ' a', 'a ', 'größe', 'a'.repeat(81), 7])('refuse the target %j', (target) => {
+  it.each(['', ' a', 'a ', 'größe', 'a'.repeat(81), 7])('rejects the target %j', (target) => {
     expect(() => outbox.relay(mail, { target: target as string })).toThrow('target is');
   });
 });
 
-it('relays without a target are no rivals, also with the checksum of version 0.3', () => {
+it('relays without a target do not conflict, even if named with a version 0.3 checksum', () => {
   const rivals = new TargetGuard({ name: 'outbox' } as never, { name: 'mail', adapter: undefined });
   expect(rivals.objection(['relay 7', 'relay 8 by 1f'], false)).toBeUndefined();
 });

@@ -21,7 +21,7 @@ export function traceCases(here: DatabasesHere): void {
     return sent;
   };
 
-  it('goes from the transaction through the relay to the inbox', async () => {
+  it('propagates the trace from the transaction through the relay to the inbox', async () => {
     const outbox = await open(true);
     const inbox = new Inbox(here.database);
     await inbox.createTable();
@@ -32,7 +32,7 @@ export function traceCases(here: DatabasesHere): void {
     expect(traces.paths('work')).toEqual([`checkout > create ${table} > send ${table} > process stock > work`]);
   });
 
-  it('is passed on by a relay that does not trace', async () => {
+  it('forwards traceparent even if the relay has no tracer', async () => {
     const outbox = await open(true);
     const traces = new Traces();
     await add(outbox);
@@ -41,7 +41,7 @@ export function traceCases(here: DatabasesHere): void {
     expect(await relayed(outbox)).toMatchObject([{ traceparent: `00-${traceId}-${spanId}-01` }]);
   });
 
-  it('begins at the relay without the option traces, whoever opened that', async () => {
+  it('starts a new root trace for each send when `traces` is off', async () => {
     const outbox = await open(false);
     const traces = new Traces();
     await traces.within('checkout', () => add(outbox));
@@ -49,7 +49,7 @@ export function traceCases(here: DatabasesHere): void {
     expect(traces.paths(`send ${table}`)).toEqual([`send ${table}`]);
   });
 
-  it('needs no new table: processes with and without the option send the messages of each other', async () => {
+  it("processes with and without `traces` can share a table and send each other's messages", async () => {
     const before = await open(false);
     await add(before);
     const [after] = await Promise.all([open(true), open(true)]);
@@ -60,7 +60,7 @@ export function traceCases(here: DatabasesHere): void {
     expect(await relayed(before)).toEqual([{ id: expect.any(String), key: 'a', body: 1, attempt: 1 }]);
   });
 
-  it('says which column a table lacks', async () => {
+  it('explains how to add the missing column when `traces` is set on an old table', async () => {
     await open(false);
     await expect(add(new Outbox(here.database, { table, traces: true }))).rejects.toThrow(
       /the option traces needs a column.*call createTable\(\) once/,
