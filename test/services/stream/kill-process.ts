@@ -1,5 +1,6 @@
 /*
- * A replica that appends and consumes until it is killed: `kill-process.ts ID SETUP`. What it does goes to one file for all replicas.
+ * A replica that appends and consumes until it is killed: `kill-process.ts ID SETUP`. All replicas log their actions to
+ * one shared history file.
  */
 import { appendFileSync } from 'node:fs';
 import { pause } from '../../../src/base/waiting/index.js';

@@ -11,7 +11,7 @@ import type { KillSetup } from '../../e2e/process/replicas.js';
 export const LAYOUT = { partitions: 4 };
 export const GROUPS = ['one', 'two'];
 
-/** @param id - `null` for one that only looks */
+/** @param id - the member id, or `null` for a client-only observer */
 export async function openReplica({ engine, folder }: KillSetup, id: string | null): Promise<Streams> {
   const options = { onError: () => {}, timeoutMs: 100_000 };
   if ('members' in engine) {

@@ -8,7 +8,7 @@ import { GROUPS, LAYOUT, openReplica } from './kill-setup.js';
 
 const program = bundledForTests(['test/services/stream/kill-process.ts']);
 
-/** What contradicts the promises, given the lines of the replicas and the records of the stream. */
+/** Lists violated guarantees, given the replicas' history lines and the stream's records. */
 function anomaliesOf(
   lines: readonly string[],
   records: readonly Pick<StreamRecord, 'id' | 'partition' | 'offset'>[],
@@ -31,7 +31,7 @@ function anomaliesOf(
   return [...found, ...skipped.map(({ id }) => `skipped: ${id}`)];
 }
 
-it('finds each kind of anomaly in a history that has it', () => {
+it('the history checker detects each kind of anomaly', () => {
   const record = { id: 'k/3', partition: 0, offset: 5 };
   const lines = ['appended k/0 s:0.1', 'appended k/3 s:0.5', 'started k/3 one', 'finished k/3 one'];
   expect(anomaliesOf(lines, [record, record]).map((text) => text.split(':')[0])).toEqual([
@@ -43,7 +43,7 @@ describe.each(enginesHere('embedded', 'postgres', 'mariadb', 'redis', 'nats'))(
   `after ${FAULTS} kills and freezes on %s`,
   (name) => {
     it(
-      'each acknowledged record is there once, and each group has had each key in order',
+      'stores each acknowledged record once, and delivers each key in order to every group',
       { timeout: FAULTS * 25_000 },
       async () => {
         const { setup, replicas, makeFaults } = await startReplicas(program('kill-process'), name);
@@ -54,7 +54,7 @@ describe.each(enginesHere('embedded', 'postgres', 'mariadb', 'redis', 'nats'))(
         const linesNow = () => readFileSync(setup.history, 'utf8').split('\n').slice(0, -1);
 
         await makeFaults(async () => {
-          await stream.append(Array.from({ length: 12 }, () => ({ data: null }))); // for the partitions of the frozen one too
+          await stream.append(Array.from({ length: 12 }, () => ({ data: null }))); // also reaches the frozen replica's partitions
           await caughtUp();
         });
 

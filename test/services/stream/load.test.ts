@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { range } from '../jobs/world.js';
 import { counted } from './counted.js';
 
-describe('many in one process', () => {
-  it('lets followers share their requests', async () => {
+describe('many readers in one process', () => {
+  it('shares engine requests among 100 following readers', async () => {
     const { world, stream, read, bounds } = counted(2);
     await world.end(stream.status());
     const readers = range(100).map(() => stream.read({ follow: true }));
@@ -14,7 +14,7 @@ describe('many in one process', () => {
     expect(read.mock.calls.length + bounds.mock.calls.length).toBeLessThan(15);
   });
 
-  it('gives no reader an answer from before its call', async () => {
+  it('never serves a reader from a request that started before its call', async () => {
     const { world, stream } = counted(1);
     await world.end(stream.status());
     const early = stream.read().next();
@@ -24,7 +24,7 @@ describe('many in one process', () => {
     await world.end(early);
   });
 
-  it('goes on with a request when one of its callers leaves', async () => {
+  it('keeps a shared request running when one caller aborts', async () => {
     const { world, stream } = counted(1);
     await world.end(stream.append({ data: 1 }));
     const leaving = new AbortController();
@@ -35,7 +35,7 @@ describe('many in one process', () => {
     expect((await world.end(stayed)).value).toMatchObject({ data: 1 });
   });
 
-  it('lets those who wait for a group share their looks', async () => {
+  it('shares status polls among concurrent `waitFor` calls', async () => {
     const { world, stream, get } = counted(1);
     const { position } = await world.end(stream.append({ data: 1 }));
     const waits = [];
@@ -51,15 +51,15 @@ describe('many in one process', () => {
     await world.end(Promise.all(waits));
   });
 
-  it('does not ask for the bounds of all partitions once for each', async () => {
+  it("shares bounds requests among a consumer's partitions", async () => {
     const { world, stream, bounds } = counted(32);
     await world.end(stream.consume('g', () => {}).group.untilCaughtUp());
     expect(bounds.mock.calls.length).toBeLessThan(10);
   });
 });
 
-describe('a backlog', () => {
-  it('has its next page fetched while a reader works on the last', async () => {
+describe('reading a backlog', () => {
+  it('prefetches the next page while the reader processes the current page', async () => {
     const { world, stream, read } = counted(1);
     for (let pages = 0; pages < 3; pages++) await world.end(stream.append(range(1000).map((data) => ({ data }))));
     const batches = stream.readBatches();

@@ -3,7 +3,7 @@ import { never, range } from '../jobs/world.js';
 import { World } from './world.js';
 
 describe('appending', () => {
-  it('refuses more than 100,000 waiting records, until some have left', async () => {
+  it('rejects with `overloaded` while 100,000 records are queued', async () => {
     const world = new World();
     const stream = world.open({ append: never }, { timeoutMs: 10 }).stream('s');
     const batch = range(1000).map(() => ({ id: 'a', data: 0 }));

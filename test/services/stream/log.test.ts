@@ -9,7 +9,7 @@ const numbers = (count: number, keys = 4) => range(count).map((data) => ({ key: 
 const sorted = (list: readonly number[]) => [...list].sort((a, b) => a - b);
 
 describe('appending', () => {
-  it('joins the calls of one turn into one request, in their order', async () => {
+  it('batches appends from the same tick into one request, in call order', async () => {
     const world = new World();
     const append = vi.fn<StreamEngine['append']>((...values) => world.engine.append(values[0], values[1]));
     const streams = world.open({ append });
@@ -18,7 +18,7 @@ describe('appending', () => {
     expect(await world.end(dataIn(streams.stream('s').read()))).toEqual(range(50));
   });
 
-  it('keeps the order when a schema takes longer for an earlier call', async () => {
+  it('keeps call order when schema validation is slower for an earlier call', async () => {
     const world = new World();
     const schema = z.number().refine(async (data) => (await world.sleep(10 - data), data !== 2));
     const streams = world.open();
@@ -28,7 +28,7 @@ describe('appending', () => {
     expect(await world.end(dataIn(streams.stream('s').read()))).toEqual([0, 1, 3]);
   });
 
-  it('repeats a request whose answer was lost, and writes each record once', async () => {
+  it('retries a request whose response was lost, without duplicating records', async () => {
     const world = new World();
     let lost = 2;
     const append: StreamEngine['append'] = async (stream, appends) => {
@@ -41,7 +41,7 @@ describe('appending', () => {
     expect([version, await world.end(dataIn(stream.read()))]).toEqual([3, [0, 1, 2]]);
   });
 
-  it('drops an id that it knows, also without a key on many partitions', async () => {
+  it('deduplicates by id, even for keyless records across many partitions', async () => {
     const world = new World();
     const stream = world.open().stream('s', { partitions: 8 });
     const records = range(20).map((data) => ({ id: `r${data}`, data }));
@@ -49,7 +49,7 @@ describe('appending', () => {
     expect(await world.end(stream.append(records))).toMatchObject({ added: 5 });
   });
 
-  it('says unknown after its time limit, also for calls behind the first', async () => {
+  it('times out with outcome `unknown`, for queued calls as well', async () => {
     const world = new World();
     const stream = world.open({ append: never }, { timeoutMs: 1000 }).stream('s');
     const first = stream.append({ data: 1 }).catch((error: unknown) => error);
@@ -61,7 +61,7 @@ describe('appending', () => {
     expect(world.clock.now()).toBeLessThan(1300);
   });
 
-  it('does not send the record of a caller that has left', async () => {
+  it('does not send a record whose caller has aborted', async () => {
     const world = new World();
     const [stream, leaving] = [world.open().stream('s'), new AbortController()];
     const left = stream.append({ data: 1 }, { signal: leaving.signal });
@@ -71,7 +71,7 @@ describe('appending', () => {
     expect(await world.end(dataIn(stream.read()))).toEqual([2]);
   });
 
-  it('sends what was appended before it closes', async () => {
+  it('flushes pending appends on close, and rejects later appends', async () => {
     const world = new World();
     const streams = world.open();
     void streams.stream('s').append({ data: 1 });
@@ -80,7 +80,7 @@ describe('appending', () => {
     expect(await world.end(dataIn(world.open().stream('s').read()))).toEqual([1]);
   });
 
-  it('divides a large batch into appends that every engine holds', async () => {
+  it("splits a large batch into appends that fit every engine's size limit", async () => {
     const world = new World();
     const append = vi.fn<StreamEngine['append']>((...values) => world.engine.append(values[0], values[1]));
     const records = range(7).map((n) => ({ key: 'k', data: String(n).repeat(300_000) }));
@@ -88,7 +88,7 @@ describe('appending', () => {
     expect(append.mock.calls[0]![1].map(({ records }) => records.length)).toEqual([2, 2, 2, 1]);
   });
 
-  it('says unknown when only a part of a batch was refused', async () => {
+  it('reports outcome `unknown` when only part of a batch was rejected', async () => {
     const world = new World();
     const stream = world.open().stream('s', { versioned: true, partitions: 8 });
     await world.end(stream.erase('k0'));
@@ -97,26 +97,32 @@ describe('appending', () => {
   });
 });
 
-describe('bad input', () => {
+describe('invalid input', () => {
   const good = { key: 'k', data: 1 };
   it.each([
-    ['a record too large', [good, { key: 'k', data: 'é'.repeat(262_144) }], {}, 'too-large', /524290 bytes.*524288/],
-    ['one too large with its key', [{ key: 'k', data: 'x'.repeat(524_280) }], {}, 'too-large', /with its id/],
+    ['an oversized record', [good, { key: 'k', data: 'é'.repeat(262_144) }], {}, 'too-large', /524290 bytes.*524288/],
+    [
+      'a record that is too large once its id and key are counted',
+      [{ key: 'k', data: 'x'.repeat(524_280) }],
+      {},
+      'too-large',
+      /with its id/,
+    ],
     ['1,001 records', numbers(1001), {}, 'too-large', /1001 records/],
     [
-      'a large append with a version',
+      'an oversized append with an expected version',
       Array(2).fill({ key: 'k', data: 'x'.repeat(400_000) }),
       { expected: 0 },
       'too-large',
       /split/,
     ],
-    ['no records', [], {}, 'invalid-option', /at least one/],
-    ['no data', [good, { key: 'k' }], {}, 'invalid-option', /data is undefined/],
-    ['data that JSON loses', [good, { key: 'k', data: new Map() }], {}, 'not-encodable', /Map/],
-    ['no key', [good, { data: 1 }], {}, 'invalid-option', /versioned/],
-    ['a long key', [{ key: 'k'.repeat(256), data: 1 }], {}, 'invalid-option', /255 bytes/],
-    ['a header that is not a text', [{ ...good, headers: { n: 1 } }], {}, 'invalid-option', /headers.n/],
-    ['a header of ours', [{ ...good, headers: { 'quorate-dead': '' } }], {}, 'invalid-option', /quorate-/],
+    ['an empty batch', [], {}, 'invalid-option', /at least one/],
+    ['a record without data', [good, { key: 'k' }], {}, 'invalid-option', /data is undefined/],
+    ['data that JSON cannot represent', [good, { key: 'k', data: new Map() }], {}, 'not-encodable', /Map/],
+    ['a versioned record without a key', [good, { data: 1 }], {}, 'invalid-option', /versioned/],
+    ['a key over 255 bytes', [{ key: 'k'.repeat(256), data: 1 }], {}, 'invalid-option', /255 bytes/],
+    ['a header that is not a string', [{ ...good, headers: { n: 1 } }], {}, 'invalid-option', /headers.n/],
+    ['a reserved header name', [{ ...good, headers: { 'quorate-dead': '' } }], {}, 'invalid-option', /quorate-/],
     [
       '33 headers',
       [{ ...good, headers: Object.fromEntries(range(33).map((n) => [n, ''])) }],
@@ -124,11 +130,17 @@ describe('bad input', () => {
       'too-large',
       /33 headers/,
     ],
-    ['two keys with a version', [good, { key: 'x', data: 1 }], { expected: 0 }, 'invalid-option', /the same/],
-    ['a wrong version', [good], { expected: 3 }, 'conflict', /has version 0, and 3 was expected/],
-    ['a transaction', [good], { query: () => [] }, 'not-supported', /Outbox/],
-    ['a transaction that is undefined', [good], { query: undefined }, 'invalid-option', /query/],
-  ])('is named, and nothing is written: %s', async (_, records, options, code, message) => {
+    [
+      'two keys with one expected version',
+      [good, { key: 'x', data: 1 }],
+      { expected: 0 },
+      'invalid-option',
+      /the same/,
+    ],
+    ['a wrong expected version', [good], { expected: 3 }, 'conflict', /has version 0, and 3 was expected/],
+    ['`query` on an engine without transactions', [good], { query: () => [] }, 'not-supported', /Outbox/],
+    ['an explicitly undefined `query`', [good], { query: undefined }, 'invalid-option', /query/],
+  ])('rejects %s, and writes nothing', async (_, records, options, code, message) => {
     const world = new World();
     const stream = world.open().stream('s', { versioned: true, partitions: 2 });
     await expect(world.end(stream.append(records as never, options as never))).rejects.toMatchObject({
@@ -138,22 +150,25 @@ describe('bad input', () => {
     expect(await world.end(dataIn(stream.read()))).toEqual([]);
   });
 
-  it.each([{ partitions: 3 }, { versioned: true }])('is a changed layout, such as %o', async (options) => {
-    const world = new World();
-    await world.end(world.open().stream('s', { partitions: 2 }).status());
-    await expect(world.end(world.open().stream('s', options).append(good))).rejects.toMatchObject({
-      code: 'layout-differs',
-    });
-    expect(await world.end(world.open().stream('s').status())).toMatchObject({ partitions: 2, versioned: false });
-  });
+  it.each([{ partitions: 3 }, { versioned: true }])(
+    'rejects reopening a stream with a different layout: %o',
+    async (options) => {
+      const world = new World();
+      await world.end(world.open().stream('s', { partitions: 2 }).status());
+      await expect(world.end(world.open().stream('s', options).append(good))).rejects.toMatchObject({
+        code: 'layout-differs',
+      });
+      expect(await world.end(world.open().stream('s').status())).toMatchObject({ partitions: 2, versioned: false });
+    },
+  );
 
-  it('is a stream whose keys a later version divides otherwise', async () => {
+  it('rejects a stream that was created with an unknown partition hash', async () => {
     const world = new World();
     await world.engine.open({ name: 's', id: 'a', partitions: 2, hash: 'other', versioned: false });
     await expect(world.end(world.open().stream('s').append(good))).rejects.toMatchObject({ code: 'unknown-format' });
   });
 
-  it('is a call for versions on a plain stream, or a trim of a versioned one', async () => {
+  it('rejects versioned operations on a plain stream, and `trim` on a versioned stream', async () => {
     const world = new World();
     const [plain, events] = [world.open().stream('p'), world.open().stream('e', { versioned: true })];
     const calls = [
@@ -167,7 +182,7 @@ describe('bad input', () => {
     );
   });
 
-  it('is an option that the engine or the stream cannot keep', () => {
+  it('throws on options that are invalid or that the engine does not support', () => {
     const { engine } = new World();
     const streams = new World().open({ caps: { ...engine.caps, versions: false, administers: false } });
     expect(() => streams.stream('s', { versioned: true })).toThrow('cannot keep versions');
@@ -180,14 +195,14 @@ describe('bad input', () => {
 });
 
 describe('reading', () => {
-  it('keeps the partition of a key in all versions', async () => {
+  it('maps a key to the same partition in every release', async () => {
     const world = new World();
     const stream = world.open().stream('s', { partitions: 256 });
     await world.end(stream.append([{ key: 'hello', data: 0 }]));
     expect(await world.end(toArray(stream.read()))).toMatchObject([{ partition: 0x248bfa47 % 256 }]);
   });
 
-  it('goes on after any record, in all partitions', async () => {
+  it("resumes all partitions from any record's position", async () => {
     const world = new World();
     const stream = world.open().stream<number>('s', { partitions: 3 });
     await world.end(stream.append(numbers(12, 12)));
@@ -198,7 +213,7 @@ describe('reading', () => {
     }
   });
 
-  it('begins at a time, or at the end', async () => {
+  it('starts reading at a `Date` or at the end', async () => {
     const world = new World();
     const stream = world.open().stream('s');
     await world.end(stream.append({ data: 'early' }));
@@ -209,7 +224,7 @@ describe('reading', () => {
     expect(await world.end(dataIn(stream.read({ from: 'end' })))).toEqual([]);
   });
 
-  it('ends with the records that were there at its start', async () => {
+  it('stops at the records that existed when the read started', async () => {
     const world = new World();
     const stream = world.open().stream<number>('s');
     await world.end(Promise.all([stream.append(numbers(1000)), stream.append(numbers(500))]));
@@ -222,7 +237,7 @@ describe('reading', () => {
     expect(count).toBe(1500);
   });
 
-  it('refuses the position of another stream, of a deleted one, and one beyond the end', async () => {
+  it('rejects a position from another stream, from a deleted stream, or beyond the end', async () => {
     const world = new World();
     const [one, two] = [world.open().stream('one'), world.open().stream('two')];
     const { position } = await world.end(one.append(numbers(2)));
@@ -243,7 +258,7 @@ describe('reading', () => {
     expect(await world.end(toArray(stream.read({ from: position, partition: 1 })))).toEqual([]);
   });
 
-  it('gives the records before a wrong one, and names that', async () => {
+  it('yields records up to the first that fails the schema, then throws with its position', async () => {
     const world = new World();
     await world.end(
       world
@@ -268,7 +283,7 @@ describe('reading', () => {
   });
 });
 
-describe('following', () => {
+describe('reading with `follow: true`', () => {
   async function follow(world: World, changes: Partial<StreamEngine> = {}) {
     const seen: unknown[] = [];
     const streams = world.open(changes);
@@ -280,7 +295,7 @@ describe('following', () => {
     return { seen, ended, streams };
   }
 
-  it('misses no record that comes while it finds the end', async () => {
+  it('misses no record that is appended just as the reader reaches the end', async () => {
     const world = new World();
     const writer = world.open().stream('s');
     let appends = 0;
@@ -294,7 +309,7 @@ describe('following', () => {
     expect(seen).toEqual(range(5));
   });
 
-  it('asks an engine that cannot wake it once for all partitions', async () => {
+  it('polls once for all partitions if the engine has no notifications', async () => {
     const world = new World();
     await world.end(world.open().stream('s', { partitions: 8 }).status());
     const read = vi.fn<StreamEngine['read']>((stream, partition, from) => world.engine.read(stream, partition, from));
@@ -304,7 +319,7 @@ describe('following', () => {
     expect([seen, read.mock.calls.length]).toEqual([[1], 9]);
   });
 
-  it('goes on after a long outage, and reports it', async () => {
+  it('reports a long outage and continues after it', async () => {
     const world = new World();
     const read: StreamEngine['read'] = (stream, partition, from) =>
       world.clock.now() < 60_000 ? Promise.reject(away()) : world.engine.read(stream, partition, from);
@@ -314,7 +329,7 @@ describe('following', () => {
     expect([seen, world.reports]).toMatchObject([[1], [{ code: 'unavailable' }]]);
   });
 
-  it('ends with an error when the stream is deleted, or its process closes', async () => {
+  it('throws when the stream is deleted or `Streams` is closed', async () => {
     const world = new World();
     const [closing, deleted] = [await follow(world), await follow(world)];
     await world.end(closing.streams.close());
@@ -325,7 +340,7 @@ describe('following', () => {
     ]);
   });
 
-  it('stops watching when its reader leaves', async () => {
+  it('stops watching the engine when the reader calls `return`', async () => {
     const [world, unwatch] = [new World(), vi.fn()];
     const reader = world
       .open({ watch: () => unwatch })
@@ -339,7 +354,7 @@ describe('following', () => {
 });
 
 describe('retention', () => {
-  it('drops the oldest records by bytes, and a reader behind gets an error', async () => {
+  it('drops the oldest records beyond `maxBytes`, and fails a lagging reader with `trimmed`', async () => {
     const world = new World();
     const stream = world.open().stream('s', { maxBytes: 1000 });
     const { position } = await world.end(stream.append({ data: 0 }));
@@ -349,7 +364,7 @@ describe('retention', () => {
     expect((await world.end(stream.status())).bounds[0]!.bytes).toBeLessThan(1100);
   });
 
-  it('drops old records of a stream that gets no more', async () => {
+  it('drops records older than `maxAgeMs` from an idle stream', async () => {
     const world = new World();
     const stream = world.open().stream('s', { maxAgeMs: 60_000 });
     await world.end(stream.append({ data: 0 }));
@@ -359,7 +374,7 @@ describe('retention', () => {
     expect(await world.end(dataIn(stream.read()))).toEqual([]);
   });
 
-  it('trims by hand', async () => {
+  it('`trim` drops the records before a position', async () => {
     const world = new World();
     const stream = world.open().stream('s');
     const { position } = await world.end(stream.append(numbers(2)));
@@ -368,7 +383,7 @@ describe('retention', () => {
     expect(await world.end(dataIn(stream.read()))).toEqual([2]);
   });
 
-  it('tells a writer once that its stream was deleted', async () => {
+  it('fails one append after the stream is deleted, then recreates the stream', async () => {
     const world = new World();
     const stream = world.open().stream('s');
     await world.end(stream.append({ data: 0 }));
@@ -388,20 +403,20 @@ describe('a stream with three records', () => {
     return { world, engine: world.engine, streams, stream, info: await stream.status() };
   }
 
-  it('leaves out the part of a page that came after the start of the read', async () => {
+  it('omits records of a page that were appended after the read started', async () => {
     const { world, engine, stream } = await filled();
     vi.spyOn(engine, 'bounds').mockResolvedValue([{ start: 0, end: 2, bytes: 0 }]);
     expect(await world.end(dataIn(stream.read()))).toEqual([0, 1]);
   });
 
-  it('refuses a position in a partition that it does not have', async () => {
+  it('rejects a position in a partition that does not exist', async () => {
     const { world, stream, info } = await filled();
     await expect(world.end(toArray(stream.read({ from: `${info.id}:0.0,1.0` })))).rejects.toMatchObject({
       code: 'foreign-position',
     });
   });
 
-  it('loses a limit that is set to Infinity, and keeps the other', async () => {
+  it('removes a retention limit set to `Infinity`, and keeps the other limit', async () => {
     const { streams } = await filled();
     expect(await streams.stream('s', { maxAgeMs: Infinity }).status()).toMatchObject({
       maxBytes: 9000,
@@ -409,24 +424,24 @@ describe('a stream with three records', () => {
     });
   });
 
-  it('drops an id that comes twice in one call', async () => {
+  it('deduplicates an id that appears twice in one call', async () => {
     const { world, stream } = await filled();
     expect(await world.end(stream.append(['a', 'b', 'a'].map((id) => ({ id, data: id }))))).toMatchObject({ added: 2 });
   });
 
-  it('is trimmed neither backwards nor beyond its end', async () => {
+  it('never trims backwards or beyond the end', async () => {
     const { engine, info } = await filled();
     for (const before of [9, 1]) await engine.trim(info, 0, before);
     expect(await engine.bounds(info)).toEqual([{ start: 3, end: 3, bytes: 0 }]);
   });
 
-  it('outlasts a late delete of an earlier stream with its name', async () => {
+  it('survives a late delete of an earlier stream with the same name', async () => {
     const { engine, info } = await filled();
     await engine.delete({ ...info, id: 'earlier' });
     expect(await engine.list()).toHaveLength(1);
   });
 
-  it('deletes no group while one has a consumer, and all afterwards', async () => {
+  it('`delete` keeps all groups while any has a consumer, and removes them afterwards', async () => {
     const { world, engine, stream, info } = await filled();
     for (const name of 'ab') await stream.group(name).pause();
     const consumer = stream.consume('c', () => {});
@@ -447,7 +462,7 @@ it.each<[keyof StreamEngine, (stream: Stream, signal: AbortSignal) => Promise<un
   ['trim', (stream, signal) => stream.trim('end', { signal })],
   ['erase', (stream, signal) => stream.erase('k', { signal })],
   ['delete', (stream, signal) => stream.delete({ signal })],
-])('an abort reaches %s of the engine', async (name, call) => {
+])("forwards an abort to the engine's %s call", async (name, call) => {
   const world = new World();
   const request = vi.fn<(...values: unknown[]) => Promise<never>>(never);
   const caller = new AbortController();

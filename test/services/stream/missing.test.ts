@@ -5,14 +5,14 @@ import { dataIn, World } from './world.js';
 
 describe('a stream that does not exist', () => {
   it.each<[string, (stream: Stream) => Promise<unknown>, unknown]>([
-    ['the status of a group', async (stream) => (await stream.group('g').status()).lag, 0],
-    ['a wait for a group', (stream) => stream.group('g').untilCaughtUp({ timeoutMs: 50 }), 'timeout'],
+    ["reading a group's status", async (stream) => (await stream.group('g').status()).lag, 0],
+    ['waiting for a group', (stream) => stream.group('g').untilCaughtUp({ timeoutMs: 50 }), 'timeout'],
     ['deleting a group', (stream) => stream.group('g').delete(), undefined],
     ['groups', (stream) => stream.groups(), []],
     ['read', (stream) => toArray(stream.read()), []],
-    ['read from the end', (stream) => toArray(stream.read({ from: 'end' })), []],
-    ['read from a time', (stream) => toArray(stream.read({ from: new Date(0) })), []],
-    ['read from a position', (stream) => toArray(stream.read({ from: 'old:0.3' })), 'foreign-position'],
+    ['reading from the end', (stream) => toArray(stream.read({ from: 'end' })), []],
+    ['reading from a time', (stream) => toArray(stream.read({ from: new Date(0) })), []],
+    ['reading from a position', (stream) => toArray(stream.read({ from: 'old:0.3' })), 'foreign-position'],
     ['readKey', (stream) => toArray(stream.readKey('k')), 'not-supported'],
     ['a refused append', (stream) => stream.append({ key: 'k', data: 1 }, { expected: 0 }), 'not-supported'],
     ['erase', (stream) => stream.erase('k'), 'not-supported'],
@@ -26,7 +26,7 @@ describe('a stream that does not exist', () => {
     expect(open).not.toHaveBeenCalled();
   });
 
-  it('is created by one request for calls that come together', async () => {
+  it('is created with a single request when several calls are concurrent', async () => {
     const world = new World();
     const open = vi.spyOn(world.engine, 'open');
     const stream = world.open().stream('s', { partitions: 3 });
@@ -34,15 +34,15 @@ describe('a stream that does not exist', () => {
     expect(open).toHaveBeenCalledOnce();
   });
 
-  it('is created by any call of a handle that defines it', async () => {
+  it('is created by any call on a handle that specifies a layout', async () => {
     const streams = new World().open();
     await streams.stream('s', { partitions: 3 }).groups();
     expect(await streams.streams()).toMatchObject([{ partitions: 3 }]);
   });
 });
 
-describe('a start at a time', () => {
-  /** Has records from 0, 10, 20 and 30 ms, of which the first two are trimmed. */
+describe('starting at a timestamp in a trimmed stream', () => {
+  /** Creates records at 0, 10, 20 and 30 ms, and trims the ones earlier than `before`. */
   async function trimmed(changes: Partial<StreamEngine> = {}, before = 15) {
     const world = new World();
     const stream = world.open(changes).stream('s');
@@ -59,7 +59,7 @@ describe('a start at a time', () => {
   it.each([
     [10, 1],
     [11, 0],
-  ])('of %i ms gives %i reports', async (ms, count) => {
+  ])('reading from %i ms reports %i error(s) if the record at 10 ms was trimmed', async (ms, count) => {
     const { world, stream, at } = await trimmed();
     expect(await dataIn(stream.read({ from: at(ms) }))).toEqual([20, 30]);
     expect(world.reports).toHaveLength(count);
@@ -69,13 +69,16 @@ describe('a start at a time', () => {
     [11, 15, 1],
     [21, 15, 0],
     [-5, 0, 0],
-  ])('of %i ms after a trim at %i ms that kept no time gives %i reports', async (ms, before, count) => {
-    const { world, stream, at } = await trimmed({ trimmedTime: async () => null }, before);
-    await toArray(stream.read({ from: at(ms) }));
-    expect(world.reports).toHaveLength(count);
-  });
+  ])(
+    'without a stored trim time, reading from %i ms after a trim at %i ms reports %i error(s)',
+    async (ms, before, count) => {
+      const { world, stream, at } = await trimmed({ trimmedTime: async () => null }, before);
+      await toArray(stream.read({ from: at(ms) }));
+      expect(world.reports).toHaveLength(count);
+    },
+  );
 
-  it('that was trimmed is reported for a seek and for a new group', async () => {
+  it('reports `trimmed` when a seek or a new group starts at a trimmed time', async () => {
     const { world, stream, at } = await trimmed();
     await world.end(stream.group('a').seek(at(5)));
     await world.end(stream.consume('b', () => {}, { from: at(5) }).group.untilCaughtUp());
@@ -88,16 +91,19 @@ it.each([
   [{ fillsOffsets: true, versioned: false, key: 'none' }, 0],
   [{ fillsOffsets: true, versioned: true, key: 'b' }, 0],
   [{ fillsOffsets: false, versioned: false, key: 'b' }, 0],
-])('a deletion on the server with %j gives %i reports', async ({ fillsOffsets, versioned, key }, count) => {
-  const world = new World();
-  const stream = world.open({ caps: { ...world.engine.caps, fillsOffsets } }).stream('s', { versioned });
-  await stream.append(['a', 'b', 'c'].map((key) => ({ key, data: 1 })));
-  await world.engine.erase(await stream.status(), 0, key);
-  await toArray(stream.read());
-  expect(world.reports).toHaveLength(count);
-});
+])(
+  'reading after a server-side deletion with %j reports %i error(s)',
+  async ({ fillsOffsets, versioned, key }, count) => {
+    const world = new World();
+    const stream = world.open({ caps: { ...world.engine.caps, fillsOffsets } }).stream('s', { versioned });
+    await stream.append(['a', 'b', 'c'].map((key) => ({ key, data: 1 })));
+    await world.engine.erase(await stream.status(), 0, key);
+    await toArray(stream.read());
+    expect(world.reports).toHaveLength(count);
+  },
+);
 
-describe('a limit that another process has set', () => {
+describe('a retention limit set by another process', () => {
   async function limited() {
     const world = new World();
     const stream = world.open().stream('s');
@@ -108,7 +114,7 @@ describe('a limit that another process has set', () => {
     return { world, stream, add };
   }
 
-  it('holds within a minute', async () => {
+  it('takes effect within a minute', async () => {
     const { world, stream } = await limited();
     await world.clock.run(60_000);
     expect(await stream.status()).toMatchObject({ maxBytes: 500, bounds: [{ start: 2 }] });
@@ -117,14 +123,14 @@ describe('a limit that another process has set', () => {
   it.each([
     [300_000, 0],
     [400_000, 5],
-  ])('is looked for after a mebibyte: three records of %i bytes move the start to %i', async (length, start) => {
+  ])('is reloaded after 1 MiB of appends: three %i-byte records move the start to %i', async (length, start) => {
     const { world, stream, add } = await limited();
     await add(length);
     await world.clock.run(10);
     expect((await stream.status()).bounds).toMatchObject([{ start }]);
   });
 
-  it('is not looked for once the stream is deleted', async () => {
+  it('is no longer polled once the stream is deleted', async () => {
     const { world, stream } = await limited();
     await world.engine.delete(await stream.status());
     const find = vi.spyOn(world.engine, 'find');

@@ -28,7 +28,7 @@ async function relayed(options = {}): Promise<StreamRecord[]> {
   return records;
 }
 
-it('a message becomes a record with its id, key, body and trace', async () => {
+it('relays an outbox message as a record with its id, key, body and trace', async () => {
   const traceparent = `00-${'a'.repeat(32)}-${'b'.repeat(16)}-01`;
   await add({ id: 'traced', key: 'a', body: { total: 20 } });
   await outbox.database.transaction((query) => query('UPDATE quorate_outbox SET traceparent = $1', [traceparent]));
@@ -39,7 +39,7 @@ it('a message becomes a record with its id, key, body and trace', async () => {
   ]);
 });
 
-it('a message that is sent again is dropped', async () => {
+it('deduplicates an outbox message that is relayed twice', async () => {
   const message = { id: 'once', key: 'a', body: 1 };
   await add(message);
   await relayed();
@@ -47,7 +47,7 @@ it('a message that is sent again is dropped', async () => {
   expect((await relayed()).map(({ data }) => data)).toEqual([1, 2]);
 });
 
-it('each key keeps its order, and many keys share a request', async () => {
+it('keeps per-key order while batching many keys into one request', async () => {
   const append = vi.spyOn(streams.engine, 'append');
   await add(...Array.from({ length: 300 }, (_, n) => ({ key: `${n % 100}`, body: n })));
   const records = await relayed();
@@ -56,13 +56,13 @@ it('each key keeps its order, and many keys share a request', async () => {
   expect(append.mock.calls.length).toBeLessThan(10);
 });
 
-it('a message that is too large for a record fails, and holds back only its key', async () => {
+it('an oversized outbox message fails and blocks only its own key', async () => {
   await add({ key: 'a', body: 'a'.repeat(600_000) }, { key: 'a', body: 1 }, { key: 'b', body: 2 });
   expect(await relayed({ onError() {} })).toMatchObject([{ data: 2 }]);
   expect(await outbox.failing()).toMatchObject([{ key: 'a', reason: expect.stringContaining('bytes') }]);
 });
 
-it('relays to one stream work together, and one to another stream is refused, also if only the ends of long names differ', async () => {
+it('allows several relays to one stream, but rejects a relay to a different stream', async () => {
   const [one, other] = ['a', 'b'].map((end) => streams.stream(`${'s'.repeat(64)}.${'g'.repeat(40)}${end}.dead`));
   await using _ = outbox.relay(toStream(one!));
   await outbox.relay(toStream(one!)).close();
@@ -76,6 +76,6 @@ it('a relay to a stream with the same name on another engine is refused', async 
   expect(() => outbox.relay(toStream(other))).toThrow(expect.objectContaining({ code: 'relay-conflict' }));
 });
 
-it('refuses what is not a stream', () => {
+it('`toStream` throws if its argument is not a stream', () => {
   expect(() => toStream(streams as never)).toThrow('what streams.stream(name) returns');
 });

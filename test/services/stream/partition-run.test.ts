@@ -30,7 +30,7 @@ function open(until = Infinity) {
   return { clock, log, commit, release, run, work };
 }
 
-it('gives back the memory of each finished page, and of the rest when it ends', async () => {
+it("releases each page's memory when the page is finished, and the rest when the run ends", async () => {
   const { release, run, work } = open();
   await work(async () => {
     for (const from of [0, 3, 6, 9]) await run.read(from);
@@ -40,11 +40,11 @@ it('gives back the memory of each finished page, and of the rest when it ends', 
   expect(release).toHaveBeenCalledTimes(4);
 });
 
-it('cuts a page at its limit', async () => {
+it('truncates a page at the `until` offset', async () => {
   expect(await open(5).run.read(3)).toEqual({ records: [{ offset: 3 }, { offset: 4 }], next: 5, end: 5 });
 });
 
-it('commits what was finished during a commit, also if the work then fails', async () => {
+it('commits progress made during an earlier commit, even if processing then fails', async () => {
   const { clock, commit, run, work } = open();
   const working = work(async () => {
     run.advance(1);
@@ -66,21 +66,21 @@ it('stops handlers and reads when a commit fails', async () => {
 it.each([
   [3, 3],
   [8, 5],
-])('with records intact until 5, goes back from %i to %i', async (from, to) => {
+])('rewinds from offset %i to %i when records are intact up to 5', async (from, to) => {
   const { run } = open();
   run.advance(from);
   await run.rewind();
   expect(run.offset).toBe(to);
 });
 
-it('knows the record before a position, also of a finished page', async () => {
+it('`lastBefore` returns the preceding record, even from a finished page', async () => {
   const { run } = open();
   for (const from of [0, 3, 6]) await run.read(from);
   run.advance(3);
   expect([2, 3, 4, 8].map((offset) => run.lastBefore(offset)?.offset)).toEqual([undefined, 2, 3, 7]);
 });
 
-it('takes a record for lost if it has moved or is out of range, but not in an outage', async () => {
+it('`serverHas` is false for a moved or out-of-range record, and rejects during an outage', async () => {
   const { log, run } = open();
   const has = () => run.serverHas({ offset: 3, id: 'a' });
   log.read

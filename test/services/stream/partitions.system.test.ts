@@ -45,7 +45,7 @@ describe.each<[string, (world: World) => Partial<ConsumeInOptions>]>([
   ['a group', () => ({})],
   ['a group with a database', ({ clock }) => ({ database: sqliteDatabase(new Sqlite(':memory:'), { clock }) })],
 ])('%s on three partitions', (_, optionsIn) => {
-  it('keeps the dead letters of equal offsets, and new ones after each seek', async () => {
+  it('keeps separate dead letters for equal offsets in different partitions, and after each seek', async () => {
     const { world, stream, group, letters, caughtUp } = await setUp();
     stream.consume('g', refuse, optionsIn(world));
     for (const times of [1, 2, 3]) {
@@ -55,7 +55,7 @@ describe.each<[string, (world: World) => Partial<ConsumeInOptions>]>([
     }
   });
 
-  it('gives each replay the records as they were at first', async () => {
+  it('passes the original records to the handler on every dead-letter replay', async () => {
     const { world, stream, caughtUp } = await setUp({ versioned: true });
     const seen: StreamRecord[] = [];
     const take = () => seen.splice(0).sort((a, b) => a.id.localeCompare(b.id));
@@ -69,7 +69,7 @@ describe.each<[string, (world: World) => Partial<ConsumeInOptions>]>([
     }
   });
 
-  it('counts the attempts of each record by themselves, and waits as long as an error asks', async () => {
+  it("counts attempts per record, and honours an error's `retryAfterMs`", async () => {
     const { world, stream, caughtUp } = await setUp();
     const busy = Object.assign(new Error('busy'), { retryAfterMs: 700 });
     const seen: string[] = [];
@@ -100,7 +100,7 @@ describe.each<[string, (world: World) => Partial<ConsumeInOptions>]>([
     expect(await world.end(stream.group('gg').status())).toMatchObject({ lag: 0, dead: ALL.length });
   });
 
-  it('begins each partition at a time', async () => {
+  it('starts every partition at the `from` timestamp', async () => {
     const { world, stream, append, caughtUp } = await setUp();
     await world.run(10);
     const from = new Date(world.clock.wall());
@@ -111,7 +111,7 @@ describe.each<[string, (world: World) => Partial<ConsumeInOptions>]>([
     expect(seen.sort()).toEqual(['a2', 'b3', 'c4']);
   });
 
-  it('skips only what was trimmed in each partition', async () => {
+  it('skips only the trimmed records of each partition', async () => {
     const { world, stream, group, append, caughtUp } = await setUp();
     await append('a2', 'a3', 'a4');
     await world.end(group.seek('start').then(() => stream.trim('end')));
@@ -122,7 +122,7 @@ describe.each<[string, (world: World) => Partial<ConsumeInOptions>]>([
     expect(seen.sort()).toEqual(['a5', 'b3', 'c4']);
   });
 
-  it('keeps a seek through seeks of other partitions and a pause, and follows it once', async () => {
+  it('applies a pending seek once, despite a pause and seeks on other partitions', async () => {
     const { world, stream, group, append, caughtUp } = await setUp();
     const options = optionsIn(world);
     await world.end(group.seek((await append('b3')).position));
@@ -142,21 +142,21 @@ describe.each<[string, (world: World) => Partial<ConsumeInOptions>]>([
 });
 
 describe('a stream with three partitions', () => {
-  it('is not caught up while one record of one partition is open', async () => {
+  it('a group is not caught up while any partition has an unfinished record', async () => {
     const { world, stream, group } = await setUp();
     stream.consume('g', ({ id }, { signal }) => id === 'b2' && world.sleep(Infinity, signal));
     await expect(world.end(group.untilCaughtUp({ timeoutMs: 1000 }), 100)).rejects.toMatchObject({ code: 'timeout' });
     expect((await world.end(group.status())).partitions.map(({ lag }) => lag)).toEqual([0, 1, 0]);
   });
 
-  it('opens a projection only when the slowest partition is in it', async () => {
+  it('opens a projection only after it has read every partition', async () => {
     const { world, changes, stream } = await setUp();
     changes.read = (info, partition, from) => world.sleep(100).then(() => world.engine.read(info, partition, from));
     const opening = openMemoryProjection(stream, { initial: () => 0, evolve: (count) => count + 1 });
     expect(await world.end(opening.then(({ state }) => state))).toBe(ALL.length);
   });
 
-  it('answers an append with the end of each partition, and the version of its last record', async () => {
+  it('`append` returns the end of each partition and the version of the last record', async () => {
     const { append, read } = await setUp({ versioned: true });
     const { position, ...rest } = await append('c4', 'a2', 'b3', 'a0', 'c5');
     expect(rest).toEqual({ added: 4, version: 6 });
@@ -164,7 +164,7 @@ describe('a stream with three partitions', () => {
     expect(await read(position)).toEqual(['a3', 'b4', 'c6']);
   });
 
-  it('gives each caller of a shared request its own answer', async () => {
+  it("returns each caller's own result from a batched append request", async () => {
     const { world, stream } = await setUp({ versioned: true });
     const calls = ['abc', 'a', 'cb'].map((keys) => stream.append([...keys].map((key) => ({ key, data: '' }))));
     expect((await world.end(Promise.all(calls))).map(({ added, version }) => [added, version])).toEqual([
@@ -174,7 +174,7 @@ describe('a stream with three partitions', () => {
     ]);
   });
 
-  it('trims only the partitions of a position', async () => {
+  it('trims only the partitions that the position covers', async () => {
     const { world, stream, append, read } = await setUp();
     const { position } = await append('b3', 'c4');
     await append('b4', 'c5');

@@ -32,15 +32,18 @@ it.each([
   [{ offset: 9 }, 9, null],
   [{ offset: 9, isCopy: true }, 8, 'begun'],
   [{ seek: { id: 's', offset: 2 } }, 2, null],
-])('an unfinished dead letter at 8 and the assignment %j give %i and %s', async (assignment, offset, death) => {
-  const table = open();
-  await table.claim(CLAIM, NEW, first);
-  await table.database.transaction((query) => table.write(query, CLAIM, { offset: 8, death: 'begun' }, 7));
-  expect(await table.claim({ ...CLAIM, owner: 'b' }, { ...NEW, ...assignment }, first)).toMatchObject({
-    offset,
-    death,
-  });
-});
+])(
+  'claiming an unfinished dead letter at 8 with assignment %j gives offset %i, marker %s',
+  async (assignment, offset, death) => {
+    const table = open();
+    await table.claim(CLAIM, NEW, first);
+    await table.database.transaction((query) => table.write(query, CLAIM, { offset: 8, death: 'begun' }, 7));
+    expect(await table.claim({ ...CLAIM, owner: 'b' }, { ...NEW, ...assignment }, first)).toMatchObject({
+      offset,
+      death,
+    });
+  },
+);
 
 it.each([
   [
@@ -51,7 +54,7 @@ it.each([
     ],
   ],
   ['postgres', [/AND substr\(owner, 1, 64\) = \$2 RETURNING set_config\('idle_in_transaction_session_timeout'/]],
-])('a write on %s checks its owner', async (dialect, statements) => {
+])('a position write on %s checks that the row still has the same owner', async (dialect, statements) => {
   const query = vi.fn(async (text: string) => (/SELECT|RETURNING/.test(text) ? [{ held: 1 }] : []));
   const write = () =>
     new PositionTable({ dialect } as never, 'positions').write(query as never, CLAIM, { offset: 8, death: null }, 7);
@@ -63,7 +66,7 @@ it.each([
   await expect(write()).rejects.toMatchObject({ code: 'not-held' });
 });
 
-it('creates its table again after a claim has missed it', async () => {
+it('recreates the position table after a claim finds it missing', async () => {
   const table = open();
   await table.claim(CLAIM, NEW, first);
   await table.database.transaction((query) => query('DROP TABLE positions'));

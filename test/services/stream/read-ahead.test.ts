@@ -32,20 +32,20 @@ it.each([
   [{}, 0, [0]],
   [{ reusesOffsets: true }, 1000, [0, 999, 1998]],
   [{ fetchesAhead: true }, 1000, [0]],
-])('with %j and pages of %i records, the first read asks for %j', async (caps, size, offsets) => {
+])('with caps %j and %i-record pages, the first read requests offsets %j', async (caps, size, offsets) => {
   const { read, asked } = open(caps, size);
   await read(0);
   expect(asked()).toEqual(offsets);
 });
 
-it('asks for each page once', async () => {
+it('requests each page only once', async () => {
   const { log, read, asked } = open();
   const offsets = [0, 1000, 2000, 3000, 4000];
   for (const from of offsets) expect((await read(from)).next).toBe(from + 1000);
   expect([asked(), log.pagesAhead]).toEqual([offsets, 0]);
 });
 
-it('drops its pages when the reader goes on elsewhere', async () => {
+it('drops prefetched pages when the reader jumps to another offset', async () => {
   const { log, read } = open();
   await read(0);
   expect([(await read(3500)).next, log.pagesAhead]).toEqual([4500, 0]);
@@ -54,14 +54,14 @@ it('drops its pages when the reader goes on elsewhere', async () => {
 it.each([
   ['failed', () => Promise.reject(away())],
   ['reached the end', async () => ({ records: [], next: 5000, end: 5000 })],
-])('asks again for an early page that %s', async (_, answer) => {
+])('refetches a prefetched page that %s', async (_, answer) => {
   const { read, request, pageAt } = open();
   request.mockImplementationOnce(pageAt).mockImplementationOnce(answer);
   await read(0);
   expect((await read(1000)).next).toBe(2000);
 });
 
-it('holds at most 16 pages, and none once it is closed', async () => {
+it('prefetches at most 16 pages, and none after it is closed', async () => {
   const { log, ahead, read, asked } = open({}, 3);
   for (const partition of range(20)) await read(0, partition);
   expect(asked()).toHaveLength(36);

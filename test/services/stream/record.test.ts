@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { checkHeaders, toNewRecord, toRecord } from '../../../src/services/stream/record.js';
 import { recordOf } from './samples.js';
 
-it('takes a key of null for none', () => {
+it('treats a `null` key as no key', () => {
   expect(toNewRecord({ key: null, data: 1 }, () => 'id').key).toBeNull();
 });
 
@@ -10,13 +10,13 @@ it.each(['a\0b', '\ud800'])('refuses the header value %j', (value) => {
   expect(() => checkHeaders({ h: value })).toThrow('headers.h');
 });
 
-it('takes headers of up to 8 KiB with their overhead', () => {
+it('accepts headers up to 8 KiB, including overhead', () => {
   const h = 'x'.repeat(8192 - 41);
   expect(checkHeaders({ h })).toEqual({ h });
   expect(() => checkHeaders({ h: `${h}x` })).toThrow('8193 bytes');
 });
 
-it('names the position after data that is not JSON', () => {
+it('names the position to resume from when a record is not valid JSON', () => {
   const stored = { ...recordOf('1'), data: '{', offset: 6, time: 0, version: null };
   expect(() => toRecord(stored, 2, 'i:2.')).toThrow('read from position i:2.7');
 });

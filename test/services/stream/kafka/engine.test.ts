@@ -25,42 +25,42 @@ const withCode = (code: string, words = /./): unknown =>
 
 const missingCall = () => Object.assign(new Error('too old'), { name: 'KafkaJSServerDoesNotSupportApiKey' });
 
-describe('topics', () => {
-  it('need a client', () => {
+describe('Kafka topics', () => {
+  it('throws if the `kafka` option is not a client', () => {
     expect(() => kafkaStreams({ kafka: 'localhost:9092' as never })).toThrow(/kafka.*new Kafka/);
   });
 
-  test('are created with their partitions and without a limit of age', async ({ streams, kafka }) => {
+  test('creates a topic with the requested partitions and unlimited retention', async ({ streams, kafka }) => {
     await streams.stream('a', { partitions: 3 }).status();
     const configEntries = [{ name: 'retention.ms', value: '-1' }];
     expect(kafka.callsOf('createTopics')).toEqual([{ topics: [{ topic: 'a', numPartitions: 3, configEntries }] }]);
   });
 
-  test('are not created by a look', async ({ streams, kafka }) => {
+  test('does not create a topic on `find`', async ({ streams, kafka }) => {
     expect(await streams.engine.find!('a')).toBeUndefined();
     expect(kafka.callsOf('createTopics')).toEqual([]);
   });
 
-  test('say which right is missing', async (world) => {
+  test('names the missing permission when topic creation is denied', async (world) => {
     const errors = [refusal('TOPIC_AUTHORIZATION_FAILED')];
     world.failOnce('createTopics', Object.assign(new Error('Topic creation errors'), { errors }));
     await expect(world.append(1)).rejects.toEqual(withCode('unauthorized', /TOPIC_AUTH/));
   });
 
-  test('are not left to the broker while it elects a controller', async (world) => {
+  test('retries topic creation during a controller election instead of using auto-creation', async (world) => {
     world.failOnce('createTopics', Object.assign(new Error('no broker'), { name: 'KafkaJSBrokerNotFound' }));
     await world.append(1);
     expect([world.kafka.callsOf('createTopics').length, world.kafka.callsOf('consumer')]).toEqual([2, []]);
   });
 
-  test('may have 256 partitions', async ({ streams, kafka }) => {
+  test('accepts a topic with at most 256 partitions', async ({ streams, kafka }) => {
     kafka.add('a', 256);
     kafka.add('b', 257);
     expect((await streams.stream('a').status()).partitions).toBe(256);
     await expect(streams.stream('b').status()).rejects.toEqual(withCode('layout-differs'));
   });
 
-  test('that have grown are refused', async (world) => {
+  test('rejects with `layout-differs` after a topic gains partitions', async (world) => {
     await world.append(1);
     consume(world.orders);
     await world.wait();
@@ -73,7 +73,7 @@ describe('topics', () => {
     expect(await dataOf(world.streams.stream('orders', { partitions: 2 }).read())).toEqual([1]);
   });
 
-  test('are trimmed, and read from a time', async (world) => {
+  test('reads from a timestamp, and rejects a position that was trimmed', async (world) => {
     const { position } = await world.append(1);
     await world.wait();
     const from = new Date(world.clock.wall());
@@ -83,7 +83,7 @@ describe('topics', () => {
     await expect(dataOf(world.orders.read({ from: position }))).rejects.toEqual(withCode('trimmed'));
   });
 
-  test('are deleted with their groups, and other processes notice', async (world) => {
+  test('deletes a topic with its groups, after which other processes get `stream-deleted`', async (world) => {
     const other = world.open().stream('orders');
     await other.append({ data: 1 });
     const consumer = consume(other);
@@ -95,12 +95,12 @@ describe('topics', () => {
     await expect(other.append({ data: 2 })).rejects.toEqual(withCode('stream-deleted'));
   });
 
-  test('are listed by name, without internal ones', async ({ streams, kafka }) => {
+  test('lists topics sorted by name, without internal topics', async ({ streams, kafka }) => {
     for (const name of ['b', '__consumer_offsets', 'c'.repeat(249), '_a']) kafka.add(name, 1);
     expect((await streams.engine.list()).map(({ name }) => name)).toEqual(['_a', 'b', 'c'.repeat(249)]);
   });
 
-  test('of dead letters use one partition, however many they have', async (world) => {
+  test('uses only one partition of a dead-letter topic', async (world) => {
     world.kafka.add('orders.g.dead', 3);
     const dead = world.streams.stream('orders.g.dead');
     await dead.append({ data: 1 });
@@ -108,18 +108,21 @@ describe('topics', () => {
     expect([(await dead.status()).partitions, world.errors]).toEqual([1, []]);
   });
 
-  test('cannot be versioned', async ({ streams }) => {
+  test('rejects a versioned stream with `not-supported`', async ({ streams }) => {
     await expect(streams.engine.open({ ...infoOf(), versioned: true })).rejects.toEqual(withCode('not-supported'));
   });
 
-  test('are left to a broker that lacks the call to create them', async (world) => {
+  test('falls back to auto-creation if the broker lacks CreateTopics', async (world) => {
     world.failOnce('createTopics', missingCall());
     await expect(world.streams.engine.open(infoOf())).rejects.toEqual(withCode('unavailable', /create it/));
     expect(world.kafka.callsOf('consumer')).toMatchObject([{ allowAutoTopicCreation: true }]);
     expect(world.kafka.callsOf('subscribe')).toMatchObject([{ topics: ['orders'] }]);
   });
 
-  test('are deleted once, and are gone for the next call', async ({ streams: { engine }, kafka }) => {
+  test('deletes a topic only once, and rejects later calls with `stream-deleted`', async ({
+    streams: { engine },
+    kafka,
+  }) => {
     const info = await engine.open(infoOf());
     await engine.delete(info);
     await expect(engine.bounds(info)).rejects.toEqual(withCode('stream-deleted'));
@@ -128,8 +131,8 @@ describe('topics', () => {
   });
 });
 
-describe('appends', () => {
-  test('have a new idempotent producer after a failure', async (world) => {
+describe('appending to Kafka', () => {
+  test('creates a new idempotent producer after a failed send', async (world) => {
     await world.append(1);
     world.failOnce('send', refusal('NOT_ENOUGH_REPLICAS'));
     await world.append(2);
@@ -137,7 +140,7 @@ describe('appends', () => {
     expect(await dataOf(world.orders.read())).toEqual([1, 2]);
   });
 
-  test('wait for a request that was given up, which so overtakes none', async (world) => {
+  test('waits for a timed-out send to finish, so that it cannot land after later appends', async (world) => {
     world.kafka.instead.set('send', (send) => world.wait(15_000).then(send));
     await world.append(1);
     await world.append(2);
@@ -145,21 +148,21 @@ describe('appends', () => {
     expect(await dataOf(world.orders.read())).toEqual([1, 1, 2]);
   });
 
-  test('are sent again if the client leaves out their partition', async (world) => {
+  test('resends an append if the response omits its partition', async (world) => {
     world.kafka.instead.set('send', async () => [{ partition: 0, baseOffset: '0' }]);
     const stream = world.streams.stream('two', { partitions: 2 });
     await stream.append([...'abcd'].map((key) => ({ key, data: key })));
     expect(await dataOf(stream.read({ partition: 1 }))).toEqual(['d']);
   });
 
-  test('are one request, unless a partition gets more than a broker takes', async (world) => {
+  test('batches appends into one request, up to the size limit per partition', async (world) => {
     await Promise.all([world.append(1), world.append(2)]);
     await world.append('a'.repeat(400_000), 'b'.repeat(400_000));
     const sent = world.kafka.callsOf('send') as { messages: unknown[] }[];
     expect(sent.map(({ messages }) => messages.length)).toEqual([2, 1, 1]);
   });
 
-  test('go on without a producer id if the cluster gives none', async (world) => {
+  test('falls back to a non-idempotent producer if the cluster denies a producer id', async (world) => {
     await world.orders.status();
     world.failOnce('connect', refusal('CLUSTER_AUTHORIZATION_FAILED'));
     await world.append(1);
@@ -168,15 +171,15 @@ describe('appends', () => {
     );
   });
 
-  test('keep their partitions in the client', async (world) => {
+  test("installs a partitioner that keeps each message's explicit partition", async (world) => {
     await world.append(1);
     const [config] = world.kafka.callsOf('producer') as { createPartitioner(): (args: object) => number }[];
     expect(config!.createPartitioner()({ message: { partition: 2 } })).toBe(2);
   });
 });
 
-describe('reading', () => {
-  test('passes markers and compacted records, also at the end', async (world) => {
+describe('reading from Kafka', () => {
+  test('skips transaction markers and compacted offsets, including at the end', async (world) => {
     await world.append(1, 2, 3);
     const partition = world.kafka.partitionsOf('orders')[0]!;
     partition.messages.shift();
@@ -188,7 +191,7 @@ describe('reading', () => {
   });
 
   for (const [what, start] of [['some', 2] as const, ['all', 3] as const])
-    test(`is told when retention removes ${what} records between two fetches`, async (world) => {
+    test(`rejects with trimmed when retention removes ${what} records between two fetches`, async (world) => {
       await world.append(1, 2, 3);
       const reading = dataOf(world.orders.read());
       world.kafka.instead.set('run', async (run) => {
@@ -199,7 +202,7 @@ describe('reading', () => {
       await expect(reading).rejects.toEqual(withCode('trimmed'));
     });
 
-  test('does not take a batch from before a seek for a gap', async (world) => {
+  test('does not mistake a stale batch from before a seek for a gap', async (world) => {
     const { first } = await world.member();
     await first.read!(2, first.signal);
     const reading = first.read!(0, first.signal);
@@ -211,7 +214,7 @@ describe('reading', () => {
     expect((await reading).records).toHaveLength(3);
   });
 
-  test('is told when the broker has lost records', async (world) => {
+  test('rejects with `foreign-position` when the broker has lost records', async (world) => {
     const { first } = await world.member();
     const reading = first.read!(3, first.signal);
     await world.wait();
@@ -219,11 +222,11 @@ describe('reading', () => {
     await expect(reading).rejects.toEqual(withCode('foreign-position'));
   });
 
-  test('does not wait at the end', async ({ streams: { engine } }) => {
+  test('returns an empty page immediately at the end of a partition', async ({ streams: { engine } }) => {
     expect(await engine.read(await engine.open(infoOf()), 1, 0)).toEqual({ records: [], next: 0, end: 0 });
   });
 
-  test('keeps one consumer until a minute after the last read', async (world) => {
+  test('reuses one consumer until a minute after the last read', async (world) => {
     await world.append(1);
     for (let reads = 0; reads < 3; reads++) {
       await dataOf(world.orders.read());
@@ -235,7 +238,7 @@ describe('reading', () => {
     expect(world.kafka.consumers.size).toBe(0);
   });
 
-  test('gives no records of a deleted topic for a new one', async (world) => {
+  test('returns no stale records after a topic is deleted and recreated', async (world) => {
     for (const data of [1, 2]) {
       await world.append(data);
       expect(await dataOf(world.orders.read())).toEqual([data]);
@@ -244,8 +247,8 @@ describe('reading', () => {
   });
 });
 
-describe('a member', () => {
-  test('may finish and commit in a rebalance, and goes on where its partition stays', async (world) => {
+describe('a Kafka group member', () => {
+  test('can commit during a rebalance, and resumes if it keeps the partition', async (world) => {
     const { runs, first, consumer } = await world.member();
     consumer.emit('rebalancing');
     expect([first.releasing.aborted, first.signal.aborted]).toEqual([true, false]);
@@ -268,7 +271,7 @@ describe('a member', () => {
     expect(world.kafka.callsOf('commitOffsets')).toEqual([]);
   });
 
-  test('commits nothing for a partition that another has had in a generation that it missed', async (world) => {
+  test('commits nothing if another member owned the partition in a missed generation', async (world) => {
     const { runs, first, consumer } = await world.member();
     const metadata = JSON.stringify({ quorate: 1, token: 2e15, seek: null });
     world.kafka.offsets.set('orders.g', new Map([[0, { offset: '3', metadata }]]));
@@ -278,7 +281,7 @@ describe('a member', () => {
     expect(runs[1]).toMatchObject({ offset: 3, token: BigInt(2e15 + 1) });
   });
 
-  test('loses its partitions without heartbeats, and has higher tokens even if Kafka has none', async (world) => {
+  test('loses its partitions when heartbeats stop, and regains them with a higher token', async (world) => {
     const { runs, first, consumer } = await world.member();
     consumer.isCut = true;
     await world.wait(6000);
@@ -288,20 +291,20 @@ describe('a member', () => {
     expect(runs[1]!.token).toBeGreaterThan(first.token);
   });
 
-  test('does not believe a commit that the client has dropped', async (world) => {
+  test('retries a commit that the client silently dropped', async (world) => {
     const { first } = await world.member();
     world.kafka.instead.set('commitOffsets', async () => {});
     await first.commit(2);
     expect((await world.orders.group('g').status()).lag).toBe(1);
   });
 
-  test('does not take an answer without its partition for a new group', async (world) => {
+  test('does not treat the group as new when an offset response omits the partition', async (world) => {
     world.kafka.offsets.set('orders.g', new Map([[0, { offset: '2', metadata: 'of another program' }]]));
     world.kafka.instead.set('fetchOffsets', async () => [{ partitions: [] }]);
     expect((await world.member()).first.offset).toBe(2);
   });
 
-  test('leaves neither commits nor restarts to the client', async (world) => {
+  test("disables the client's auto-commit and automatic restarts", async (world) => {
     const { config } = (await world.member()).consumer;
     expect(config).toMatchObject({ sessionTimeout: 6000, heartbeatInterval: 1000, allowAutoTopicCreation: false });
     expect(await config.retry!.restartOnFailure()).toBe(false);
@@ -329,7 +332,7 @@ describe('a member', () => {
     expect(world.errors).toEqual([withCode('unavailable', /crashed/)]);
   });
 
-  test('does not take an earlier confirmation for that of a dropped commit', async (world) => {
+  test('does not let an earlier confirmation hide a dropped commit', async (world) => {
     const { first } = await world.member();
     await first.commit(1);
     world.kafka.instead.set('commitOffsets', async () => {});
@@ -337,7 +340,7 @@ describe('a member', () => {
     expect((await world.orders.group('g').status()).lag).toBe(0);
   });
 
-  test('does not trust a late heartbeat for a whole session', async (world) => {
+  test('does not extend its session by a full TTL after a late heartbeat', async (world) => {
     const { first, consumer } = await world.member();
     consumer.isCut = true;
     world.clock.advance(5000);
@@ -347,15 +350,15 @@ describe('a member', () => {
     expect(() => first.requireValid()).toThrow('not confirmed the session');
   });
 
-  test('takes a partition again after its run has failed for good', async (world) => {
+  test('restarts a partition after a permanent error', async (world) => {
     world.failOnce('fetchOffsets', new ClosedError('the admin'));
     expect((await world.member()).runs).toHaveLength(1);
     expect(world.errors).toEqual([withCode('closed')]);
   });
 });
 
-describe('a group', () => {
-  test('keeps the id and the offsets that another program gave it', async (world) => {
+describe('a Kafka consumer group', () => {
+  test("adopts an existing group's id and offsets through `groupIds`", async (world) => {
     await world.append(1, 2, 3);
     for (const id of ['old service', 'orders.h'])
       world.kafka.offsets.set(id, new Map([[0, { offset: '2', metadata: null }]]));
@@ -365,12 +368,12 @@ describe('a group', () => {
     expect([seen, await orders.groups(), world.kafka.offsets.has('orders.g')]).toEqual([[3], ['g'], false]);
   });
 
-  test('refuses ids that would be ignored or shared', async (world) => {
+  test('rejects malformed or duplicate `groupIds`', async (world) => {
     for (const groupIds of [{ g: 'x' }, { 'a.g': '' }, { 'a.g': 'x', 'b.g': 'x' }, new Map([['a.g', 'x']])])
       expect(() => world.open({ groupIds })).toThrow('groupIds');
   });
 
-  test('has dead letters on a topic with the longest name', async ({ streams, kafka }) => {
+  test('supports dead letters for a topic with a maximum-length name', async ({ streams, kafka }) => {
     expect(() => streams.stream('a'.repeat(250))).toThrow('1 to 249');
     for (const last of 'ab') {
       const stream = streams.stream(last.padStart(249, 'a'));
@@ -382,7 +385,7 @@ describe('a group', () => {
     expect(Math.max(...Array.from(kafka.topics.keys(), ({ length }) => length))).toBe(249);
   });
 
-  test('loses a member whose partitions all fail, but only while it has another', async (world) => {
+  test('temporarily removes a member whose partitions all fail, unless it is the only member', async (world) => {
     const member = {
       id: 'sick',
       ttlMs: 6000,
@@ -403,7 +406,7 @@ describe('a group', () => {
     expect(members()).toHaveLength(1);
   });
 
-  test('is apart from one with its name on another stream', async (world) => {
+  test('is independent of a group with the same name on another stream', async (world) => {
     const other = world.streams.stream('orders.eu');
     await world.append(1);
     await other.append([{ data: 2 }, { data: 3 }]);
@@ -413,7 +416,7 @@ describe('a group', () => {
     expect(await world.open().stream('orders').groups()).toEqual(['g']);
   });
 
-  test('shows the members of other processes, which cannot pause or move it', async (world) => {
+  test('lists members in other processes, but cannot pause or seek them', async (world) => {
     await world.append(1);
     const consumer = consume(world.orders, { id: 'first' });
     await consumer.group.untilCaughtUp();
@@ -426,7 +429,7 @@ describe('a group', () => {
     expect(await group.status()).toMatchObject({ members: [], partitions: [{ owner: null, offset: 0 }] });
   });
 
-  test('says so if a pause reaches only some of its members', async (world) => {
+  test('rejects with `not-supported` if a pause reaches only some members', async (world) => {
     const [{ group }] = [consume(world.orders), consume(world.open().stream('orders'))];
     await world.wait();
     await expect(group.pause()).rejects.toEqual(withCode('not-supported', /1 others/));
@@ -434,7 +437,7 @@ describe('a group', () => {
     await group.resume();
   });
 
-  test('can be paused at once', async (world) => {
+  test('can be paused immediately after `consume`', async (world) => {
     const consumer = consume(world.orders);
     await consumer.group.pause();
     await world.append(1);
@@ -442,7 +445,7 @@ describe('a group', () => {
     expect(consumer.seen).toEqual([]);
   });
 
-  test('pauses all members of this process, until the last one has left', async (world) => {
+  test('stays paused for all local members until the last one leaves', async (world) => {
     const consumers = [...'abc'].map((id) => consume(world.orders, { id }));
     const group = world.orders.group('g');
     await world.wait(200);
@@ -456,7 +459,7 @@ describe('a group', () => {
     expect(await group.status()).toMatchObject({ isPaused: false, members: [] });
   });
 
-  test('is moved by its member in this process, once a rebalance is over', async (world) => {
+  test('seeks through a local member once the rebalance has finished', async (world) => {
     const { runs, first, consumer } = await world.member();
     consumer.assign([]);
     first.finish();
@@ -470,7 +473,7 @@ describe('a group', () => {
     expect(runs.at(-1)).toMatchObject({ offset: 2, seek: { id: 'once', offset: 2 } });
   });
 
-  test('moves no partition unless this process holds all', async (world) => {
+  test('rejects a seek unless this process owns all partitions', async (world) => {
     world.kafka.add('orders', 3);
     (await world.member()).consumer.assign([0, 1]);
     await expect(world.orders.group('g').seek('end')).rejects.toEqual(withCode('conflict'));
@@ -481,7 +484,7 @@ describe('a group', () => {
     ['commitOffsets', 'UNKNOWN_MEMBER_ID', 'unavailable'],
     ['run', 'GROUP_AUTHORIZATION_FAILED', 'unauthorized'],
   ] as const)
-    test(`fails a seek that meets ${type}, and keeps no member for it`, async (world) => {
+    test(`fails a seek on ${type}, and leaves no temporary member behind`, async (world) => {
       await world.orders.status();
       world.failOnce(call, refusal(type));
       await expect(world.streams.engine.groups.seek(infoOf(1), 'g', new Map([[0, 0]]))).rejects.toEqual(withCode(code));
@@ -495,19 +498,19 @@ describe('a group', () => {
     expect(world.kafka.callsOf('deleteGroups')).toHaveLength(1);
   });
 
-  test('shows a member of another process that has not committed', async (world) => {
+  test('lists a remote member that has not committed yet', async (world) => {
     const { consumer } = await world.member();
     expect((await world.open().engine.groups.get(infoOf(1), 'g')).members).toEqual([consumer.memberId]);
   });
 
-  test('counts a member once that does not know its id yet', async (world) => {
+  test('does not list a joining member twice before it knows its member id', async (world) => {
     world.kafka.instead.set('run', async () => {});
     await world.member();
     world.kafka.instead.set('describeGroups', async () => ({ groups: [{ members: [{ memberId: 'joining' }] }] }));
     expect((await world.orders.group('g').status()).members).toEqual(['me']);
   });
 
-  test('shows what this process knows if the broker cannot tell', async (world) => {
+  test('falls back to local state if the broker cannot list or describe groups', async (world) => {
     await world.member();
     for (const call of ['listGroups', 'describeGroups']) world.failOnce(call, missingCall());
     expect(await world.orders.groups()).toEqual(['g']);

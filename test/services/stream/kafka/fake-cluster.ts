@@ -9,7 +9,7 @@ function refuse(type: string): never {
 /** Two brokers. As in kafkajs, the error of one partition fails a whole request. */
 export class FakeCluster implements Cluster {
   isConnected = false;
-  /** By partition, in all topics; -1 for none. */
+  /** The leader's node id for each partition, the same in all topics; -1 for no leader. */
   leaders = [1, 1, 1];
   readonly fetches: Parameters<Broker['fetch']>[0][] = [];
 

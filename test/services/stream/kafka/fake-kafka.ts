@@ -3,7 +3,7 @@ import type { Clock } from '../../../../src/entries/core.js';
 import type * as Kafka from '../../../../src/entries/stream/kafka.js';
 import { FakeCluster } from './fake-cluster.js';
 
-/** An error as kafkajs makes it of an error code. */
+/** The error that kafkajs throws for a protocol error code. */
 export function refusal(type: string): Error {
   return Object.assign(new Error(`the broker says ${type}`), { name: 'KafkaJSProtocolError', type });
 }
@@ -11,21 +11,24 @@ export function refusal(type: string): Error {
 interface Partition {
   start: number;
   end: number;
-  /** Offsets without one are markers of transactions, or were compacted. */
+  /** Offsets without a message are transaction markers, or were compacted. */
   messages: Kafka.KafkaMessage[];
 }
 
 type Config = Parameters<Kafka.KafkaClient['consumer']>[0];
 
-/** For what the mock cluster lacks: admin calls, compaction, and events at a chosen moment. A new member gets all partitions. */
+/**
+ * A fake kafkajs client for features that the mock broker lacks: admin calls, compaction and precisely timed events. A
+ * new member gets all partitions.
+ */
 export class FakeKafka implements Kafka.KafkaClient {
   readonly topics = new Map<string, Partition[]>();
-  /** By group, then by partition. */
+  /** Committed offsets, by group and then by partition. */
   readonly offsets = new Map<string, Map<number, { offset: string; metadata: string | null }>>();
   readonly consumers = new Set<FakeConsumer>();
-  /** Each call by its name, with its first argument. */
+  /** The method name and first argument of every call. */
   readonly calls: (readonly [string, unknown])[] = [];
-  /** Each replaces the next call of its name, and may make that call. */
+  /** One-time overrides, by method name. Each receives a function that makes the original call. */
   readonly instead = new Map<string, (call: () => Promise<never>) => Promise<unknown>>();
   connections = 0;
   /** Whether partition assigners get a cluster, as in kafkajs. */
@@ -131,7 +134,7 @@ export class FakeKafka implements Kafka.KafkaClient {
 
 class FakeConsumer {
   readonly client: Kafka.KafkaConsumer;
-  /** Whether its heartbeats and fetches get no answer. */
+  /** Whether the consumer is cut off, so that heartbeats and fetches get no response. */
   isCut = false;
   readonly #events = new EventEmitter();
   readonly #paused = new Set<number>();
@@ -176,7 +179,7 @@ class FakeConsumer {
     this.emit('group_join', { memberId: this.memberId, memberAssignment: { [this.#topic]: partitions } });
   }
 
-  /** One batch of up to 500 offsets. As kafkajs, it goes to the start from an offset out of range. */
+  /** Delivers one batch of up to 500 offsets. Like kafkajs, resets an out-of-range offset to the start. */
   deliver(partition: number, position: number): void {
     const { start, end, messages: all } = this.kafka.partitionsOf(this.#topic)[partition]!;
     const from = position < start || position > end ? start : position;
@@ -203,7 +206,7 @@ class FakeConsumer {
   }
 }
 
-/** kafkajs writes all but a `Buffer` and `null` as a string. */
+/** kafkajs stringifies every value except a `Buffer` or `null`. */
 function asSent(value: unknown): Buffer | null {
   return value === null || Buffer.isBuffer(value) ? value : Buffer.from((value as string).toString());
 }

@@ -32,13 +32,13 @@ async function open(marks: readonly KafkaCommit[] = [{ offset: 0, token: 0, seek
   return { clock, holder, holding, assignment: await started.promise };
 }
 
-it('stores a higher token before it starts, also if its clock is behind', async () => {
+it('commits a higher fencing token before it starts, even if the clock is behind', async () => {
   const { holder, assignment } = await open();
   expect(holder.commit.mock.calls).toEqual([[1, { ...STORED, token: 42 }]]);
   expect(assignment).toMatchObject({ ...STORED, token: 42n });
 });
 
-it.each([true, undefined])('commits with isCopy: %s, and keeps token and seek', async (isCopy) => {
+it.each([true, undefined])('preserves the token and seek when committing with `isCopy: %s`', async (isCopy) => {
   const { holder, assignment } = await open();
   await assignment.commit(0, isCopy);
   expect(holder.commit).toHaveBeenLastCalledWith(1, { ...STORED, token: 42, offset: 0, isCopy: isCopy ?? false });
@@ -46,7 +46,7 @@ it.each([true, undefined])('commits with isCopy: %s, and keeps token and seek', 
 
 const NONE = { offset: null, token: 0, seek: null };
 
-/** Stores marks as a broker does, and reads them. */
+/** Stores commits as a broker would, and reads them back. */
 function readBack(...marks: KafkaCommit[]) {
   const partitions = marks.map((mark, partition) => ({
     partition,
@@ -57,7 +57,7 @@ function readBack(...marks: KafkaCommit[]) {
   return readCommits(topics as never, { partitions: marks.length } as never, 'g');
 }
 
-it('gives all partitions of a new group their start with the first commit, but not those added later', async () => {
+it("stores a new group's start offsets in its first commit, for existing partitions only", async () => {
   const { holder, assignment } = await open([NONE, NONE]);
   await assignment.commit(9);
   const [, first] = holder.commit.mock.lastCall as unknown as [number, KafkaCommit];
@@ -65,11 +65,11 @@ it('gives all partitions of a new group their start with the first commit, but n
   expect((await readBack(STORED, first))[1]!.starts).toBeUndefined();
 });
 
-it('leaves out starts that are too long for a broker', () => {
+it("omits start offsets that would exceed the broker's metadata limit", () => {
   expect(toMetadata({ ...STORED, starts: Array<number>(151).fill(1e8) })).not.toContain('starts');
 });
 
-it('a seek ends the run, whose last commit does not undo it', async () => {
+it('a seek releases the assignment, whose final commit does not undo the seek', async () => {
   const { holder, holding, assignment } = await open();
   await holding.seek({ id: 'new', offset: 1 });
   expect(assignment.releasing.aborted).toBe(true);
@@ -87,7 +87,7 @@ it('loses the partition when Kafka refuses its generation', async () => {
   expect(holder.reader.forget).toHaveBeenCalledWith(1);
 });
 
-it('repeats a commit that was refused while it joined again', async () => {
+it('retries a commit that was rejected during a rejoin', async () => {
   const { clock, holder, assignment } = await open();
   holder.commit.mockImplementationOnce(async () => {
     holder.joins++;
@@ -97,7 +97,7 @@ it('repeats a commit that was refused while it joined again', async () => {
   expect(holder.commit).toHaveBeenCalledTimes(3);
 });
 
-it('notices an expired session when asked, without a timer', async () => {
+it('detects an expired session in `requireValid`, without waiting for a timer', async () => {
   const { holder, holding, assignment } = await open();
   holder.checkSession.mockImplementation(() => holding.lose('expired'));
   expect(() => assignment.requireValid()).toThrow('expired');

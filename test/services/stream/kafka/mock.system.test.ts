@@ -16,16 +16,16 @@ import { isInstalled } from '../../../support/servers/installed.js';
 import { buildKafkaMock, type KafkaMock } from '../../../support/servers/kafka.js';
 import { until } from '../../../support/until.js';
 
-// The mock lets each new group wait for three seconds, and a rebalance for most of a session.
+// The mock delays each new group by three seconds, and each rebalance by most of a session timeout.
 vi.setConfig({ maxConcurrency: 9 });
 
 interface World {
   readonly mock: KafkaMock;
-  /** Its two partitions are on the brokers 1 and 2. Broker 3 coordinates its group `g`. */
+  /** A stream with one partition each on brokers 1 and 2. Broker 3 coordinates its group `g`. */
   readonly orders: Stream;
   readonly errors: unknown[];
   readonly expect: ExpectStatic;
-  /** Another process. */
+  /** Opens another `Streams` instance, to simulate a second process. */
   readonly open: () => Streams;
 }
 
@@ -69,11 +69,11 @@ function consume(stream: Stream, options: ConsumeOptions = {}) {
 }
 
 if (isInstalled('kafka'))
-  describe('streams on the mock of Kafka', () => {
+  describe('streams on a mock Kafka broker', () => {
     beforeAll(async () => void (program = await buildKafkaMock()));
     afterAll(() => program.remove());
 
-    test('keep the order of each key through errors, a moved leader and a broker that is down', async (world) => {
+    test('keeps per-key order through broker errors, a leader change and a broker outage', async (world) => {
       const { mock, orders, expect } = world;
       const consumer = consume(orders);
       const faults = [
@@ -94,13 +94,13 @@ if (isInstalled('kafka'))
         expect(seen.filter((n) => n % 2 === rest)).toEqual(Array.from({ length: 10 }, (_, at) => 2 * at + rest));
     });
 
-    test('read a partition while the leader of another is down', async ({ mock, orders, open, expect }) => {
+    test("reads a partition while another partition's leader is down", async ({ mock, orders, open, expect }) => {
       await orders.append(recordsOf(0, 1, 2));
       await mock.setUp(2, false);
       expect(await all(open().stream('orders').read({ partition: 0 }))).toMatchObject([{ data: 0 }, { data: 2 }]);
     });
 
-    test('name what the broker refuses', async ({ mock, orders, open, expect }) => {
+    test('maps broker rejections to specific error codes', async ({ mock, orders, open, expect }) => {
       await mock.fail(1, 'Produce', 'MESSAGE_TOO_LARGE');
       await expect(orders.append(recordsOf(0))).rejects.toMatchObject({ code: 'too-large', outcome: 'failed' });
       await mock.fail(1, 'Produce', 'TOPIC_AUTHORIZATION_FAILED');
@@ -111,7 +111,7 @@ if (isInstalled('kafka'))
       expect(await all(orders.read())).toEqual([]);
     });
 
-    test('share a topic with other programs, and follow it', async ({ mock, orders, expect }) => {
+    test('follows a topic that a third-party producer also writes to', async ({ mock, orders, expect }) => {
       const producer = mock.client().producer({ createPartitioner: () => () => 0 });
       const reading = orders.read({ follow: true });
       await orders.append({ key: 'a', id: 'mine', data: { n: 1 }, headers: { type: 'placed' } });
@@ -123,7 +123,7 @@ if (isInstalled('kafka'))
       await reading.return?.();
     });
 
-    test('stay in their group while a handler takes longer than the session', async (world) => {
+    test('stays in the group while a handler runs longer than the session timeout', async (world) => {
       const { mock, orders, errors, expect } = world;
       const signals: AbortSignal[] = [];
       const handle = (_: unknown, { signal }: Delivery) => (signals.push(signal), pause(systemClock, 1.5 * ttlMs));
@@ -137,7 +137,7 @@ if (isInstalled('kafka'))
       expect(topic!.partitions[0]).toMatchObject({ offset: '1' });
     });
 
-    test('report a consumer that crashes, and start it again', async ({ mock, orders, errors, expect }) => {
+    test('reports and restarts a crashed consumer', async ({ mock, orders, errors, expect }) => {
       const consumer = consume(orders);
       await consumer.group.untilCaughtUp();
       await mock.fail(3, 'Heartbeat', 'GROUP_AUTHORIZATION_FAILED');
@@ -147,7 +147,11 @@ if (isInstalled('kafka'))
       expect([errors[0], consumer.seen]).toMatchObject([{ code: 'unauthorized' }, [0]]);
     });
 
-    test('refuse a commit of an old generation, and go on with a higher token', async ({ mock, orders, expect }) => {
+    test('redelivers with a higher token after a commit fails with ILLEGAL_GENERATION', async ({
+      mock,
+      orders,
+      expect,
+    }) => {
       const deliveries: Delivery[] = [];
       await orders.consume('g', (_, delivery) => deliveries.push(delivery), { ttlMs }).group.untilCaughtUp();
       await mock.fail(3, 'OffsetCommit', 'ILLEGAL_GENERATION');
@@ -157,11 +161,11 @@ if (isInstalled('kafka'))
       expect(deliveries[1]!.token).toBeGreaterThan(deliveries[0]!.token);
     });
 
-    test('stop a group behind the trim, whose position stays until a seek', async ({ orders, errors, expect }) => {
+    test('stops a group whose unread records were trimmed, until a seek', async ({ orders, errors, expect }) => {
       const consumer = consume(orders);
       await consumer.group.untilCaughtUp();
       await consumer.group.pause();
-      // More than the mock keeps and a consumer fetches ahead.
+      // Exceeds the mock's retention plus the consumer's prefetch.
       for (let count = 0; count < 24; count++) await orders.append({ key: 'a', data: 'x'.repeat(400_000) });
       await consumer.group.resume();
       await until(async () => errors.length > 0);
@@ -174,7 +178,7 @@ if (isInstalled('kafka'))
       expect(consumer.seen).toEqual([0]);
     });
 
-    test('keep dead letters, replay and drop them', async ({ orders, expect }) => {
+    test('stores, replays and drops dead letters', async ({ orders, expect }) => {
       const failing = new Set([0, 1, 2]);
       const handle = ({ data }: StreamRecord): void => {
         if (failing.has(data as number)) throw new Error('no');
@@ -190,7 +194,11 @@ if (isInstalled('kafka'))
       expect(await consumer.group.status()).toMatchObject({ lag: 0, dead: 0 });
     });
 
-    test('handle each record once with a database, while partitions move', async ({ orders, open, expect }) => {
+    test('handles each record exactly once with `database`, while partitions move', async ({
+      orders,
+      open,
+      expect,
+    }) => {
       const database = sqliteDatabase(new Sqlite(':memory:'));
       await database.transaction((query) => query('CREATE TABLE seen (n integer)'));
       const handle = ({ data }: StreamRecord, { query }: DeliveryIn) => query('INSERT INTO seen VALUES (?)', [data]);

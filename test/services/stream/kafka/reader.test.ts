@@ -21,7 +21,7 @@ function open(count = 3, bytes = 1) {
   return { clock, kafka, partitions, reader, read, consumer: () => [...kafka.consumers][0]! };
 }
 
-it('a page has at most 1,000 records, and the next one goes on after them', async () => {
+it('limits a page to 1,000 records, and continues with the next page', async () => {
   const { clock, read } = open(1002);
   expect(await read(0)).toMatchObject({ next: 500, end: 1002 });
   await clock.run(300);
@@ -29,7 +29,7 @@ it('a page has at most 1,000 records, and the next one goes on after them', asyn
   expect(await read(1000)).toMatchObject({ records: [{ offset: 1000 }, { offset: 1001 }], next: 1002 });
 });
 
-it('cuts a page by size, and pauses a partition until its records are read', async () => {
+it('limits a page by size, and pauses the partition until its records are read', async () => {
   const { kafka, read } = open(4, 530_000);
   const lastOrder = () => kafka.calls.filter(([name]) => name === 'pause' || name === 'resume').at(-1);
   expect((await read(0)).next).toBe(2);
@@ -38,7 +38,7 @@ it('cuts a page by size, and pauses a partition until its records are read', asy
   expect(lastOrder()).toEqual(['resume', [{ topic: 'orders', partitions: [0] }]]);
 });
 
-it('leaves out the records of a batch that it already has', async () => {
+it('drops already buffered records from a redelivered batch', async () => {
   const { partitions, read, consumer } = open();
   partitions[0]!.end = 2;
   await read(0);
@@ -47,7 +47,7 @@ it('leaves out the records of a batch that it already has', async () => {
   expect((await read(0)).records.map(({ offset }) => offset)).toEqual([0, 1, 2]);
 });
 
-it('seeks ahead, and again after a batch from before the seek', async () => {
+it('seeks ahead, and seeks again when a stale batch arrives', async () => {
   const { kafka, read, consumer } = open(600);
   await read(0);
   await read(598);
@@ -55,7 +55,7 @@ it('seeks ahead, and again after a batch from before the seek', async () => {
   expect(kafka.callsOf('seek')).toMatchObject([{ offset: '0' }, { offset: '598' }, { offset: '600' }]);
 });
 
-it('seeks and resumes each partition that it still reads after a new join', async () => {
+it('seeks and resumes every active partition after a rejoin', async () => {
   const { kafka, reader, read, consumer } = open();
   for (const partition of range(3)) await read(0, partition);
   reader.forget(1);

@@ -24,7 +24,7 @@ function open() {
   return { admin, topics: new Topics({ admin: () => admin, consumer() {} } as never, new VirtualClock()) };
 }
 
-it('orders bounds by partition, with no end before its start', async () => {
+it('sorts bounds by partition, and never returns an end before the start', async () => {
   expect(await open().topics.bounds(infoOf())).toEqual([
     { start: 0, end: 2 },
     { start: 3, end: 7 },
@@ -32,7 +32,7 @@ it('orders bounds by partition, with no end before its start', async () => {
   ]);
 });
 
-it('sends no negative time, which Kafka would take for the end', async () => {
+it('clamps a negative timestamp to 0, because Kafka reads -1 as the end', async () => {
   const { admin, topics } = open();
   expect(await topics.offsetAt(infoOf(), 1, -1)).toBe(11);
   expect(admin.fetchTopicOffsetsByTimestamp).toHaveBeenCalledWith('orders', 0);
@@ -55,7 +55,7 @@ it('checks the layout again right after a failure', async () => {
   await expect(topics.bounds(infoOf())).rejects.toMatchObject({ code: 'layout-differs' });
 });
 
-it('reads its own commits whole, and only the offset of foreign ones', async () => {
+it("reads full metadata from quorate's commits, and only the offset from foreign commits", async () => {
   const { admin, topics } = open();
   const mark = { offset: 5, token: 3, seek: { id: 's', offset: 1 }, isCopy: true, owner: 'o', member: 'm' };
   const partitions = [

@@ -35,7 +35,7 @@ it('a small append does not overtake a large one that waits for the next request
   expect(requests).toEqual(['abe', 'cd']);
 });
 
-it('each append of a request gets its own end', async () => {
+it("returns each append's own next offset from a batched request", async () => {
   const answers = await open().writer.append(infoOf(), [
     appendOf(0, 'ab'),
     appendOf(2, 'c'),
@@ -50,7 +50,7 @@ it('each append of a request gets its own end', async () => {
   ]);
 });
 
-it('an answer without an offset is no acknowledgement', async () => {
+it('does not treat a response without an offset as an acknowledgement', async () => {
   const { send, writer } = open();
   send.mockResolvedValueOnce([{ partition: 0, baseOffset: '-1' }]);
   await expect(writer.append(infoOf(), [appendOf(0, 'a')])).rejects.toMatchObject({ code: 'unavailable' });
@@ -59,7 +59,7 @@ it('an answer without an offset is no acknowledgement', async () => {
 it.each([
   [1, 'failed'],
   [2, 'unknown'],
-])('a refusal of %i appends has the outcome %s', async (count, outcome) => {
+])('a rejected request with %i append(s) has outcome %s', async (count, outcome) => {
   const { send, writer } = open();
   send.mockRejectedValueOnce(Object.assign(new Error('refused'), { type: 'MESSAGE_TOO_LARGE' }));
   await expect(

@@ -5,7 +5,7 @@ import { answer, beforeNext, opened } from './fixtures.js';
 const UNLIMITED = { max_bytes: -1, max_msgs: -1, max_msgs_per_subject: -1 };
 
 it.each([{ subjects: ['p.stream.s.0', 'other'] }, { no_ack: true }, { duplicate_window: 120e9 - 1 }])(
-  'refuses a partition with %j',
+  'rejects a JetStream partition configured with %j',
   async (setting) => {
     const { bench, first } = await opened();
     Object.assign(first.config, setting);
@@ -13,7 +13,7 @@ it.each([{ subjects: ['p.stream.s.0', 'other'] }, { no_ack: true }, { duplicate_
   },
 );
 
-it.each(['max_age', ...Object.keys(UNLIMITED)])('refuses a versioned partition with %s', async (limit) => {
+it.each(['max_age', ...Object.keys(UNLIMITED)])('rejects a versioned partition that has a %s limit', async (limit) => {
   const { bench, first } = await opened({ versioned: true });
   Object.assign(first.config, UNLIMITED);
   await bench.open();
@@ -21,7 +21,7 @@ it.each(['max_age', ...Object.keys(UNLIMITED)])('refuses a versioned partition w
   await expect(bench.open()).rejects.toMatchObject({ code: 'not-supported' });
 });
 
-it('warns of too few replicas and of storage in memory', async () => {
+it('warns about too few replicas and in-memory storage', async () => {
   const { bench, first, warn } = await opened({}, 3);
   Object.assign(first.config, { num_replicas: 2, storage: 'memory' });
   await bench.open();
@@ -32,11 +32,11 @@ it.each([
   [{ maxAgeMs: 8e12 }, 8e18],
   [{ maxAgeMs: 8e12 + 1 }, 0],
   [{ maxAgeMs: 5, versioned: true }, 0],
-])('%j gives a max_age of %d', async (definition, nanos) => {
+])('maps %j to a JetStream max_age of %d', async (definition, nanos) => {
   expect((await opened(definition)).first.config.max_age).toBe(nanos);
 });
 
-it('creates each partition once, also beyond the first batch', async () => {
+it('creates each partition exactly once, even across several batches', async () => {
   const { bench, admin } = await opened();
   const add = vi.spyOn(admin, 'add');
   await bench.open({ name: 'wide', partitions: 33 });
@@ -46,7 +46,7 @@ it('creates each partition once, also beyond the first batch', async () => {
 it.each([
   [answer(10_027), 'stream-full'],
   [away(), 'unavailable'],
-])('a creation that meets %s fails with %s, and is finished by the next open', async (error, code) => {
+])('a creation that hits %s fails with %s, and the next open completes it', async (error, code) => {
   const { bench, engine, admin, stream } = await opened();
   vi.spyOn(admin, 'add').mockRejectedValueOnce(error);
   await expect(bench.open({ name: 't', id: 'begun' })).rejects.toMatchObject({ code });
@@ -60,7 +60,7 @@ it('accepts a partition that another process has just created', async () => {
   expect(await bench.open({ name: 't', id: 'mine' })).toMatchObject({ id: 'mine' });
 });
 
-it('leaves no partition of a stream that was deleted during its creation', async () => {
+it('leaves no partitions behind when a stream is deleted during its creation', async () => {
   const { bench, engine, admin, fake } = await opened();
   beforeNext(admin, 'add', async () => {
     await engine.delete(await bench.open({ name: 't' }));
@@ -70,7 +70,7 @@ it('leaves no partition of a stream that was deleted during its creation', async
   expect([...fake.streams.keys()].join()).not.toContain('old');
 });
 
-it('finishes a failed deletion before it uses the name again', async () => {
+it('finishes a failed deletion before reusing the stream name', async () => {
   const { bench, engine, admin, fake, stream } = await opened();
   vi.spyOn(admin, 'delete').mockRejectedValueOnce(away());
   await expect(engine.delete(stream)).rejects.toThrow('no route');
@@ -85,7 +85,7 @@ it('gives a new id to a stream that has lost all partitions', async () => {
   expect(await bench.open({ id: 'new' })).toMatchObject({ id: 'new' });
 });
 
-it('does not take a deletion during open for damage', async () => {
+it('does not mistake a deletion during `open` for damage', async () => {
   const { bench, engine, admin, stream } = await opened();
   beforeNext(admin, 'info', () => engine.delete(stream));
   expect(await bench.open({ id: 'new' })).toMatchObject({ id: 'new' });
@@ -98,23 +98,23 @@ it('keeps a stream whose partitions have no leader', async () => {
   expect(await engine.list()).toEqual([stream]);
 });
 
-it('does not take a failure of the store for a lost race', async () => {
+it('does not mistake a store failure for a lost race', async () => {
   const { bench, store } = await opened();
   vi.spyOn(store, 'put').mockRejectedValueOnce(away());
   await expect(bench.open({ maxBytes: 9000 })).rejects.toThrow('no route');
 });
 
-it('refuses an entry that is not JSON', async () => {
+it('rejects a catalog entry that is not JSON', async () => {
   const { bench, store } = await opened();
   await store.put('streams/s', '{');
   await expect(bench.open()).rejects.toMatchObject({ code: 'state-damaged' });
 });
 
-it.each([true, false])('creates a stream with versioned and deny_purge both %s', async (versioned) => {
+it.each([true, false])('sets deny_purge only on versioned streams (versioned: %s)', async (versioned) => {
   expect((await opened({ versioned })).first.config.deny_purge).toBe(versioned);
 });
 
-it('warns of an older versioned stream that can be purged, and keeps its settings', async () => {
+it('warns about a versioned stream without deny_purge, and leaves the setting unchanged', async () => {
   const { engine, stream, first, warn } = await opened({ versioned: true });
   first.config.deny_purge = false;
   await engine.open(stream);
@@ -122,7 +122,7 @@ it('warns of an older versioned stream that can be purged, and keeps its setting
   expect(first.config.deny_purge).toBe(false);
 });
 
-it('refuses appends once a limit of an operator has dropped events', async () => {
+it("rejects appends once an operator's max_msgs limit has dropped events", async () => {
   const { bench, stream, first } = await opened({ versioned: true });
   first.config.max_msgs = 2;
   for (const id of 'abc') await bench.append(stream, [{ id, key: id }]);

@@ -15,7 +15,7 @@ import { runCases } from '../../../tools/testing/conformance/run-cases.js';
 import { overlay } from '../world.js';
 import { bare, nameOf, open, urlOf } from './setup.js';
 
-describe.runIf(isInstalled('nats'))('streams on a cluster of NATS', () => {
+describe.runIf(isInstalled('nats'))('streams on a NATS cluster', () => {
   let cluster: Awaited<ReturnType<typeof startNatsCluster>>;
   const options = () => ({ servers: cluster.servers.map(urlOf), replicas: 3, onError: () => {} });
   beforeAll(async () => {
@@ -27,7 +27,7 @@ describe.runIf(isInstalled('nats'))('streams on a cluster of NATS', () => {
   const place = () => ({
     async open() {
       const { engine } = await connectNatsStreams(options());
-      // A stream that another engine is creating has no leader yet, and the kit repeats nothing.
+      // A stream that another engine is creating has no leader yet, and the conformance suite does not retry.
       const rules = { backoffMs: 50, maxBackoffMs: 500, clock: systemClock };
       return overlay(engine, { open: (definition) => retryTemporary(rules, () => engine.open(definition)) });
     },
@@ -37,7 +37,7 @@ describe.runIf(isInstalled('nats'))('streams on a cluster of NATS', () => {
     cases.filter(({ name }) => /race|two writers|known id|erased key|made again|behind the trim|at once/.test(name)),
   );
 
-  it('knows the ids of a key, and lets no append pass the mark of its erasure', async () => {
+  it("deduplicates a key's ids, and lets no racing append survive an erasure", async () => {
     const connect = async () => (await open(options())).stream('erasing', { versioned: true });
     const [one, two] = [await connect(), await connect()];
     const records = ['a', 'b'].map((id) => ({ id, key: 'kept', data: 1 }));
@@ -51,7 +51,7 @@ describe.runIf(isInstalled('nats'))('streams on a cluster of NATS', () => {
     expect((await toArray(two.read())).map(({ id }) => id)).toEqual(['a', 'b']);
   });
 
-  it('keeps groups in a store that takes one of the writes which race for a revision', async () => {
+  it('the group store accepts only one of several writes racing for a revision', async () => {
     await using store = await connectNats({ ...options(), bucket: 'quorate_streams' });
     for (const key of numbered(3)) {
       const ifRevision = await store.put(key, '');
@@ -60,7 +60,7 @@ describe.runIf(isInstalled('nats'))('streams on a cluster of NATS', () => {
     }
   });
 
-  it('loses, doubles and reorders nothing when the leader is killed', async () => {
+  it('does not lose, duplicate or reorder records when the leader is killed', async () => {
     const patient = { ...options(), timeoutMs: 90_000 };
     const processes = [await open(patient), await open(patient)];
     const [plain, versioned] = [false, true].map((versioned) =>

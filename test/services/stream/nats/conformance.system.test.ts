@@ -6,7 +6,7 @@ import { startNats, type NatsServer } from '../../../support/servers/nats.js';
 import { runCases } from '../../../tools/testing/conformance/run-cases.js';
 import { urlOf } from './setup.js';
 
-describe.runIf(isInstalled('nats'))('streams on one server of NATS', () => {
+describe.runIf(isInstalled('nats'))('streams on a single NATS server', () => {
   let server: NatsServer;
   beforeAll(async () => void (server = await startNats()), 60_000);
   afterAll(() => server.stop());

@@ -29,12 +29,12 @@ function place(replicas: number) {
   };
 }
 
-describe('streams on a fake of JetStream', () => {
+describe('streams on a fake JetStream', () => {
   const cases = streamEngineCases({ place: () => place(1), clock });
   runCases(cases.map(({ name, run }) => ({ name, run: () => drive(clock, run(), 20) })));
 });
 
-it('reads the bounds of one partition without asking the others', async () => {
+it("reads one partition's bounds without querying the other partitions", async () => {
   const { fake, open } = place(1);
   const engine = open();
   onTestFinished(() => engine.close());
@@ -52,7 +52,7 @@ describe.each([1, 3])('with %i replicas', (replicas) => {
     return { fake, bench, configs: () => Array.from(fake.streams.values(), ({ config }) => config) };
   }
 
-  it('each partition has the replicas, the window for ids, and each new limit of age', async () => {
+  it('configures every partition with the replica count, duplicate window and latest max_age', async () => {
     const { bench, configs } = setUp();
     for (const [maxAgeMs, nanos] of [
       [7_000_001, 7_000_001e6],
@@ -66,7 +66,7 @@ describe.each([1, 3])('with %i replicas', (replicas) => {
     }
   });
 
-  it('no record passes a lost one of its key', async () => {
+  it('never stores a record ahead of a failed earlier record of the same key', async () => {
     const { fake, bench } = setUp();
     const stream = await bench.open();
     fake.beforePublish = (id) => {
@@ -78,7 +78,7 @@ describe.each([1, 3])('with %i replicas', (replicas) => {
     await bench.has(stream, [...'abcd']);
   });
 
-  it('two writers count a key without gaps, and know its ids and records far back', async () => {
+  it('gives two writers gapless versions of a key, and still deduplicates its old ids', async () => {
     const { bench } = setUp();
     const stream = await bench.open({ versioned: true });
     const headers = { 'Nats-Rollup': 'all', empty: '' };
@@ -99,7 +99,7 @@ describe.each([1, 3])('with %i replicas', (replicas) => {
     }
   });
 
-  it('a stream with a lost partition, or a key with a lost message, is damaged', async () => {
+  it("reports `state-damaged` when a partition or one of a key's messages is missing", async () => {
     const { fake, bench, configs } = setUp();
     const stream = await bench.open({ versioned: true });
     for (const id of 'abc') await bench.append(stream, [id]);
@@ -112,8 +112,8 @@ describe.each([1, 3])('with %i replicas', (replicas) => {
   });
 });
 
-describe('an append', () => {
-  it.each([false, true])('is refused whole if one message is too large (versioned: %s)', async (versioned) => {
+describe('appending to NATS', () => {
+  it.each([false, true])('rejects the whole append if one message is too large (versioned: %s)', async (versioned) => {
     const { bench, server, stream } = await opened({ versioned });
     Object.assign(server, { maxPayloadBytes: 2000 });
     await bench.refuse('too-large', stream, ['a', { id: 'b', key: 'other', data: dataOf(2000) }]);
@@ -121,7 +121,7 @@ describe('an append', () => {
   });
 
   it.each([answer(10_023), new QuorateError('store-full', 'full')])(
-    'says that the stream is full after %s',
+    'rejects with `stream-full` after %s',
     async (error) => {
       const { bench, client, stream } = await opened();
       vi.spyOn(client, 'publish').mockRejectedValueOnce(error);
@@ -129,14 +129,14 @@ describe('an append', () => {
     },
   );
 
-  it('notices a deleted stream when nobody responds', async () => {
+  it('detects a deleted stream from a NoResponders error', async () => {
     const { bench, client, fake, stream } = await opened();
     fake.streams.clear();
     vi.spyOn(client, 'publish').mockRejectedValueOnce(Object.assign(new Error('503'), { name: 'NoResponders' }));
     await expect(bench.offer(stream, ['a'])).rejects.toMatchObject({ code: 'stream-deleted' });
   });
 
-  it('rejects with the reason of its signal', async () => {
+  it('rejects with the abort reason when its signal aborts', async () => {
     const { engine, client, stream } = await opened();
     const caller = new AbortController();
     const reason = away('failed');
@@ -152,7 +152,7 @@ describe('an append', () => {
   it.each([
     [1, ['', 'a', '', 'c']],
     [3, ['', '', '', '']],
-  ])('with %i replicas chains its messages by the short ids %j', async (replicas, links) => {
+  ])('with %i replica(s), sets the Nats-Expected-Last-Msg-Id headers to %j', async (replicas, links) => {
     const { bench, stream, first } = await opened({}, replicas);
     await bench.append(stream, ['a', 'b'.repeat(41), 'c', 'd']);
     expect(first.messages.map(({ header }) => header.get('Nats-Expected-Last-Msg-Id'))).toEqual(links);
@@ -162,12 +162,12 @@ describe('an append', () => {
 it.each([
   [false, 1],
   [true, 1000],
-])('with versioned: %s, a message takes %i offsets', async (versioned, stride) => {
+])('with `versioned: %s`, each message spans %i offset(s)', async (versioned, stride) => {
   const { engine, stream } = await opened({ versioned });
   expect(engine.strideOf(stream)).toBe(stride);
 });
 
-it('wakes each watcher for its own stream, and all after a reconnection', async () => {
+it("wakes only a stream's own watchers, and all watchers after a reconnect", async () => {
   const { engine, stream, clock } = await opened();
   const woken = new Set<string>();
   const wokenBy = async (action: () => unknown) => {

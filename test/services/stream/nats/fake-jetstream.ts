@@ -55,7 +55,10 @@ class FakeStream {
   }
 }
 
-/** The calls of JetStream that the engine makes, in memory. It has no consumers, expires nothing, and never fails by itself. */
+/**
+ * An in-memory fake of the JetStream calls that the engine uses. It has no consumers, expires nothing, and never fails
+ * by itself.
+ */
 export class FakeJetStream {
   readonly streams = new Map<string, FakeStream>();
   /** Called before each message is stored. If it throws, the message is lost. */
@@ -64,7 +67,7 @@ export class FakeJetStream {
 
   constructor(readonly clock: Clock) {}
 
-  /** The connection of one engine. */
+  /** Opens a connection for one engine. */
   connect(): Server {
     let isClosed = false;
     const connection = { flush: async () => {}, isClosed: () => isClosed };

@@ -5,10 +5,12 @@ import { NatsStreamEngine } from '../../../../src/services/stream/nats/engine.js
 import { StreamFixture } from '../../../../src/tools/testing/conformance/stream/fixture.js';
 import { FakeJetStream } from './fake-jetstream.js';
 
-/** An error of JetStream, by its number. */
+/** A JetStream API error with the given code. */
 export const answer = (code: number): Error => Object.assign(new Error(`error ${code}`), { code });
 
-/** An engine on a fake of JetStream, with one stream of three partitions. `first` is partition 0 as the server has it. */
+/**
+ * Opens an engine on a fake JetStream, with one three-partition stream. `first` is the server's view of partition 0.
+ */
 export async function opened(definition: Parameters<StreamFixture['open']>[0] = {}, replicas = 1) {
   const clock = new VirtualClock(0, 1.8e12);
   const fake = new FakeJetStream(clock);
@@ -24,7 +26,7 @@ export async function opened(definition: Parameters<StreamFixture['open']>[0] = 
   return { clock, fake, store, server, warn, engine, bench, stream, client, admin: manager.streams, first };
 }
 
-/** Runs `action` just before the next call of a method, as another process could. */
+/** Runs `action` just before the next call of a method, to simulate a concurrent process. */
 export function beforeNext<Name extends string>(
   target: Record<NoInfer<Name>, (...values: never[]) => Promise<unknown>>,
   name: Name,

@@ -34,12 +34,12 @@ it.runIf(hasNats).each([
   ['prefix', 'p'.repeat(33)],
   ['replicas', 6],
   ['timeoutMs', 0],
-])('refuses %s: %s', async (option, value) => {
+])('rejects the invalid option %s: %s', async (option, value) => {
   const error = { code: 'invalid-option', message: expect.stringContaining(option) as string };
   await expect(connectNatsStreams({ servers: urlOf(server), [option]: value })).rejects.toMatchObject(error);
 });
 
-it.runIf(hasNats)('holds the longest prefix, name and id, apart from other prefixes', async () => {
+it.runIf(hasNats)('supports a maximum-length prefix, name and id, and isolates prefixes', async () => {
   const given = { name: 'n'.repeat(128), id: 'i'.repeat(64) };
   for (const prefix of ['p'.repeat(32), 'q']) {
     const bench = await benchOf({ servers: urlOf(server), prefix });
@@ -47,8 +47,8 @@ it.runIf(hasNats)('holds the longest prefix, name and id, apart from other prefi
   }
 });
 
-describe.runIf(hasNats)('messages', () => {
-  it('can be read by other clients, and those of other clients are records', async () => {
+describe.runIf(hasNats)('NATS messages', () => {
+  it('interoperates with plain NATS clients in both directions', async () => {
     const { bench, stream, manager, client } = await setUp();
     await bench.append(stream, [{ id: 'a', key: 'ü k', data: '{"n":1}', headers: { trace: 't' } }]);
     const { subject, header, data } = (await manager.streams.getMessage(nameOf(stream), { seq: 1 }))!;
@@ -65,7 +65,7 @@ describe.runIf(hasNats)('messages', () => {
     ]);
   });
 
-  it.each([false, true])('keep texts that look like headers of NATS (versioned: %s)', async (versioned) => {
+  it.each([false, true])('preserves strings that look like NATS headers (versioned: %s)', async (versioned) => {
     const { bench, stream } = await setUp({ versioned });
     const texts = ['Nats-Rollup: all', 'Nats-Expected-Stream: x', '"a"', '\ufeffa', 'a\r\nNats-Msg-Id: b', '=2e', '/'];
     const names = { 'Nats-Rollup': 'all', 'X-Nats-Expected-Last-Sequence': '99', 'Quorate-Version': '7' };
@@ -76,7 +76,7 @@ describe.runIf(hasNats)('messages', () => {
     expect(await bench.all(stream)).toMatchObject(records);
   });
 
-  it('are refused above max_payload, each append by itself', async () => {
+  it('rejects only the append that exceeds max_payload', async () => {
     const streams = await open({ servers: urlOf(await ownServer('max_payload: 8192')) });
     for (const versioned of [false, true]) {
       const stream = streams.stream(`small-${versioned}`, { versioned });
@@ -95,8 +95,8 @@ describe.runIf(hasNats)('messages', () => {
   });
 });
 
-describe.runIf(hasNats)('appends', () => {
-  it('write no record of a key after one that the server refused', async () => {
+describe.runIf(hasNats)('appending to NATS', () => {
+  it('writes no later record of a key after the server rejects an earlier record', async () => {
     const { bench, stream, manager } = await setUp();
     await manager.streams.update(nameOf(stream), { max_msg_size: 2000 });
     const records = ['a', { id: 'b', data: dataOf(3000) }, 'c'];
@@ -106,7 +106,7 @@ describe.runIf(hasNats)('appends', () => {
     await bench.has(stream, ['a', 'b', 'c']);
   });
 
-  it('keep their order while two processes break the chains of each other', async () => {
+  it('keeps per-key order while two processes interleave their messages', async () => {
     const { bench, stream } = await setUp();
     const write = (key: string, engine: typeof bench.engine) =>
       bench.append(
@@ -125,7 +125,7 @@ describe.runIf(hasNats)('appends', () => {
     for (const key of 'ab') expect(idsOf(all.filter((record) => record.key === key))).toEqual(numbered(500, key));
   });
 
-  it('know each id in the messages of a key, also far back and from another process', async () => {
+  it("deduplicates against a key's old messages, including from another process", async () => {
     const { bench, stream } = await setUp({ versioned: true });
     await bench.append(stream, ['a', 'b', 'c'], { expected: 0 });
     for (const id of numbered(40)) await bench.append(stream, [id, { id: `x${id}`, key: 'other' }]);
@@ -139,7 +139,7 @@ describe.runIf(hasNats)('appends', () => {
     }
   });
 
-  it('write nothing of one that has an erased key, whose data has left the files', async () => {
+  it("removes an erased key's data from disk, and rejects a whole append that contains the key", async () => {
     const { bench, stream } = await setUp({ versioned: true });
     await bench.append(stream, [
       { id: 'a', data: '"a secret"' },
@@ -157,8 +157,8 @@ describe.runIf(hasNats)('appends', () => {
   });
 });
 
-describe.runIf(hasNats)('reads', () => {
-  it.each([3, 100])('fail if a trim comes between the look at the bounds and %i messages', async (count) => {
+describe.runIf(hasNats)('reading from NATS', () => {
+  it.each([3, 100])('rejects with `trimmed` if a trim races with a scan of %i messages', async (count) => {
     const { bench, stream } = await setUp();
     await bench.append(stream, numbered(count));
     const spy = vi.spyOn(Partition.prototype, 'scan');
@@ -170,7 +170,7 @@ describe.runIf(hasNats)('reads', () => {
     await expect(bench.other.read(stream, 0, 0)).rejects.toMatchObject({ code: 'trimmed' });
   });
 
-  it('give whole pages, pass messages that an operator deleted, and leave no consumers', async () => {
+  it('returns full pages, skips manually deleted messages, and leaves no consumers behind', async () => {
     const { bench, stream, manager } = await setUp();
     await bench.append(stream, numbered(1000));
     expect(await bench.pages(stream)).toHaveLength(1);
@@ -179,7 +179,7 @@ describe.runIf(hasNats)('reads', () => {
     expect((await manager.streams.info(nameOf(stream))).state.consumer_count).toBe(0);
   });
 
-  it('work with the least rights, which allow no consumers', async () => {
+  it('works with minimal permissions that do not allow consumers', async () => {
     const api = ['INFO.*', 'NAMES', 'MSG.GET.*', 'MSG.DELETE.*', 'CREATE.*', 'UPDATE.*', 'PURGE.*', 'DELETE.*'];
     const publish = ['quorate.>', '$KV.>', ...api.map((call) => `$JS.API.STREAM.${call}`)];
     const permissions = JSON.stringify({ publish, subscribe: ['_INBOX.>', 'quorate.>'] });
@@ -194,7 +194,7 @@ describe.runIf(hasNats)('reads', () => {
 });
 
 describe.runIf(hasNats)('retention', () => {
-  it.each([1, 128, 5000])('keeps maxBytes of records with %i bytes, and at most three times as much', async (size) => {
+  it.each([1, 128, 5000])('retains between one and three times `maxBytes` of %i-byte records', async (size) => {
     const { bench, stream } = await setUp({ maxBytes: 20_000 });
     const data = size === 1 ? '1' : dataOf(size);
     for (const key of ['k', null])
@@ -209,7 +209,7 @@ describe.runIf(hasNats)('retention', () => {
     expect((await bench.bounds(stream)).bytes! / bytes).toBeCloseTo(1, 0);
   });
 
-  it('leaves the age to the server, but not below the time for which it knows ids', async () => {
+  it('delegates `maxAgeMs` to the server, but never below the deduplication window', async () => {
     const { bench, stream, manager } = await setUp();
     const ages = [];
     for (const maxAgeMs of [1, 3_600_000, Number.MAX_SAFE_INTEGER, null]) {
@@ -219,7 +219,7 @@ describe.runIf(hasNats)('retention', () => {
     expect(ages).toEqual([120_000, 3_600_000, 0, 0]);
   });
 
-  it('forgets no id with a trim', async () => {
+  it('still deduplicates the id of a trimmed record', async () => {
     const { bench, stream } = await setUp();
     await bench.append(stream, ['a']);
     await bench.engine.trim(stream, 0, 1);
@@ -227,9 +227,9 @@ describe.runIf(hasNats)('retention', () => {
   });
 });
 
-describe.runIf(hasNats)('the streams of JetStream', () => {
+describe.runIf(hasNats)('the underlying JetStream streams', () => {
   it.each([{ duplicate_window: 1e9 }, { max_msgs_per_subject: 5 }, { max_bytes: 1e6 }])(
-    'are refused with %o',
+    'rejects a versioned stream reconfigured with %o',
     async (setting) => {
       const { bench, stream, manager } = await setUp({ versioned: true });
       await manager.streams.update(nameOf(stream), setting);
@@ -237,7 +237,7 @@ describe.runIf(hasNats)('the streams of JetStream', () => {
     },
   );
 
-  it('are not made again under the old id after an operator deleted them', async () => {
+  it('does not recreate manually deleted partitions under the old stream id', async () => {
     const { bench, stream, manager } = await setUp({ partitions: 2 });
     await manager.streams.delete(nameOf(stream));
     await expect(bench.offer(stream, ['a'])).rejects.toMatchObject({ code: 'stream-deleted' });
@@ -246,7 +246,7 @@ describe.runIf(hasNats)('the streams of JetStream', () => {
     expect((await bench.open()).id).not.toBe(stream.id);
   });
 
-  it('are finished by another process once the account has room', async () => {
+  it('lets another process finish creating a stream once the account is below max_streams', async () => {
     const own = await ownServer('accounts { A { jetstream { max_streams: 4 }, users: [{ user: u, password: p }] } }');
     const options = { servers: urlOf(own), username: 'u', password: 'p' };
     const [one, two] = [await open(options), await open(options)];
@@ -256,7 +256,7 @@ describe.runIf(hasNats)('the streams of JetStream', () => {
     expect((await two.stream('second').status()).bounds).toHaveLength(2);
   });
 
-  it('are refused by a server whose storage is full, until a trim', async () => {
+  it('rejects appends with `stream-full` while server storage is full, until a trim', async () => {
     const own = await ownServer('jetstream { max_file_store: 1MB }');
     const stream = (await open({ servers: urlOf(own) })).stream('s');
     const fill = async () => {
@@ -267,7 +267,7 @@ describe.runIf(hasNats)('the streams of JetStream', () => {
     expect(await stream.append({ data: 1 })).toMatchObject({ added: 1 });
   });
 
-  it('survive a restart, and are others after one without data', async () => {
+  it('keeps a stream across a server restart, and recreates it after the server loses its data', async () => {
     const own = await ownServer();
     const streams = await open({ servers: urlOf(own), onError: () => {} });
     const stream = streams.stream('orders');

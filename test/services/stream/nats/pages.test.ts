@@ -4,7 +4,10 @@ import { infoOf } from '../samples.js';
 
 const FULL = { first: 1, last: 3, messages: 3, bytes: 30 };
 
-/** Reads from the start of a partition that has three messages at first, and is in the state `later` after the scan. */
+/**
+ * Reads from the start of a partition with three messages. The scan returns `sequences`, after which the partition's
+ * state is `later`.
+ */
 function read(sequences: number[], later = FULL, bytes = 1) {
   const payload = new Uint8Array(bytes);
   const scan = async () =>
@@ -13,29 +16,32 @@ function read(sequences: number[], later = FULL, bytes = 1) {
   return readPage({ stream: infoOf(), number: 0, state, scan } as never, 0, undefined);
 }
 
-it('a page has no message from after its end', async () => {
+it('omits messages beyond the end that was known before the scan', async () => {
   expect(await read([1, 2, 3, 4])).toMatchObject({ records: { length: 3 }, next: 3, end: 3 });
 });
 
-it('a short scan skips nothing', async () => {
+it('skips no messages when a scan returns fewer than expected', async () => {
   expect(await read([1, 2])).toMatchObject({ next: 2, end: 3 });
 });
 
-it('a page that is cut by size goes on after its last record', async () => {
+it('continues after the last record of a page that was limited by size', async () => {
   expect(await read([1, 2, 3], FULL, 530_000)).toMatchObject({ records: { length: 2 }, next: 2 });
 });
 
-it('a deleted message is passed', async () => {
+it('skips a deleted message', async () => {
   expect(await read([1, 3], { ...FULL, messages: 2 })).toMatchObject({
     records: [{ offset: 0 }, { offset: 2 }],
     next: 3,
   });
 });
 
-it('a trim during the scan is reported', async () => {
+it('rejects with `trimmed` if a trim happens during the scan', async () => {
   await expect(read([2, 3], { ...FULL, first: 2, messages: 2 })).rejects.toMatchObject({ code: 'trimmed' });
 });
 
-it.each([[[1, 3]], [[]]])('a scan that finds only %j of three stored messages fails', async (sequences) => {
-  await expect(read(sequences)).rejects.toMatchObject({ code: 'unavailable' });
-});
+it.each([[[1, 3]], [[]]])(
+  'rejects with `unavailable` if a scan finds only %j of three stored messages',
+  async (sequences) => {
+    await expect(read(sequences)).rejects.toMatchObject({ code: 'unavailable' });
+  },
+);

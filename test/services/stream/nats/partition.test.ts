@@ -19,14 +19,17 @@ function open() {
   return { streams, publish, run, partition: new Partition(server as never, 'p', infoOf(), 1) };
 }
 
-it.each([stateOf(9, ''), stateOf(6)])('after the sequence 7, refuses the state %j', async (state) => {
-  const { streams, partition } = open();
-  streams.info.mockResolvedValueOnce(stateOf(7)).mockResolvedValue(state);
-  await partition.info(undefined);
-  await expect(partition.info(undefined)).rejects.toMatchObject({ code: 'unavailable' });
-});
+it.each([stateOf(9, ''), stateOf(6)])(
+  'rejects a leaderless or stale stream state after seeing sequence 7: %j',
+  async (state) => {
+    const { streams, partition } = open();
+    streams.info.mockResolvedValueOnce(stateOf(7)).mockResolvedValue(state);
+    await partition.info(undefined);
+    await expect(partition.info(undefined)).rejects.toMatchObject({ code: 'unavailable' });
+  },
+);
 
-it('refuses a state without its last message, also after a duplicate of an old one', async () => {
+it('rejects a stream state older than its last publish, even after a duplicate ack', async () => {
   const { streams, publish, partition } = open();
   publish.mockResolvedValueOnce({ seq: 7 }).mockResolvedValueOnce({ seq: 2, duplicate: true });
   await partition.publish(undefined, [DRAFT, DRAFT]);
@@ -34,7 +37,7 @@ it('refuses a state without its last message, also after a duplicate of an old o
   await expect(partition.info(undefined)).rejects.toMatchObject({ code: 'unavailable' });
 });
 
-it('a duplicate without a sequence is no acknowledgement', async () => {
+it('does not accept a duplicate ack without a sequence number', async () => {
   const { publish, partition } = open();
   publish.mockResolvedValue({ seq: 0, duplicate: true });
   await expect(partition.publish(undefined, [DRAFT])).rejects.toMatchObject({ code: 'unavailable' });
@@ -47,39 +50,39 @@ it('a publish without an answer has an unknown outcome', async () => {
   expect(run).toHaveBeenCalledWith(signal, 'unknown', expect.anything());
 });
 
-it('a scan has each message once, and stops at the first empty answer', async () => {
+it('a scan returns each message once, and stops at the first empty response', async () => {
   const { streams, partition } = open();
   for (const seq of [1, 3, 3, null, 5]) streams.getMessage.mockResolvedValueOnce(seq && { seq, time: new Date(0) });
   expect(await partition.scan(undefined, { from: 1, count: 5 })).toMatchObject([{ sequence: 1 }, { sequence: 3 }]);
 });
 
-it('sends no purge that NATS would take for one of everything', async () => {
+it('never sends a purge that NATS would interpret as purging everything', async () => {
   const { streams, partition } = open();
   for (const seq of [0, 1, 2]) await partition.purge(undefined, { first: 1 } as never, seq);
   expect(streams.purge.mock.calls).toEqual([[partition.name, { seq: 2 }]]);
 });
 
-it('counts the bytes of headers and spare bytes against the limit of the server', () => {
+it("counts headers and reserved bytes against the server's payload limit", () => {
   const { partition } = open();
   const draft = { ...DRAFT, headers: [['h', '€'.repeat(1300)] as const] };
   expect(partition.sizeError(draft)).toBeUndefined();
   expect(partition.sizeError(draft, 70)).toMatchObject({ code: 'too-large' });
 });
 
-it('a late answer does not lower the sequence that later ones must have', async () => {
+it('a late response does not lower the highest known sequence number', async () => {
   const { streams, partition } = open();
   streams.info.mockResolvedValueOnce(stateOf(7)).mockResolvedValue(stateOf(6));
   await Promise.all([partition.info(undefined), partition.info(undefined)]);
   await expect(partition.info(undefined)).rejects.toMatchObject({ code: 'unavailable' });
 });
 
-it('a new partition starts at 1, and has no limits without a description', async () => {
+it('a new partition starts at sequence 1, and has no limits if its config has no description', async () => {
   const { streams, partition } = open();
   streams.info.mockResolvedValue({ ...stateOf(0), state: { first_seq: 0, last_seq: 0, messages: 0, bytes: 0 } });
   expect(await partition.state(undefined)).toMatchObject({ first: 1, last: 0, maxBytes: null, maxAgeMs: null });
 });
 
-it.each([[[1, 2]], [[1, 2, 12]]])('a search up to 9 that wants none of %j ends at 3', async (sequences) => {
+it.each([[[1, 2]], [[1, 2, 12]]])('a search up to sequence 9 that matches none of %j returns 3', async (sequences) => {
   const { streams, partition } = open();
   const messages = sequences.map((seq) => ({ seq, time: new Date(0) }));
   streams.getMessage.mockImplementation(

@@ -4,7 +4,7 @@ import { Server } from '../../../../src/services/stream/nats/server.js';
 
 const RANGE = { from: 11, count: 3, subject: 'key' };
 
-/** A consumer that delivers a message for each reply subject. */
+/** Creates a `Server` whose mock consumer delivers one message per reply subject. */
 function open(replies: readonly string[]) {
   const clock = new VirtualClock();
   const consumers = { add: vi.fn(async () => ({ name: 'c', num_pending: 9 })), delete: vi.fn(async () => {}) };
@@ -29,16 +29,19 @@ function open(replies: readonly string[]) {
 
 const replyOf = (number: number, account = '') => `$JS.ACK.${account}s.c.1.${10 + number}.${number}.77000123.0`;
 
-it.each(['', 'domain.account.'])('reads sequences and times from replies with the account "%s"', async (account) => {
-  const { pull } = open([1, 2, 3].map((number) => replyOf(number, account)));
-  expect(await pull()).toMatchObject([11, 12, 13].map((sequence) => ({ sequence, time: 77 })));
-});
+it.each(['', 'domain.account.'])(
+  'parses sequences and times from reply subjects with account prefix "%s"',
+  async (account) => {
+    const { pull } = open([1, 2, 3].map((number) => replyOf(number, account)));
+    expect(await pull()).toMatchObject([11, 12, 13].map((sequence) => ({ sequence, time: 77 })));
+  },
+);
 
 it('a page ends before a message that was lost', async () => {
   expect(await open([replyOf(1), replyOf(3), replyOf(4)]).pull()).toMatchObject([{ sequence: 11 }]);
 });
 
-it('asks for the start and the subject of the range', async () => {
+it("creates the consumer with the range's start sequence and subject filter", async () => {
   const { consumers, pull } = open(['']);
   await pull();
   expect(consumers.add).toHaveBeenCalledWith(
@@ -47,7 +50,7 @@ it('asks for the start and the subject of the range', async () => {
   );
 });
 
-it('removes a silent consumer, and tries the next one only after a rest', async () => {
+it('deletes an unresponsive consumer, and backs off before creating another', async () => {
   const { clock, consumers, unsubscribe, pull } = open([]);
   expect([await pull(), await pull()]).toEqual([[], []]);
   expect(consumers.delete.mock.calls).toEqual([['s', 'c']]);
@@ -64,18 +67,18 @@ it.each([0, 2])('does not wait for more than the %i messages that are pending', 
   expect(consumers.delete).toHaveBeenCalledTimes(2);
 });
 
-it('keeps a page whose consumer cannot be removed', async () => {
+it('returns the page even if its consumer cannot be deleted', async () => {
   const { consumers, pull } = open([replyOf(1), '']);
   consumers.delete.mockRejectedValue(new Error('refused'));
   expect(await pull()).toHaveLength(1);
 });
 
-it('has the payload limit of its connection', () => {
+it("uses the connection's max_payload as its payload limit", () => {
   const link = { connection: { info: { max_payload: 700 } } };
   expect(new Server(link as never, { clock: new VirtualClock() } as never).maxPayloadBytes).toBe(700);
 });
 
-it('closes its link, and takes no more requests', async () => {
+it('closes the connection and rejects later requests', async () => {
   const link = { close: vi.fn(), run: vi.fn() };
   const server = new Server({ link } as never, { clock: new VirtualClock(), callTimeoutMs: 5000 } as never);
   await server.close();

@@ -8,14 +8,14 @@ import { StreamFixture } from '../../../../src/tools/testing/conformance/stream/
 
 export const urlOf = ({ port }: { readonly port: number }): string => `nats://127.0.0.1:${port}`;
 
-/** Streams that are closed after the test. */
+/** Connects streams that are closed after the test. */
 export async function open(options: NatsStreamsOptions) {
   const streams = await connectNatsStreams(options);
   onTestFinished(() => streams.close());
   return streams;
 }
 
-/** A client of NATS that knows nothing of quorate. */
+/** Connects a plain NATS client, without quorate. */
 export async function bare(servers: string | string[]) {
   const connection = await connect({ servers });
   onTestFinished(() => connection.close());
@@ -25,7 +25,7 @@ export async function bare(servers: string | string[]) {
 
 let names = 0;
 
-/** Two engines, and a new name for a stream with one partition. */
+/** Creates a fixture with two engines and a fresh name for a single-partition stream. */
 export async function benchOf(options: NatsStreamsOptions): Promise<StreamFixture> {
   const [one, two] = [await open(options), await open(options)];
   return new StreamFixture(one.engine, two.engine, `s${names++}`, {

@@ -14,13 +14,13 @@ async function withKey(ids: Iterable<string> = 'abc', replicas = 1) {
 }
 
 describe('a versioned append', () => {
-  it.each([1, 3])('stores an id once that it has several times, with %i replicas', async (replicas) => {
+  it.each([1, 3])('stores an id once if it is repeated within the append (%i replicas)', async (replicas) => {
     const { bench, stream } = await withKey('', replicas);
     expect(await bench.append(stream, [...'abb', { id: 'b', key: 'other' }])).toMatchObject({ added: 2 });
     await bench.has(stream, [...'ab']);
   });
 
-  it('skips the ids that came with another key, and stores the rest', async () => {
+  it('skips ids already used by another key, and stores the other records', async () => {
     const { bench, stream } = await withKey('');
     await bench.append(
       stream,
@@ -30,31 +30,31 @@ describe('a versioned append', () => {
     await bench.has(stream, [...'abc']);
   });
 
-  it('stores the ids that came with another key if it expects a version', async () => {
+  it('stores ids already used by another key when `expected` is set', async () => {
     const { bench, stream } = await withKey('');
     await bench.append(stream, [{ id: 'a', key: 'other' }]);
     const records = [...'ab'].map((id) => ({ id, key: 'k', data: '0', headers: {} }));
     expect(await bench.engine.append(stream, [{ partition: 0, records, expected: 0 }])).toMatchObject([{ added: 2 }]);
   });
 
-  it('ends after its newest record, also if a repeated one comes last', async () => {
+  it('returns the offset after its newest record, even if a duplicate comes last', async () => {
     const { bench, stream } = await withKey();
     expect(await bench.append(stream, [...'da'])).toMatchObject({ added: 1, next: 4000 });
   });
 
-  it('fails if the leader refuses it and shows no newer message', async () => {
+  it('fails if the leader reports a sequence conflict but has no newer message', async () => {
     const { bench, stream, client } = await withKey();
     vi.spyOn(client, 'publish').mockRejectedValueOnce(answer(10_071));
     await expect(bench.offer(stream, ['d'])).rejects.toMatchObject({ code: 'unavailable' });
   });
 
-  it('is refused if its only key is erased meanwhile', async () => {
+  it('is rejected if its only key is erased concurrently', async () => {
     const { bench, stream, client, erase } = await withKey();
     beforeNext(client, 'publish', erase);
     await bench.refuse('erased', stream, ['d']);
   });
 
-  it('has an unknown outcome if one of its keys is erased meanwhile', async () => {
+  it('has outcome `unknown` if one of its keys is erased concurrently', async () => {
     const { bench, stream, client, erase } = await withKey();
     beforeNext(client, 'publish', erase);
     await expect(bench.offer(stream, ['d', { id: 'e', key: 'other' }])).rejects.toMatchObject({
@@ -66,14 +66,14 @@ describe('a versioned append', () => {
   it.each([
     [DEDUPE_WINDOW_MS, 0],
     [DEDUPE_WINDOW_MS + 1, 1],
-  ])('of an id from %i ms ago adds %i', async (ms, added) => {
+  ])('repeating an id after %i ms adds %i record(s)', async (ms, added) => {
     const { bench, stream, clock } = await withKey('a', 3);
     clock.advance(ms);
     await bench.append(stream, ['b']);
     expect(await bench.append(stream, ['a'])).toMatchObject({ added });
   });
 
-  it('stores a record again that the server has lost', async () => {
+  it('does not deduplicate against a record that the server has lost', async () => {
     const { bench, stream, first } = await withKey('a');
     await bench.append(stream, [...'bc']);
     await bench.append(stream, ['d']);
@@ -83,38 +83,38 @@ describe('a versioned append', () => {
 });
 
 describe('reading a key', () => {
-  it.each([3, 4])('gives nothing after version %i of 3', async (version) => {
+  it.each([3, 4])('returns no records after version %i of a key at version 3', async (version) => {
     expect(await (await withKey()).read(version)).toEqual({ records: [], version: 3 });
   });
 
-  it('finds a long history among other keys, also without a consumer', async () => {
+  it('reads a long history interleaved with other keys, even without a consumer', async () => {
     const { bench, stream, server, read } = await withKey('');
     for (const id of numbered(20)) await bench.append(stream, [{ id: `other-${id}`, key: 'other' }, id]);
     vi.spyOn(server, 'pull').mockResolvedValue([]);
     for (const version of [0, 1, 3]) expect(idsOf((await read(version)).records)).toEqual(numbered(20).slice(version));
   });
 
-  it('does not take an erasure during the read for damage', async () => {
+  it('does not mistake a concurrent erasure for damage', async () => {
     const { admin, read, erase } = await withKey();
     beforeNext(admin, 'getMessage', () => beforeNext(admin, 'getMessage', erase));
     await expect(read()).rejects.toMatchObject({ code: 'erased' });
   });
 
-  it('refuses a last message without a version', async () => {
+  it("reports `state-damaged` if the key's last message has no version header", async () => {
     const { first, read } = await withKey();
     first.messages[2]!.header.delete('Quorate-Version');
     await expect(read()).rejects.toMatchObject({ code: 'state-damaged' });
   });
 });
 
-it('a page does not pass the last message of a versioned stream unseen', async () => {
+it("fails a read instead of skipping a versioned stream's missing last message", async () => {
   const { engine, stream, first } = await withKey();
   first.messages.pop();
   await expect(engine.read(stream, 0, 2000)).rejects.toMatchObject({ code: 'unavailable' });
 });
 
 describe('erasing a key', () => {
-  it('overwrites each message, also one that arrives meanwhile', async () => {
+  it('overwrites every message, including one appended concurrently', async () => {
     const { bench, stream, client, admin, first, erase } = await withKey();
     const deleteMessage = vi.spyOn(admin, 'deleteMessage');
     beforeNext(client, 'publish', () => bench.append(stream, ['d']));
@@ -122,25 +122,25 @@ describe('erasing a key', () => {
     expect(deleteMessage.mock.calls).toEqual([1, 2, 3, 4].map((sequence) => [first.config.name, sequence, true]));
   });
 
-  it('ends a key that has no records yet', async () => {
+  it('blocks later appends even if the key had no records', async () => {
     const { bench, stream, erase } = await withKey('');
     await erase();
     await bench.refuse('erased', stream, ['a']);
   });
 
-  it('fails if the leader refuses the mark and shows no newer message', async () => {
+  it('fails if the leader rejects the erasure marker but has no newer message', async () => {
     const { client, erase } = await withKey();
     vi.spyOn(client, 'publish').mockRejectedValueOnce(answer(10_071));
     await expect(erase()).rejects.toMatchObject({ code: 'unavailable' });
   });
 
-  it('fails if a new leader shows none of the remaining messages', async () => {
+  it('fails if a new leader returns none of the remaining messages', async () => {
     const { admin, erase } = await withKey();
     beforeNext(admin, 'deleteMessage', () => vi.spyOn(admin, 'getMessage').mockResolvedValueOnce(null));
     await expect(erase()).rejects.toMatchObject({ code: 'unavailable' });
   });
 
-  it('passes a failed deletion only if the message is gone', async () => {
+  it('ignores a failed deletion only if the message is gone', async () => {
     const { admin, first, erase } = await withKey();
     beforeNext(admin, 'deleteMessage', () => Promise.reject(away()));
     await expect(erase()).rejects.toThrow('no route');
@@ -161,7 +161,7 @@ describe('opening a versioned stream', () => {
     expect(warn.mock.calls).toEqual([[expect.stringContaining(`message ${sequence} of`), 'state-damaged']]);
   });
 
-  it('does not take an erasure for a loss', async () => {
+  it('does not mistake an erased key for data loss', async () => {
     const { engine, bench, stream, erase, warn } = await withKey();
     await bench.append(stream, [{ id: 'd', key: 'other' }]);
     await erase();
@@ -169,7 +169,7 @@ describe('opening a versioned stream', () => {
     expect(warn).not.toHaveBeenCalled();
   });
 
-  it('warns that all its partitions are gone', async () => {
+  it("warns if all of the stream's partitions are missing", async () => {
     const { engine, stream, fake, warn } = await withKey();
     fake.streams.clear();
     await engine.open(stream);
