@@ -45,12 +45,15 @@ async function runUntil(isReached: () => boolean): Promise<void> {
   for (let seconds = 0; seconds < 3600 && !isReached(); seconds++) await scene.clock.run(1000);
 }
 
-describe('coordinators beside those of the release 8ede0d96', () => {
+describe('coordinators running alongside release 8ede0d96', () => {
   let seed = 1;
   let hanging: number;
   beforeEach(() => void (hanging = 0));
 
-  /** The name of a step says its kind: `db` is in the database, `tcc` a reservation. `hang`, `refuse` and `pass` say what the step `ship` does. */
+  /**
+   * Opens a coordinator whose saga has the named steps. A `db` step runs in the database, and `tcc` is a reservation.
+   * `hang`, `refuse` and `pass` select the behaviour of the `ship` step.
+   */
   async function open(version: Version, names: string) {
     const { BranchFence, FinalError, inDatabase, openCoordinator, saga, TransactionTable } = packages[version];
     const [store, fence] = [new TransactionTable(databases[version]), new BranchFence(databases[version])];
@@ -105,7 +108,7 @@ describe('coordinators beside those of the release 8ede0d96', () => {
     it.each([
       ['pass', 'db1 tcc call db2 pass', ['confirm tcc']],
       ['refuse', 'transaction-aborted', ['cancel db2', 'cancel call', 'cancel tcc', 'cancel db1']],
-    ])('do and finish each step once if the last is to %s', async (last, end, finished) => {
+    ])('each step runs once and is confirmed or cancelled once (last step: %s)', async (last, end, finished) => {
       const first = await open(one, 'db1 tcc hang');
       await first.start();
       const second = await open(other, 'db1 tcc call db2 hang');
@@ -122,15 +125,18 @@ describe('coordinators beside those of the release 8ede0d96', () => {
     });
   });
 
-  it.each(['call db1 db2', 'db2', 'db3 db2'])('an abort needs attention if the steps %s hide db1', async (names) => {
-    const operator = await leaveOpen('db1 db2');
-    await scene.settle(operator.abort('t1'));
-    expect(await (await open('current', `${names} pass`)).end()).toBe('needs-attention');
-    expect(scene.problems.join()).toContain('db1 was done');
-    await scene.settle(operator.retry('t1'));
-    expect(await (await open('current', 'db1 db2 pass')).end()).toBe('transaction-aborted');
-    expect(scene.log.filter((line) => line.startsWith('cancel db')).sort()).toEqual(['cancel db1', 'cancel db2']);
-  });
+  it.each(['call db1 db2', 'db2', 'db3 db2'])(
+    'an abort needs attention if the new steps %s never reach the completed step db1',
+    async (names) => {
+      const operator = await leaveOpen('db1 db2');
+      await scene.settle(operator.abort('t1'));
+      expect(await (await open('current', `${names} pass`)).end()).toBe('needs-attention');
+      expect(scene.problems.join()).toContain('db1 was done');
+      await scene.settle(operator.retry('t1'));
+      expect(await (await open('current', 'db1 db2 pass')).end()).toBe('transaction-aborted');
+      expect(scene.log.filter((line) => line.startsWith('cancel db')).sort()).toEqual(['cancel db1', 'cancel db2']);
+    },
+  );
 
   it.each(['db1', 'tcc', 'call'])('a commit reports the removed step %s', async (name) => {
     await leaveOpen(`${name} db2`);
@@ -139,32 +145,35 @@ describe('coordinators beside those of the release 8ede0d96', () => {
   });
 });
 
-describe('relays beside those of the release 8ede0d96', () => {
-  it.each(ORDERS)('send each message once and in order: %s, both, %s, and back', async (one, other) => {
-    const outboxOf = (version: Version) => new packages[version].Outbox(databases[version]);
-    await scene.settle(outboxOf(one).createTable());
-    const sent: number[][] = Array.from({ length: 15 }, () => []);
-    const relay = (version: Version) =>
-      outboxOf(version).relay(({ key, body }) => void sent[Number(key)]!.push(body as number), { ttlMs: 600_000 });
-    const sendRound = async (body: number) => {
-      for (const key of sent.keys()) {
-        const version = (key + body) % 2 === 0 ? one : other;
-        const add = (query: current.Query) => outboxOf(version).add(query, { key: `${key}`, body });
-        await scene.settle(databases[version].transaction(add));
-      }
-      await runUntil(() => sent.every((bodies) => bodies.includes(body)));
-    };
-    const first = relay(one);
-    await sendRound(0);
-    const second = relay(other);
-    await scene.clock.run(600_000); // they divide the keys
-    await sendRound(1);
-    await scene.settle(first.close());
-    await sendRound(2);
-    await scene.settle(second.close());
-    const third = relay(one);
-    await sendRound(3);
-    await scene.settle(third.close());
-    expect(sent).toEqual(sent.map(() => [0, 1, 2, 3]));
-  });
+describe('relays running alongside release 8ede0d96', () => {
+  it.each(ORDERS)(
+    'each message is sent once and in order during a switch from %s to %s and back',
+    async (one, other) => {
+      const outboxOf = (version: Version) => new packages[version].Outbox(databases[version]);
+      await scene.settle(outboxOf(one).createTable());
+      const sent: number[][] = Array.from({ length: 15 }, () => []);
+      const relay = (version: Version) =>
+        outboxOf(version).relay(({ key, body }) => void sent[Number(key)]!.push(body as number), { ttlMs: 600_000 });
+      const sendRound = async (body: number) => {
+        for (const key of sent.keys()) {
+          const version = (key + body) % 2 === 0 ? one : other;
+          const add = (query: current.Query) => outboxOf(version).add(query, { key: `${key}`, body });
+          await scene.settle(databases[version].transaction(add));
+        }
+        await runUntil(() => sent.every((bodies) => bodies.includes(body)));
+      };
+      const first = relay(one);
+      await sendRound(0);
+      const second = relay(other);
+      await scene.clock.run(600_000); // let the relays split the keys
+      await sendRound(1);
+      await scene.settle(first.close());
+      await sendRound(2);
+      await scene.settle(second.close());
+      const third = relay(one);
+      await sendRound(3);
+      await scene.settle(third.close());
+      expect(sent).toEqual(sent.map(() => [0, 1, 2, 3]));
+    },
+  );
 });

@@ -39,7 +39,7 @@ it.each([
       new HalfMessages({ producer: 'shop', outbox: new Outbox(database), fence: new BranchFence(database) }).check(),
   ],
   ['notifications', () => new Notifications(database).relay(() => {})],
-])('the relay of %s prints what keeps it from working, if nobody listens', async (_, open) => {
+])('the relay for %s prints a warning when it cannot run and has no error handler', async (_, open) => {
   const relay = open();
   await clock.run(3000);
   await relay.close();
@@ -48,7 +48,7 @@ it.each([
   ]);
 });
 
-it('messages that fail print why at the first failure, if nobody listens', async () => {
+it('a failing outbox message prints its error at the first failure if there is no handler', async () => {
   const outbox = new Outbox(database);
   await outbox.createTable();
   await database.transaction(async (query) => {
@@ -61,7 +61,7 @@ it('messages that fail print why at the first failure, if nobody listens', async
   ]);
 });
 
-it('notices that fail print why at the first failure, if nobody listens', async () => {
+it('a failing notification prints its error at the first failure if there is no handler', async () => {
   const notifications = new Notifications(database);
   await notifications.createTable();
   await database.transaction((query) => notifications.add(query, { to: 'shop', about: 'order', body: null }));
@@ -70,7 +70,7 @@ it('notices that fail print why at the first failure, if nobody listens', async 
   expect(printed()).toEqual([expect.stringMatching(/quorate_notifications fail.*the receiver is down/) as string]);
 });
 
-it('a coordinator prints which transaction needs attention, if nobody listens', async () => {
+it('a coordinator without onProblem prints which transaction needs attention', async () => {
   const pay = saga('pay', (step) => step('card', fail), { attentionAfter: 1 });
   const coordinator = openCoordinator({ store: new MemoryTransactionStore({ clock }), transactions: [pay], clock });
   await coordinator.start(pay, 'pay-1');
@@ -79,7 +79,7 @@ it('a coordinator prints which transaction needs attention, if nobody listens', 
   await Promise.all([coordinator.close(), clock.run(1000)]);
 });
 
-it('a step needs attention after `attentionAfter` attempts, however short its pauses are', async () => {
+it('a step needs attention after `attentionAfter` attempts, however short its backoff is', async () => {
   const card = vi.fn(fail);
   const pay = saga('pay', (step) => step('card', card), { attentionAfter: 3, maxPauseMs: 100 });
   const attemptsWhenTold: number[] = [];
@@ -92,7 +92,7 @@ it('a step needs attention after `attentionAfter` attempts, however short its pa
   await Promise.all([coordinator.close(), clock.run(1000)]);
 });
 
-it('a participant of atomic commitment that throws is reported, or printed if nobody listens', async () => {
+it('a commit node emits `problem` when its participant throws, or prints it without a listener', async () => {
   const cluster = new Cluster();
   const participant = { prepare: fail, commit: fail, abort: fail };
   const [a, b] = await Promise.all([cluster.open('a'), cluster.open('b', { participant })]);
@@ -111,7 +111,7 @@ it('a participant of atomic commitment that throws is reported, or printed if no
   expect(printed()).toHaveLength(2);
 });
 
-it('a log of decisions that fails for longer than an election is reported', async () => {
+it('a decision log that fails for longer than an election takes is reported', async () => {
   const cluster = new Cluster();
   const decisions = {
     record: () => Promise.reject(new Error('no majority')),
@@ -126,7 +126,7 @@ it('a log of decisions that fails for longer than an election is reported', asyn
   expect(printed()).toEqual(['a commit node has a problem: the decision log failed: no majority']);
 });
 
-it('a participant that did not do what was decided is printed if nobody listens', async () => {
+it('a heuristic outcome is printed if there is no listener', async () => {
   const cluster = new Cluster();
   const [a] = await Promise.all([cluster.open('a'), cluster.open('b')]);
   cluster.ledgers.b!.ending = 'aborted';
@@ -136,7 +136,7 @@ it('a participant that did not do what was decided is printed if nobody listens'
   );
 });
 
-it('a program with onProblem or onAlarm hears of nothing a second time', async () => {
+it('a problem passed to onProblem or onAlarm is not also logged', async () => {
   const [onProblem, onAlarm, log] = [vi.fn(), vi.fn(), vi.fn()];
   const pay = saga('pay', (step) => step('card', fail), { attentionAfter: 1 });
   const store = new MemoryTransactionStore({ clock });
@@ -151,7 +151,7 @@ it('a program with onProblem or onAlarm hears of nothing a second time', async (
   expect(printed()).toEqual([]);
 });
 
-it('a notice that is given up is printed, also right after its first failure was', async () => {
+it('an abandoned notification is printed, even right after its first failure was printed', async () => {
   const notifications = new Notifications(database);
   await notifications.createTable();
   await database.transaction((query) => notifications.add(query, { to: 'shop', about: 'order', body: null }));
@@ -166,7 +166,7 @@ it('a half message that cannot be released is reported, and so are the failures 
   const onError = vi.fn();
   const fence = new BranchFence(database);
   const half = new HalfMessages({ producer: 'shop', outbox: new Outbox(database), fence, checkAfterMs: 0, onError });
-  await Promise.all([fence.createTable(), half.createTable()]); // but not that of the outbox
+  await Promise.all([fence.createTable(), half.createTable()]); // the outbox table is deliberately missing
   expect(await half.send({ key: 'a', body: null }, () => 'done')).toBe('done');
   await using check = half.check();
   await check.idle();

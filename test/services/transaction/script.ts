@@ -1,14 +1,14 @@
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { Database, type Query, type Row, type SqlDialect } from '../../../src/entries/transaction.js';
 
-/** Rows or errors, each under a part of the statements that get it. The first match counts. */
+/** Maps a SQL substring to the rows or error that matching statements return. The first match wins. */
 export type Answers = Record<string, readonly Row[] | Error>;
 
-/** An error of a driver: a number is of MySQL, and a string of PostgreSQL. */
+/** Creates a driver error from a MySQL errno (a number) or a PostgreSQL code (a string). */
 export const refusal = (code: number | string): Error =>
   Object.assign(new Error(`error ${code}`), typeof code === 'number' ? { code: 'ER_ANY', errno: code } : { code });
 
-/** A database that gives fixed answers and records its statements. */
+/** Creates a mock database that returns canned responses and records its statements. */
 export function script(dialect: SqlDialect, answers: Answers = {}) {
   const clock = new VirtualClock();
   const sent: string[] = [];

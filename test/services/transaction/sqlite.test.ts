@@ -20,7 +20,7 @@ import {
 import { startDatabase } from './databases.js';
 import { cut, intercept } from './intercept.js';
 
-it('commits on a connection that had found the database busy', async () => {
+it('retries and commits a transaction that first found the SQLite database busy', async () => {
   const host = await startDatabase('sqlite');
   const [first, second] = [host.open(), host.open()];
   await first.connection((query) => query('CREATE TABLE notes (note text)'));
@@ -28,7 +28,7 @@ it('commits on a connection that had found the database busy', async () => {
   await first.transaction(async (query) => {
     await query("INSERT INTO notes VALUES ('first')");
     waiting = second.transaction((again) => again("INSERT INTO notes VALUES ('second')"));
-    await new Promise((resolve) => setImmediate(resolve)); // it begins meanwhile, and is refused
+    await new Promise((resolve) => setImmediate(resolve)); // meanwhile the second transaction begins, and finds the database busy
   });
   await waiting;
   expect(await first.connection((query) => query('SELECT note FROM notes'))).toHaveLength(2);
@@ -56,7 +56,7 @@ it.each([
   expect(await run('SELECT id FROM notes')).toEqual([{ id: 2 }, { id: 3 }]);
 });
 
-it('transactions on one handle do not mix when they wait in the middle', async () => {
+it('concurrent transactions on one SQLite handle do not interleave when they await', async () => {
   const database = sqliteDatabase(new Sqlite(':memory:'));
   await database.connection((query) => query('CREATE TABLE notes (note text)'));
   const add = (note: string, end: () => unknown) =>
@@ -72,19 +72,19 @@ it('transactions on one handle do not mix when they wait in the middle', async (
 });
 
 it.each([AtBranches, BranchFence, Inbox, Notifications, Outbox, TransactionTable])(
-  '%o says what to pass in place of the handle of a driver',
+  '%o suggests sqliteDatabase(handle) when given a raw driver handle',
   (Kind) => {
     expect(() => new Kind(new Sqlite(':memory:') as never)).toThrow(/the database is .* sqliteDatabase\(handle\)/);
   },
 );
 
-it('refuses a branch without a fence or without work', () => {
+it('inDatabase requires a BranchFence and a `run` function', () => {
   const database = sqliteDatabase(new Sqlite(':memory:'));
   expect(() => inDatabase(database as never, { run: () => 1 })).toThrow('such as new BranchFence(database)');
   expect(() => inDatabase(new BranchFence(database), (() => 1) as never)).toThrow('run');
 });
 
-it('still has BranchFence by its old name', () => {
+it('still exports BranchFence under its old name, Fence', () => {
   const fence: BranchFence = new Fence(sqliteDatabase(new Sqlite(':memory:'))) satisfies Fence;
   expect([Fence, fence]).toEqual([BranchFence, expect.any(BranchFence)]);
 });
@@ -105,7 +105,7 @@ it('keeps the process alive between the attempts of a transaction', async () => 
 it.each([
   [0, [0, 4, 12, 28]],
   [1, [0, 8, 24, 56]],
-])('repeats a transaction maxRetries times, also behind an ORM; chance %d sets the pauses', async (chance, times) => {
+])('retries a busy error wrapped by an ORM maxRetries times, with jitter (random: %d)', async (chance, times) => {
   const clock = new VirtualClock();
   const connect = () => ({ query: () => [], release() {} });
   const database = new Database({ dialect: 'sqlite', connect, clock, maxRetries: 3, random: () => chance });
@@ -115,12 +115,12 @@ it.each([
   expect(attempts).toEqual(times);
 });
 
-it('refuses statements after the end of their transaction', async () => {
+it('rejects a query after its transaction has ended', async () => {
   const query = await sqliteDatabase(new Sqlite(':memory:')).transaction((given) => ({ given }));
   await expect(query.given('SELECT 1')).rejects.toMatchObject({ code: 'transaction-over' });
 });
 
-it('confirms a branch in a database once, and refuses work that comes after its cancel', async () => {
+it('an inDatabase branch confirms once, and rejects a `run` that arrives after its cancel', async () => {
   const fence = new BranchFence(sqliteDatabase(new Sqlite(':memory:')));
   await fence.createTable();
   const log: string[] = [];
@@ -133,7 +133,7 @@ it('confirms a branch in a database once, and refuses work that comes after its 
   expect(log).toEqual(['run', 'confirm']);
 });
 
-it('a fence throws the error of its work when it has found that a lost COMMIT did not arrive', async () => {
+it("a fence throws the retry's error once it knows that the interrupted COMMIT did not apply", async () => {
   const plain = sqliteDatabase(new Sqlite(':memory:'));
   await new BranchFence(plain).createTable();
   const fence = new BranchFence(intercept(plain, (text, run) => (text === 'COMMIT' ? Promise.reject(cut()) : run())));
@@ -142,7 +142,7 @@ it('a fence throws the error of its work when it has found that a lost COMMIT di
   await expect(fence.run({ transaction: 't1', branch: 'a', operation: 'run' }, work)).rejects.toThrow('no money');
 });
 
-it('a table of transactions stores the other writes of a batch when the database refuses one', async () => {
+it('TransactionTable stores the rest of a batch when the database rejects one write', async () => {
   const store = new TransactionTable(sqliteDatabase(new Sqlite(':memory:')));
   await store.createTables();
   const rule = "BEFORE INSERT ON quorate_transactions WHEN NEW.id = 'c' BEGIN SELECT RAISE(ABORT, 'no'); END";
@@ -154,7 +154,7 @@ it('a table of transactions stores the other writes of a batch when the database
   expect((await store.list()).map(({ id }) => id)).toEqual([...'abde']);
 });
 
-it('a fence refuses a result that JSON cannot hold by an error that is final', async () => {
+it('a fence rejects a result that is not JSON-serializable with a non-retryable error', async () => {
   const fence = new BranchFence(sqliteDatabase(new Sqlite(':memory:')));
   await fence.createTable();
   const cycle: unknown[] = [];

@@ -3,16 +3,16 @@ import { pauseInBackground } from '../../../src/base/waiting/index.js';
 import { isQuorateError, systemClock } from '../../../src/entries/core.js';
 import { MemoryTransactionStore, type Branch, type BranchContext } from '../../../src/entries/transaction.js';
 
-/** Where a coordinator can stop. */
+/** The points at which a test can stop the coordinator. */
 export type StopAt = 'before the decision' | 'after the decision' | 'between two branches';
 
 const PROBLEMS = ['branch-lost', 'branch-committed', 'row-changed', 'undo-refused'];
 
-/** A coordinator in a few lines: runs branches one after another, stores its decision, and ends them. */
+/** A minimal coordinator: runs branches in sequence, stores its decision, then confirms or cancels them. */
 export class TestCoordinator {
   readonly id = randomUUID();
   readonly store = new MemoryTransactionStore();
-  /** Errors of branches that did not end as decided, and never will without help. */
+  /** Errors from branches that cannot follow the decision without manual repair. */
   readonly problems: unknown[] = [];
   #transactions = 0;
 
@@ -26,18 +26,18 @@ export class TestCoordinator {
     await this.store.update(transaction, 1, { state: decision === 'commit' ? 'committing' : 'aborting' });
   }
 
-  /** What a coordinator does with transactions that are not decided in time. */
+  /** Aborts all undecided transactions, as a real coordinator does on timeout. */
   async abortOpen(): Promise<void> {
     for (const { id, state } of await this.store.list({ limit: 10_000 }))
       if (state === 'open') await this.decide(id, 'abort');
   }
 
-  /** The names of a branch, as a coordinator passes them. */
+  /** Builds the context that a coordinator passes to a branch. */
   context(transaction: string, branch: string, signal = new AbortController().signal): BranchContext {
     return { transaction, branch, signal };
   }
 
-  /** @returns the decision; `null` if it stopped before */
+  /** @returns the decision, or `null` if the coordinator stopped before deciding */
   async run(branches: Readonly<Record<string, Branch<unknown>>>, stopAt?: StopAt): Promise<'commit' | 'abort' | null> {
     const transaction = await this.begin();
     const contexts = Object.entries(branches).map(
@@ -62,7 +62,7 @@ export class TestCoordinator {
     return decision;
   }
 
-  /** Commits or undoes a branch, until it succeeds. */
+  /** Confirms or cancels a branch, retrying temporary errors. */
   async end(branch: Branch<unknown>, context: BranchContext, decision: 'commit' | 'abort'): Promise<void> {
     for (let attempt = 0; ; attempt++) {
       try {

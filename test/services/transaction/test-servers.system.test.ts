@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { onDatabases } from './databases.js';
 
 onDatabases(['mariadb', 'mysql'], 'a server that tests start', (here) => {
-  it('keeps its temporary tables where no other server deletes them', async () => {
+  it('uses a private tmpdir, so that other servers cannot delete its temporary tables', async () => {
     const [row] = await here.database.connection((query) => query('SELECT @@tmpdir AS folder'));
     expect(row!['folder']).not.toBe(tmpdir());
   });

@@ -2,10 +2,10 @@ import { expect, it } from 'vitest';
 import { Database, Inbox, TransactionTable, type Query } from '../../../src/entries/transaction.js';
 import { onEachServer } from './databases.js';
 
-/** When clocks of `Test/Berlin` are set forward from 2:00 to 3:00, and back from 3:00 to 2:00, in seconds since 1970. */
+/** The daylight saving transitions of `Test/Berlin` (2:00 to 3:00, and 3:00 to 2:00), as Unix seconds. */
 const [FORWARD, BACK] = [1_711_846_800, 1_729_990_800];
 
-/** MariaDB knows no names of time zones until they are loaded. */
+/** Statements that define the zone, since MariaDB has no named time zones until they are loaded. */
 const ZONE = [
   "INSERT INTO mysql.time_zone VALUES (1, 'N')",
   "INSERT INTO mysql.time_zone_name VALUES ('Test/Berlin', 1)",
@@ -13,8 +13,8 @@ const ZONE = [
   `INSERT INTO mysql.time_zone_transition VALUES (1, 0, 1), (1, ${FORWARD}, 0), (1, ${BACK}, 1)`,
 ];
 
-onEachServer('time', (here) => {
-  it('keeps what is new, whatever time zones connections have', async () => {
+onEachServer('time zones', (here) => {
+  it('clean keeps new rows, whatever the time zone of the connection that wrote them', async () => {
     const inbox = new Inbox(here.database);
     await inbox.createTable();
     const setZone = here.dialect === 'postgres' ? "SET TIME ZONE 'Etc/GMT+8'" : "SET time_zone = '-08:00'";
@@ -27,8 +27,8 @@ onEachServer('time', (here) => {
     expect(await inbox.clean(0)).toBe(1);
   });
 
-  // PostgreSQL reckons in UTC.
-  it.runIf(here.dialect === 'mysql')('passes evenly when local clocks are set forward or back', async () => {
+  // PostgreSQL calculates in UTC.
+  it.runIf(here.dialect === 'mysql')('row ages stay correct across daylight saving transitions', async () => {
     await here.database.connection(async (query: Query, discard) => {
       discard();
       for (const text of [...ZONE, "SET time_zone = 'Test/Berlin'"]) await query(text);
@@ -44,7 +44,7 @@ onEachServer('time', (here) => {
         expect((await store.get(id))!.ageMs).toBe(1_200_000);
         await inbox.run({ consumer: 'stock', id }, () => null);
         await query(`SET timestamp = ${change + 1200}`);
-        expect(await inbox.clean(1_800_000)).toBe(change === FORWARD ? 0 : 1); // the one of half a year ago
+        expect(await inbox.clean(1_800_000)).toBe(change === FORWARD ? 0 : 1); // the row from half a year earlier
       }
     });
   });

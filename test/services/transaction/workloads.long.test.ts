@@ -8,7 +8,7 @@ import { TestCoordinator } from './test-coordinator.js';
 
 const [CLIENTS, TRANSFERS, RESTARTS] = [budget(3, 4), budget(6, 25), budget(1, 4)];
 
-onEachServer(`transfers, with seed ${FIRST_SEED},`, (here) => {
+onEachServer(`bank transfers (seed ${FIRST_SEED})`, (here) => {
   const coordinator = new TestCoordinator();
   const { id, store, problems } = coordinator;
   let bank: Bank;
@@ -37,7 +37,10 @@ onEachServer(`transfers, with seed ${FIRST_SEED},`, (here) => {
     await bank.open();
   });
 
-  /** Does a transfer for each statement of one, with a connection that ends there. Resolves with the number of statements. */
+  /**
+   * Repeats a transfer, dropping the connection at each of its statements in turn. Resolves with the number of
+   * statements.
+   */
   const cutEverywhere = async (
     make: (database: Database) => MakeBranch,
     check: () => Promise<void>,
@@ -52,7 +55,10 @@ onEachServer(`transfers, with seed ${FIRST_SEED},`, (here) => {
     }
   };
 
-  /** Several clients transfer at the same time, one reads, and the server crashes now and then. Resolves with what was read. */
+  /**
+   * Runs concurrent transfers and one reader while the server crashes repeatedly. Resolves with the totals that the
+   * reader saw.
+   */
   const crashEverywhere = async (make: MakeBranch, lock: string): Promise<number[]> => {
     const sums: number[] = [];
     let isOver = false;
@@ -76,22 +82,22 @@ onEachServer(`transfers, with seed ${FIRST_SEED},`, (here) => {
     return sums;
   };
 
-  describe('by XA', () => {
+  describe('with XA branches', () => {
     const lock = 'SELECT id FROM accounts ORDER BY id FOR UPDATE';
 
-    it('keep the sum, whichever statement a connection ends at', async () => {
+    it('the total balance is preserved when the connection drops at any statement', async () => {
       const statements = await cutEverywhere(byXa, async () => expect(await bank.sum(lock)).toBe(Bank.total));
       expect([statements > 8, problems, await recover()]).toEqual([true, [], []]);
     });
 
-    it('keep the sum while the server crashes', async () => {
+    it('the total balance is preserved across server crashes', async () => {
       const sums = await crashEverywhere(byXa(here.database), lock);
       await recover();
       expect([new Set([...sums, await bank.sum(lock)]), problems]).toEqual([new Set([Bank.total]), []]);
     });
 
     it.each(['before the decision', 'after the decision', 'between two branches'] as const)(
-      'keep the sum when the coordinator stops %s',
+      'the total balance is preserved when the coordinator stops %s',
       async (stopAt) => {
         await coordinator.run(bank.transfer(byXa(here.database)), stopAt);
         await coordinator.abortOpen();
@@ -100,7 +106,7 @@ onEachServer(`transfers, with seed ${FIRST_SEED},`, (here) => {
       },
     );
 
-    it('show half a transfer to readers that lock no rows', async () => {
+    it('a reader that takes no locks can see a half-committed transfer', async () => {
       await coordinator.run(bank.transfer(byXa(here.database)), 'between two branches');
       expect(await bank.sum()).not.toBe(Bank.total);
       const reading = bank.sum(lock);
@@ -109,23 +115,23 @@ onEachServer(`transfers, with seed ${FIRST_SEED},`, (here) => {
     });
   });
 
-  describe('that undo themselves', () => {
+  describe('with AT branches', () => {
     const lock = 'UPDATE accounts SET id = id';
 
     beforeAll(() => new AtBranches(here.database).install('accounts'));
 
-    it('keep the sum, whichever statement a connection ends at', async () => {
+    it('the total balance is preserved when the connection drops at any statement', async () => {
       const statements = await cutEverywhere(byUndo, async () => expect(await bank.sum(lock)).toBe(Bank.total));
       expect([statements > 8, problems]).toEqual([true, []]);
     });
 
-    it('keep the sum while the server crashes', async () => {
+    it('the total balance is preserved across server crashes', async () => {
       const sums = await crashEverywhere(byUndo(here.database), lock);
       expect([new Set([...sums, await bank.sum(lock)]), problems]).toEqual([new Set([Bank.total]), []]);
     });
   });
 
-  it('that hold a transaction keep the sum, or report a branch that is lost', async () => {
+  it('held branches either preserve the total balance or report a lost branch', async () => {
     let reported = 0;
     await cutEverywhere(byHolding, async () => {
       expect((await bank.sum()) !== Bank.total).toBe(problems.length > 0);

@@ -10,7 +10,7 @@ import {
 
 const about = { transaction: 't', roles: { leader: 'l', participants: ['p'] } };
 
-/** A function that tells an acceptor something, and returns the types of its answers. */
+/** Creates an acceptor. The returned function delivers a message to it, and returns the types of its replies. */
 function acceptor(): (from: string, message: PaxosCommitMessage) => string[] {
   const protocol = paxosCommit({ acceptors: ['a', 'b', 'c'] });
   const machine = protocol.create('a', protocol.initialState('a'));
@@ -21,7 +21,7 @@ function acceptor(): (from: string, message: PaxosCommitMessage) => string[] {
 }
 
 describe('an acceptor', () => {
-  it('answers a vote that comes again, as its first answer may be lost', () => {
+  it('replies again to a duplicate vote, since the first reply may have been lost', () => {
     const tell = acceptor();
     const vote = { type: 'vote', ...about, vote: 'yes' } as const;
     expect([tell('p', vote), tell('p', vote)]).toEqual([['accepted'], ['accepted']]);
@@ -35,14 +35,14 @@ describe('an acceptor', () => {
   });
 });
 
-it('a checkpoint keeps what a participant did against the decision', () => {
+it("a checkpoint keeps a participant's heuristic outcome", () => {
   const [before, after] = [initialState('p'), initialState('p')];
   replay(before, { type: 'ended', ...about, decision: 'committed', heuristic: 'aborted' });
   for (const record of recordsOf(before)) replay(after, record);
   expect(after.transactions['t']?.heuristic).toBe('aborted');
 });
 
-it('older records behind a checkpoint take back neither a promise nor an end', () => {
+it('replaying older records after a checkpoint reverts neither a promise nor an outcome', () => {
   const state = initialState('p');
   replay(state, { type: 'ended', ...about, decision: 'committed', heuristic: null });
   replay(state, { type: 'voted', ...about, vote: 'yes' });
@@ -58,7 +58,7 @@ it('older records behind a checkpoint take back neither a promise nor an end', (
   expect(state.openCount).toBe(1);
 });
 
-it('a checkpoint has each promise, vote and remembered commit, and no transaction that was never written', () => {
+it('a checkpoint has all promises, votes and past commits, but no unlogged transactions', () => {
   const state = initialState('p');
   const records = [
     { type: 'forgotten', transaction: 'over', isCommitted: true },
@@ -70,7 +70,7 @@ it('a checkpoint has each promise, vote and remembered commit, and no transactio
   expect([...recordsOf(state)]).toEqual(records);
 });
 
-it('there may be 15 acceptors at most, and each counts once', () => {
+it('paxosCommit rejects more than 15 acceptors, and duplicate acceptors', () => {
   expect(() => paxosCommit({ acceptors: [...'abcdefghijklmno'] })).not.toThrow();
   for (const ids of ['abcdefghijklmnopq', 'aab'])
     expect(() => paxosCommit({ acceptors: [...ids] })).toThrow('acceptors');

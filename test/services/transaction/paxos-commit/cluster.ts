@@ -18,12 +18,12 @@ import type { PaxosCommitOptions } from '../../../../src/services/transaction/pa
 import { paxosCommit } from '../../../../src/services/transaction/paxos-commit/protocol.js';
 import type { PaxosCommitState } from '../../../../src/services/transaction/paxos-commit/state.js';
 
-/** A message on its way. */
+/** A message in flight. */
 export interface Envelope {
   readonly from: NodeId;
   readonly to: NodeId;
   readonly message: PaxosCommitMessage;
-  /** The write that it waited for; 0: none. */
+  /** The number of the write that the message waited for, or 0 for none. */
   readonly after: number;
 }
 
@@ -31,24 +31,24 @@ interface Site {
   machine: PaxosCommitMachine;
   records: PaxosCommitRecord[];
   written: number;
-  /** The writes that something has waited for: forced ones. */
+  /** The forced writes: writes that a message had to wait for. */
   readonly forced: Set<number>;
 }
 
 /**
- * Nodes whose messages a test delivers, round by round: each round is one message delay. Disks are quick, and participants vote and
- * end at once.
+ * Nodes whose messages the test delivers in rounds, each of which is one message delay. Writes, votes, commits and
+ * aborts complete immediately.
  */
 export class Cluster {
   readonly decided: CommitDecision[] = [];
   readonly ends: Record<NodeId, CommitDecision> = {};
-  /** Those that are there vote otherwise than yes; `null` is no answer. */
+  /** Overrides a participant's vote, which defaults to yes. `null` means that it never votes. */
   readonly votes: Record<NodeId, Vote | null> = {};
-  /** What participants did instead of what they were told. */
+  /** The heuristic outcomes that participants report instead of applying the decision. */
   readonly heuristics: Record<NodeId, HeuristicOutcome> = {};
   readonly reports: HeuristicReport[] = [];
   readonly refused: number[] = [];
-  /** Messages that are under way. */
+  /** Messages in flight. */
   sent: Envelope[] = [];
   now = 0;
   readonly #options: PaxosCommitOptions;
@@ -59,7 +59,7 @@ export class Cluster {
     for (const id of nodes) this.start(id);
   }
 
-  /** Starts a node, or starts it again on what its disk holds. */
+  /** Starts a node, or restarts it from its stored records. */
   start(id: NodeId, records: readonly PaxosCommitRecord[] = this.#sites.get(id)?.records ?? []): void {
     const protocol = paxosCommit(this.#options);
     const state = protocol.initialState(id);
@@ -69,7 +69,7 @@ export class Cluster {
     if (machine.wakeAt === -Infinity) this.#step(id, { type: 'wake' });
   }
 
-  /** The nodes that are stopped: nothing reaches them. */
+  /** Stops a node. It receives no more messages, and its messages in flight are dropped. */
   stop(id: NodeId): void {
     this.#sites.delete(id);
     this.sent = this.sent.filter(({ from }) => from !== id);
@@ -96,12 +96,12 @@ export class Cluster {
     this.command(id, { type: 'commit', transaction, attempt: 0, participants });
   }
 
-  /** A message arrives. */
+  /** Delivers one message. */
   receive(from: NodeId, to: NodeId, message: PaxosCommitMessage): void {
     if (this.#sites.has(to)) this.#step(to, { type: 'message', from, message });
   }
 
-  /** Everything that is under way arrives; returns it. */
+  /** Delivers all messages in flight, and returns them. */
   round(passes: (envelope: Envelope) => boolean = () => true): readonly Envelope[] {
     const arriving = this.sent;
     this.sent = [];
@@ -111,12 +111,12 @@ export class Cluster {
     return arriving;
   }
 
-  /** Rounds, until nothing is under way. */
+  /** Runs rounds until no message is in flight. */
   settle(passes?: (envelope: Envelope) => boolean): void {
     while (this.sent.length > 0) this.round(passes);
   }
 
-  /** Time passes, and what is due happens; messages arrive at once. */
+  /** Advances time by `ms`, firing due timers and delivering messages immediately. */
   pass(ms: number, passes?: (envelope: Envelope) => boolean): void {
     const end = this.now + ms;
     this.settle(passes);
@@ -130,7 +130,7 @@ export class Cluster {
     this.now = end;
   }
 
-  /** Time passes for one node, until it does something; its messages stay under way. */
+  /** Fires one node's timers until it sends a message. Its messages stay in flight. */
   wake(id: NodeId): void {
     const { machine } = this.#sites.get(id)!;
     while (this.sent.length === 0 && machine.wakeAt < Infinity) {

@@ -3,7 +3,7 @@ import { Cluster } from './cluster.js';
 
 const NODES = ['a', 'b', 'c', 'd', 'e', 'f', 'g'];
 
-/** What it takes until every participant knows that the transaction is committed. */
+/** Measures the cost of a commit, up to the point where every participant knows the decision. */
 function costsOf(size: number, failures: number): { messages: number; delays: number; forcedWrites: number } {
   const participants = NODES.slice(0, size);
   const cluster = new Cluster(participants, { acceptors: participants.slice(0, 2 * failures + 1) });
@@ -11,7 +11,7 @@ function costsOf(size: number, failures: number): { messages: number; delays: nu
   let [messages, delays] = [0, 0];
   let forcedWrites = 0;
   while (Object.keys(cluster.ends).length < size) {
-    forcedWrites = cluster.forcedWrites; // those of the last round are of participants that end
+    forcedWrites = cluster.forcedWrites; // excludes the last round, in which participants record the outcome
     messages += cluster.round().length;
     delays++;
   }
@@ -24,6 +24,6 @@ it.each([
   [3, 1],
   [5, 2],
   [7, 3],
-])('commits %i participants that survive %i failures in as many steps as the paper says', (n, f) => {
+])('a commit with %i participants, tolerating %i failures, has the cost stated in the paper', (n, f) => {
   expect(costsOf(n, f)).toEqual({ messages: n * (f + 3) - 3, delays: 4, forcedWrites: n + f + 1 });
 });

@@ -11,7 +11,7 @@ it.each([
   ['aborted', 'committed', 'checkpoint'],
   ['committed', 'aborted', 'journal'],
 ] as const)(
-  'a retry answers %s although a late acceptor says %s, after a restart from the %s',
+  'a retry returns %s even if a late acceptor reports %s, after a restart from the %s',
   (first, late, source) => {
     const before = protocol.create('c', protocol.initialState('c'));
     before.step(end(first), 0);

@@ -30,7 +30,10 @@ async function start(protocol: NonNullable<CommitNodeOptions['protocol']> = paxo
   return { cluster, nodes, reports, open, crash, loseJournal };
 }
 
-/** `a` and `b` have the vote of `p`, which is down. Only `l` knew of the commit, and is gone. */
+/**
+ * Commits a transaction, then crashes the participant `p` and the coordinator `l`. Acceptors `a` and `b` have the vote
+ * of `p`, but only `l` knew the decision.
+ */
 async function committed() {
   const scene = await start();
   const call = scene.nodes.l!.commit('t', ['p']);
@@ -42,7 +45,7 @@ async function committed() {
 }
 
 describe('an acceptor that has lost its journal', () => {
-  it('does not help to abort what is committed, and is reported', async () => {
+  it('cannot cause a committed transaction to abort, and is reported', async () => {
     const { cluster, reports, open, crash, loseJournal } = await committed();
     await crash('a');
     await loseJournal('b');
@@ -55,7 +58,7 @@ describe('an acceptor that has lost its journal', () => {
     expect(cluster.ledgers.p!.calls).toEqual(['prepare t', 'commit t']);
   });
 
-  it('counts when all acceptors answer', async () => {
+  it('counts towards the quorum when all acceptors respond', async () => {
     const { cluster, open, loseJournal } = await committed();
     for (const id of 'bc') await loseJournal(id);
     await open('p');
@@ -63,7 +66,7 @@ describe('an acceptor that has lost its journal', () => {
     expect(cluster.ledgers.p!.calls).toEqual(['prepare t', 'commit t']);
   });
 
-  it.each([0, 10])('counts for a transaction that begins %i ms after its return', async (ms) => {
+  it.each([0, 10])('counts towards the quorum of a transaction that starts %i ms after its restart', async (ms) => {
     const { cluster, nodes, reports, crash, loseJournal } = await start();
     await crash('a');
     await loseJournal('b');
@@ -75,7 +78,7 @@ describe('an acceptor that has lost its journal', () => {
 it.each([
   [999, ['decided']],
   [1000, ['journalLost']],
-])('votes in a new journal count only until another node may take over: %i ms', (now, outputs) => {
+])('votes from a replaced journal count only until the leader timeout: %i ms', (now, outputs) => {
   const machine = paxos.create('l', paxos.initialState('l'), 1);
   const introduction = { type: 'ended', transaction: 'other', heuristic: null, journal: 7 } as const;
   machine.step({ type: 'message', from: 'b', message: introduction }, 0);
@@ -88,15 +91,18 @@ it.each([
 it.each([
   [7, 1],
   [5000, 5001],
-])('a node skips the ballots that it may have forgotten: journal %i begins round %i', (identity, round) => {
-  const machine = paxos.create('b', paxos.initialState('b'), identity);
-  const roles = { leader: 'l', participants: ['p'], journals: [6, 7, 8] };
-  machine.step({ type: 'message', from: 'p', message: { type: 'vote', transaction: 't', roles, vote: 'yes' } }, 0);
-  machine.step({ type: 'wake' }, 2000);
-  expect(machine.take().messages.at(-1)!.message).toMatchObject({ type: 'begin', ballot: { round } });
-});
+])(
+  'a node skips ballots that it may have used before a journal loss: journal %i starts round %i',
+  (identity, round) => {
+    const machine = paxos.create('b', paxos.initialState('b'), identity);
+    const roles = { leader: 'l', participants: ['p'], journals: [6, 7, 8] };
+    machine.step({ type: 'message', from: 'p', message: { type: 'vote', transaction: 't', roles, vote: 'yes' } }, 0);
+    machine.step({ type: 'wake' }, 2000);
+    expect(machine.take().messages.at(-1)!.message).toMatchObject({ type: 'begin', ballot: { round } });
+  },
+);
 
-it('an acceptor that restarts with its journal counts', async () => {
+it('an acceptor that restarts with its journal intact counts towards the quorum', async () => {
   const { cluster, reports, open, crash } = await committed();
   for (const id of 'abc') await crash(id);
   for (const id of 'bcp') await open(id);
@@ -104,20 +110,23 @@ it('an acceptor that restarts with its journal counts', async () => {
   expect([cluster.ledgers.p!.calls, reports]).toEqual([['prepare t', 'commit t'], []]);
 });
 
-it.each(['(journal)', NO_TRANSACTION])('an introduction does not end a transaction named %s', async (name) => {
-  const { cluster, nodes, open, crash } = await start();
-  const call = nodes.a!.commit(name, ['p']);
-  await cluster.clock.run(2.5);
-  await crash('p');
-  expect(await cluster.within(10, call)).toBe('committed');
-  await open('p');
-  await cluster.clock.run(1.5); // its introduction has arrived, but no answer
-  await crash('p');
-  await cluster.clock.run(10);
-  await open('p');
-  await cluster.clock.run(10_000);
-  expect(cluster.ledgers.p!.calls).toEqual([`prepare ${name}`, `commit ${name}`]);
-});
+it.each(['(journal)', NO_TRANSACTION])(
+  "a node's journal announcement does not end a transaction named %s",
+  async (name) => {
+    const { cluster, nodes, open, crash } = await start();
+    const call = nodes.a!.commit(name, ['p']);
+    await cluster.clock.run(2.5);
+    await crash('p');
+    expect(await cluster.within(10, call)).toBe('committed');
+    await open('p');
+    await cluster.clock.run(1.5); // its announcement has arrived, but the reply has not
+    await crash('p');
+    await cluster.clock.run(10);
+    await open('p');
+    await cluster.clock.run(10_000);
+    expect(cluster.ledgers.p!.calls).toEqual([`prepare ${name}`, `commit ${name}`]);
+  },
+);
 
 it('a checkpoint keeps the identity of the journal', () => {
   const [before, after] = [paxos.initialState('a'), paxos.initialState('a')];

@@ -21,7 +21,7 @@ const protocol = paxosCommit({
 });
 const outputs: Record<string, number> = {};
 
-/** What others may say, right, late and wrong. */
+/** Generates random inputs: valid, late and invalid. */
 class RandomInputs {
   readonly #random: () => number;
 
@@ -92,10 +92,10 @@ const setup: MachineSetup<PaxosCommitMessage, CommitCommand, CommitOutput, Paxos
   runs: budget(1, 30),
 };
 
-describe('the machine of Paxos Commit, at the mercy of any messages', () => {
+describe('the Paxos Commit state machine under random messages', () => {
   runCases(machineCases(setup, { earlyWakesIdle: false }));
 
-  it('came to all that it may tell its host', () => {
+  it('the random inputs trigger every expected type of output', () => {
     const expected = ['decided', 'end', 'prepare', ...budget([], ['heuristic', 'refused'])];
     expect(Object.keys(outputs)).toEqual(expect.arrayContaining(expected));
   });

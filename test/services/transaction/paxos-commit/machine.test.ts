@@ -18,8 +18,8 @@ const allBut =
 
 const openIn = (cluster: Cluster, ...ids: readonly string[]): number[] => ids.map((id) => cluster.state(id).openCount);
 
-describe('a transaction', () => {
-  it('is committed when all vote yes, and then forgotten by all', () => {
+describe('a Paxos Commit transaction', () => {
+  it('commits when all vote yes, and is then removed from every node', () => {
     const cluster = clusterOf();
     cluster.commit('a', NODES);
     cluster.settle();
@@ -28,7 +28,7 @@ describe('a transaction', () => {
     expect(openIn(cluster, ...NODES)).toEqual([0, 0, 0]);
   });
 
-  it('is aborted as soon as a participant votes no, without a write', () => {
+  it('aborts without a write as soon as a participant votes no', () => {
     const cluster = clusterOf();
     cluster.votes.b = 'no';
     cluster.commit('a', ['b']);
@@ -37,7 +37,7 @@ describe('a transaction', () => {
     expect(NODES.flatMap((id) => cluster.records(id))).toEqual([]);
   });
 
-  it('does not tell a participant that only reads how it ends', () => {
+  it('does not send the decision to a read-only participant', () => {
     const cluster = clusterOf();
     cluster.votes.b = 'read-only';
     cluster.commit('a', NODES);
@@ -46,7 +46,7 @@ describe('a transaction', () => {
     expect(openIn(cluster, ...NODES)).toEqual([0, 0, 0]);
   });
 
-  it('is aborted when a participant does not vote in time', () => {
+  it('aborts when a participant does not vote in time', () => {
     const cluster = clusterOf();
     cluster.votes.b = null;
     cluster.commit('a', NODES);
@@ -57,7 +57,7 @@ describe('a transaction', () => {
     expect(cluster.ends).toMatchObject({ a: 'aborted', c: 'aborted' });
   });
 
-  it('is committed when a participant is silent whose vote an acceptor has', () => {
+  it('commits when a participant goes silent after an acceptor has stored its vote', () => {
     const cluster = clusterOf();
     cluster.commit('a', ['b', 'c']);
     cluster.settle(allBut('accepted'));
@@ -66,7 +66,7 @@ describe('a transaction', () => {
     expect(cluster.decided).toEqual(['committed']);
   });
 
-  it('is ended by a participant when the leader is gone', () => {
+  it('a participant completes the commit when the leader has crashed', () => {
     const cluster = clusterOf();
     cluster.commit('a', ['b', 'c']);
     cluster.settle(allBut('accepted'));
@@ -75,7 +75,7 @@ describe('a transaction', () => {
     expect(cluster.ends).toEqual({ b: 'committed', c: 'committed' });
   });
 
-  it('is aborted by a participant when the leader is gone, and another has not voted', () => {
+  it('a participant aborts when the leader has crashed and another participant has not voted', () => {
     const cluster = clusterOf();
     cluster.votes.c = null;
     cluster.commit('a', ['b', 'c']);
@@ -85,7 +85,7 @@ describe('a transaction', () => {
     expect(cluster.ends).toEqual({ b: 'aborted', c: 'aborted' });
   });
 
-  it('needs no acceptor that is away', () => {
+  it('commits without waiting for an acceptor that is known to be down', () => {
     const cluster = clusterOf(['a', 'b', 'c']);
     cluster.stop('b');
     cluster.peer('a', 'b', false);
@@ -94,7 +94,7 @@ describe('a transaction', () => {
     expect(cluster.decided).toEqual(['committed']);
   });
 
-  it('goes to the other acceptors when one does not answer', () => {
+  it('falls back to the other acceptors when an acceptor does not respond', () => {
     const cluster = clusterOf();
     cluster.stop('b');
     cluster.commit('a', ['a']);
@@ -104,7 +104,7 @@ describe('a transaction', () => {
     expect(cluster.decided).toEqual(['committed']);
   });
 
-  it('waits while a majority of the acceptors is down, and ends when it is back', () => {
+  it('blocks while a majority of the acceptors is down, and finishes once a majority is up', () => {
     const cluster = clusterOf(['a', 'b', 'c', 'p']);
     cluster.stop('b');
     cluster.stop('c');
@@ -117,7 +117,7 @@ describe('a transaction', () => {
     expect(cluster.ends).toEqual({ a: cluster.decided[0], p: cluster.decided[0] });
   });
 
-  it('is not forgotten before a participant that was down has ended it', () => {
+  it('stays open until a participant that was down has applied the decision', () => {
     const cluster = clusterOf(['a', 'b', 'c', 'p']);
     cluster.commit('a', ['a', 'p']);
     cluster.settle(allBut('end'));
@@ -132,8 +132,8 @@ describe('a transaction', () => {
   });
 });
 
-describe('a program that asks again', () => {
-  it('hears the same when the transaction is over', () => {
+describe('a caller that retries a commit', () => {
+  it('gets the same decision after the transaction has finished', () => {
     const cluster = clusterOf();
     cluster.commit('a', ['b']);
     cluster.settle();
@@ -144,7 +144,7 @@ describe('a program that asks again', () => {
   it.each([
     ['a participant', ['a', 'b']],
     ['not a participant', ['b']],
-  ])('hears the same after a crash of its node, which is %s', (_, participants) => {
+  ])('gets the same decision after a crash of its node, which is %s', (_, participants) => {
     const cluster = clusterOf(['a', 'b', 'c', 'd'], { acceptors: ['b', 'c', 'd'] });
     cluster.commit('a', participants);
     cluster.settle();
@@ -153,7 +153,7 @@ describe('a program that asks again', () => {
     expect(cluster.decided).toEqual(['committed', 'committed']);
   });
 
-  it('hears the same after a crash in which another node took over', () => {
+  it('gets the same decision after a crash during which another node took over', () => {
     const cluster = clusterOf();
     cluster.commit('a', ['b']);
     cluster.settle(allBut('accepted'));
@@ -167,14 +167,14 @@ describe('a program that asks again', () => {
 });
 
 describe('a participant', () => {
-  it('is told to drop what it has prepared without a vote', () => {
+  it('aborts prepared work for which it never voted', () => {
     const cluster = clusterOf();
     cluster.command('a', { type: 'found', transaction: 't' });
     expect(cluster.ends).toEqual({ a: 'aborted' });
     expect(openIn(cluster, 'a')).toEqual([0]);
   });
 
-  it('keeps what it has prepared after a restart when it has voted', () => {
+  it('keeps its prepared work after a restart if it has voted', () => {
     const cluster = clusterOf();
     cluster.commit('b', ['a']);
     cluster.round();
@@ -185,7 +185,7 @@ describe('a participant', () => {
     expect(cluster.ends).toEqual({ a: 'committed' });
   });
 
-  it('that did not do what was decided is reported where the transaction was begun', () => {
+  it('a heuristic outcome is reported on the node that started the transaction', () => {
     const cluster = clusterOf();
     cluster.heuristics.b = 'aborted';
     cluster.commit('a', ['a', 'b']);
@@ -195,8 +195,8 @@ describe('a participant', () => {
   });
 });
 
-describe('at its limit of transactions, a node', () => {
-  it('refuses to begin another', () => {
+describe('a node that has reached maxTransactions', () => {
+  it('refuses to start another transaction', () => {
     const cluster = clusterOf(NODES, { maxTransactions: 1 });
     cluster.commit('a', ['b'], 't1');
     cluster.commit('a', ['b'], 't2');
@@ -207,7 +207,7 @@ describe('at its limit of transactions, a node', () => {
     expect(cluster.decided).toEqual(['committed', 'committed']);
   });
 
-  it('does not answer for those of others', () => {
+  it('ignores new transactions from other nodes', () => {
     const cluster = clusterOf(NODES, { maxTransactions: 1 });
     cluster.votes.b = null;
     cluster.commit('a', ['b'], 't1');

@@ -6,7 +6,7 @@ const protocol = paxosCommit({ acceptors: ['a', 'b', 'c'], leaderTimeoutMs: 1000
 const open = (cluster: Cluster, ...ids: readonly string[]) =>
   Promise.all(ids.map((id) => cluster.open(id, { protocol })));
 
-it('a node commits by Paxos Commit when that is its protocol', async () => {
+it('a CommitNode configured with Paxos Commit commits on all participants', async () => {
   const cluster = new Cluster();
   const [a] = await open(cluster, 'a', 'b', 'c');
   expect(await cluster.within(100, a!.commit('t', ['a', 'b', 'c']))).toBe('committed');
@@ -14,12 +14,12 @@ it('a node commits by Paxos Commit when that is its protocol', async () => {
   expect(a!.status()).toMatchObject({ coordinating: 0, inDoubt: [] });
 });
 
-it('participants commit without the node that was asked to, when that is gone', async () => {
+it('participants commit even if the coordinating node crashes', async () => {
   const cluster = new Cluster();
   const [a, b] = await open(cluster, 'a', 'b', 'c');
   const call = a!.commit('t', ['b', 'c']);
   call.catch(() => {}); // its outcome is unknown
-  await cluster.clock.run(2.5); // the votes are on their way
+  await cluster.clock.run(2.5); // the votes are in flight
   await cluster.crash(a!);
   expect(b!.status().inDoubt).toEqual(['t']);
   await cluster.clock.run(5000);
@@ -27,7 +27,7 @@ it('participants commit without the node that was asked to, when that is gone', 
   expect(b!.status().inDoubt).toEqual([]);
 });
 
-it('a node goes on after a restart with what its journal holds', async () => {
+it('a restarted node resumes an in-doubt transaction from its journal', async () => {
   const cluster = new Cluster();
   const [a, b] = await open(cluster, 'a', 'b', 'c');
   const call = a!.commit('t', ['b']);

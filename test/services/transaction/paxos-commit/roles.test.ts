@@ -12,12 +12,12 @@ function ballot(round: number, proposer: string): Ballot {
   return { round, proposer };
 }
 
-/** Only node a: the test plays the others. */
+/** A cluster with only node `a`. The test acts as the other nodes. */
 function alone(): Cluster {
   return new Cluster(['a'], { acceptors: NODES, retryMs: 100, prepareTimeoutMs: 100, leaderTimeoutMs: 100 });
 }
 
-/** What a sent since it was last asked. */
+/** Returns and clears the messages that node `a` has sent. */
 function answers(cluster: Cluster): PaxosCommitMessage[] {
   const messages = cluster.sent.map(({ message }) => message);
   cluster.sent = [];
@@ -28,7 +28,7 @@ describe('an acceptor', () => {
   const begin = { type: 'begin', transaction, roles, ballot: ballot(2, 'b') } as const;
   const propose = { type: 'propose', transaction, roles, ballot: ballot(2, 'b'), votes: ['yes', 'yes'] } as const;
 
-  it('answers for all participants at once, when it has their votes', () => {
+  it('sends one reply for all participants once it has all their votes', () => {
     const cluster = alone();
     cluster.receive('b', 'a', { type: 'vote', transaction, roles, vote: 'yes' });
     expect(answers(cluster)).toEqual([]);
@@ -37,7 +37,7 @@ describe('an acceptor', () => {
     expect(cluster.records('a')).toHaveLength(1);
   });
 
-  it('takes no vote once it has promised a ballot', () => {
+  it('ignores votes once it has promised a ballot', () => {
     const cluster = alone();
     cluster.receive('b', 'a', { type: 'vote', transaction, roles, vote: 'yes' });
     cluster.receive('b', 'a', begin);
@@ -47,7 +47,7 @@ describe('an acceptor', () => {
     expect(cluster.state('a').transactions.t!.accepted.votes).toEqual(['yes', null]);
   });
 
-  it('accepts in a ballot that it has not promised, which promises it', () => {
+  it('treats accepting a proposal as a promise, and rejects lower ballots afterwards', () => {
     const cluster = alone();
     cluster.receive('b', 'a', propose);
     expect(answers(cluster)).toMatchObject([{ type: 'accepted', ballot: ballot(2, 'b') }]);
@@ -57,7 +57,7 @@ describe('an acceptor', () => {
     expect(answers(cluster)).toMatchObject([{ type: 'refused', promised: ballot(2, 'b') }]);
   });
 
-  it('reports the ballot in which it accepted, also after a restart', () => {
+  it('reports its accepted ballot in a promise, even after a restart', () => {
     const cluster = alone();
     cluster.receive('b', 'a', propose);
     cluster.receive('c', 'a', { ...begin, ballot: ballot(3, 'c') });
@@ -68,7 +68,7 @@ describe('an acceptor', () => {
     expect(answers(cluster)).toMatchObject([{ type: 'promise', ballot: ballot(4, 'b'), accepted }]);
   });
 
-  it.each<PaxosCommitMessage>([begin, propose])('answers when what it says is durable: $type', (message) => {
+  it.each<PaxosCommitMessage>([begin, propose])('replies to $type only once its state is durable', (message) => {
     const cluster = alone();
     cluster.receive('b', 'a', message);
     expect(cluster.sent.map(({ after }) => after)).toEqual([1]);
@@ -76,7 +76,7 @@ describe('an acceptor', () => {
 });
 
 describe('a leader', () => {
-  /** Node a has begun a ballot for its own transaction, of which b is the participant. */
+  /** Sets up node `a` as the leader of a ballot for its own transaction, with `b` as the participant. */
   function leading(): { readonly cluster: Cluster; readonly first: Ballot } {
     const cluster = alone();
     cluster.commit('a', ['b']);
@@ -88,7 +88,7 @@ describe('a leader', () => {
 
   const nothing = { ballot: null, votes: [null] };
 
-  it('uses no ballot again after a restart', () => {
+  it('never reuses a ballot after a restart', () => {
     const { cluster, first } = leading();
     cluster.start('a');
     cluster.wake('a');
@@ -96,7 +96,7 @@ describe('a leader', () => {
     expect(begun).toMatchObject({ type: 'begin', ballot: { round: first.round + 1 } });
   });
 
-  it('tells others of a ballot when it is durable', () => {
+  it('announces a ballot only once it is durable', () => {
     const cluster = alone();
     cluster.commit('a', ['b']);
     answers(cluster);
@@ -107,7 +107,7 @@ describe('a leader', () => {
     ]);
   });
 
-  it('counts no promise for another ballot', () => {
+  it('ignores a promise for a different ballot', () => {
     const { cluster, first } = leading();
     const other = ballot(first.round + 1, 'a');
     cluster.receive('b', 'a', { type: 'promise', transaction, ballot: other, accepted: nothing });
@@ -116,7 +116,7 @@ describe('a leader', () => {
     expect(answers(cluster)).toMatchObject([{ type: 'propose' }, { type: 'propose' }]);
   });
 
-  it('counts no answer with the wrong number of votes', () => {
+  it('ignores a reply with the wrong number of votes', () => {
     const { cluster, first } = leading();
     const wrong = { ballot: first, votes: ['yes', 'yes'] } as const;
     cluster.receive('b', 'a', { type: 'promise', transaction, ballot: first, accepted: wrong });
@@ -124,14 +124,14 @@ describe('a leader', () => {
     expect([answers(cluster), cluster.decided]).toEqual([[], []]);
   });
 
-  it('begins its next ballot above the one for which it was refused', () => {
+  it('starts its next ballot above the ballot reported in a rejection', () => {
     const { cluster, first } = leading();
     cluster.receive('b', 'a', { type: 'refused', transaction, ballot: first, promised: ballot(7, 'c') });
     cluster.wake('a');
     expect(answers(cluster)[0]).toMatchObject({ type: 'begin', ballot: ballot(8, 'a') });
   });
 
-  it('does not add up what acceptors accepted in several ballots', () => {
+  it('does not combine acceptances from different ballots', () => {
     const cluster = new Cluster(['a'], { acceptors: ['b', 'c', 'd'], retryMs: 100, prepareTimeoutMs: 100 });
     cluster.commit('a', ['b']);
     cluster.receive('b', 'a', { type: 'accepted', transaction, ballot: null, votes: ['yes'] });
@@ -141,7 +141,7 @@ describe('a leader', () => {
     expect(cluster.decided).toEqual([]);
   });
 
-  it('counts each acceptor once, and nobody else', () => {
+  it('counts each acceptor once, and ignores non-acceptors', () => {
     const cluster = new Cluster(['a'], { acceptors: ['b', 'c', 'd'] });
     cluster.commit('a', ['b']);
     for (const from of ['b', 'b', 'x']) {
@@ -158,7 +158,7 @@ describe('a leader', () => {
     expect(votesToPropose([old, recent, { ballot: null, votes: [null, null] }])).toEqual(['yes', 'yes']);
   });
 
-  it('puts the votes together that acceptors have of the participants themselves', () => {
+  it('merges the votes that acceptors received directly, and treats a missing vote as no', () => {
     const promises = [
       { ballot: null, votes: ['yes', null, null] },
       { ballot: null, votes: [null, 'read-only', null] },
@@ -167,7 +167,7 @@ describe('a leader', () => {
   });
 });
 
-it('a node that has forgotten a transaction says so when that is durable', () => {
+it('a node acknowledges a forgotten transaction only once its writes are durable', () => {
   const cluster = new Cluster(NODES, { acceptors: NODES });
   cluster.commit('a', ['b']);
   cluster.settle();
@@ -177,7 +177,7 @@ it('a node that has forgotten a transaction says so when that is durable', () =>
   expect(cluster.sent).toMatchObject([{ message: { type: 'ended' }, after: written }]);
 });
 
-it('a participant tells its vote when it is durable', () => {
+it('a participant sends its vote only once it is durable', () => {
   const cluster = alone();
   cluster.receive('b', 'a', {
     type: 'prepare',
@@ -188,7 +188,7 @@ it('a participant tells its vote when it is durable', () => {
   expect(cluster.sent).toMatchObject([{ to: 'c', message: { type: 'vote', vote: 'yes' }, after: 1 }]);
 });
 
-it('a participant has one vote, whoever asks again', () => {
+it('a participant repeats its original vote when asked again after a restart', () => {
   const cluster = alone();
   const prepare = {
     type: 'prepare',
@@ -204,7 +204,7 @@ it('a participant has one vote, whoever asks again', () => {
   expect(answers(cluster)).toMatchObject([{ type: 'vote', vote: 'yes' }]);
 });
 
-it('two transactions of one name do not mix', () => {
+it('votes for transactions with the same id but different participants are not combined', () => {
   const cluster = alone();
   cluster.receive('b', 'a', { type: 'vote', transaction, roles, vote: 'yes' });
   const other = { leader: 'c', participants: ['a', 'c'] };

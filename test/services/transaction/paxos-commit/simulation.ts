@@ -33,18 +33,18 @@ type PaxosCommitScenario = Scenario<
 
 const one = <T>(random: Random, ...choices: readonly T[]): T => choices[Math.floor(random() * choices.length)]!;
 
-/** Whether an acceptor loses its journal in the run of a seed. */
+/** Whether an acceptor loses its journal in the run with this seed. */
 export const losesJournals = (seed: number): boolean => seed % 2 === 0;
 
-/** What a run of {@link simulatePaxosCommit} did. */
+/** The result of a {@link simulatePaxosCommit} run. */
 export interface PaxosCommitRun extends RunResult {
   readonly committed: number;
   readonly aborted: number;
 }
 
 /**
- * Runs Paxos Commit with a seed: nodes of which some are acceptors, and transactions of a few participants each. With an
- * even seed, the first acceptor has no other role, and loses its journal in each crash.
+ * Simulates Paxos Commit from a seed. Some of the nodes are acceptors, and each transaction has a few participants.
+ * With an even seed, the first acceptor has no other role, and loses its journal in each crash.
  */
 export function simulatePaxosCommit(run: SeededRun): PaxosCommitRun {
   const { seed, nodes: count, moderate = false, faultyMs = 3000, entriesPerSecond = 40 } = run;
@@ -52,9 +52,9 @@ export function simulatePaxosCommit(run: SeededRun): PaxosCommitRun {
   const size = count ?? one(random, 3, 4, 5, 6);
   const nodes = Array.from({ length: size }, (_, i) => `n${i + 1}`);
   const acceptors = nodes.slice(-(size < 5 ? 3 : one(random, 3, 5)));
-  // A node that is gone for good keeps the transactions of which it is a participant open.
+  // No disks are lost: a participant that is lost permanently would keep its transactions open.
   const weights: Partial<NemesisWeights> = { lostDiskEveryMs: Infinity, ...(moderate ? {} : drawWeights(random)) };
-  // A forgotten vote matters only if other nodes are away at the same time.
+  // A lost vote matters only if other nodes are down at the same time.
   if (losesJournals(seed) && !moderate) Object.assign(weights, { crashEveryMs: 100, downMs: [1, 400] });
   const options = {
     acceptors,
@@ -104,20 +104,20 @@ function drawConditions(random: Random): Partial<Conditions> {
   };
 }
 
-/** Where the work of a participant is. */
+/** A participant's vote, and the state of its work. */
 interface Work {
   readonly vote: Vote;
   at: 'open' | 'prepared' | CommitDecision;
 }
 
-/** All transactions of a run with the work of their participants, and everything that must hold of them. */
+/** Tracks all transactions of a run and their participants' work, and checks the invariants. */
 class Transactions implements PaxosCommitScenario {
   readonly #nodes: readonly NodeId[];
   readonly #options: PaxosCommitOptions;
   readonly #random: Random;
-  /** By transaction, then by participant. */
+  /** Work, keyed by transaction and then by participant. */
   readonly #work = new Map<string, Map<NodeId, Work>>();
-  /** Where each transaction was begun. */
+  /** The coordinating node and the participants of each transaction. */
   readonly #begun = new Map<string, { readonly at: NodeId; readonly participants: readonly NodeId[] }>();
   readonly #decisions = new Map<string, CommitDecision>();
   /** The acceptor that always starts with an empty journal. */
@@ -130,7 +130,7 @@ class Transactions implements PaxosCommitScenario {
     this.#random = seededRandom(seed, 3);
   }
 
-  /** Work that was not prepared is gone after a restart; the machine is told of what is. */
+  /** Starts a node. Unprepared work is lost in a restart, and prepared work is reported to the machine. */
   start(id: NodeId, disk: SimulatedDisk<PaxosCommitRecord, null>): PaxosCommitMachine {
     const protocol = paxosCommit(this.#options);
     const state = protocol.initialState(id);
@@ -144,16 +144,16 @@ class Transactions implements PaxosCommitScenario {
     return machine;
   }
 
-  /** A program has had some nodes do work, and wants it committed. */
+  /** Generates a client's request to commit work on some of the nodes. */
   command(host: Host, random: Random): CommitCommand | null {
     const { id } = host;
     const forgetful = this.#forgetful;
-    // A loss can go unnoticed if the coordinator does not know the journal, or if a program asks again.
+    // A journal loss can go undetected if the coordinator does not know the journal's id, or if a client retries.
     if (forgetful !== undefined && (id === forgetful || !(forgetful in host.state().journals!.known))) return null;
     const begun = [...this.#begun].filter(([, { at }]) => at === id);
     if (forgetful === undefined && begun.length > 0 && random() < 0.2) {
       const [transaction, { participants }] = one(random, ...begun);
-      return { type: 'commit', transaction, attempt: 0, participants }; // a program asks again, perhaps after a crash
+      return { type: 'commit', transaction, attempt: 0, participants }; // a client retries, perhaps after a crash
     }
     const transaction = `t${this.#work.size + 1}`;
     const participants = this.#nodes.filter(() => random() < 0.6);
@@ -184,21 +184,21 @@ class Transactions implements PaxosCommitScenario {
   #prepare(transaction: string, id: NodeId): Vote {
     const work = this.#work.get(transaction)!.get(id)!;
     if (work.at !== 'open') return work.at === 'prepared' ? 'yes' : 'no';
-    work.at = work.vote === 'yes' ? 'prepared' : 'aborted'; // who reads only has nothing that could be aborted
+    work.at = work.vote === 'yes' ? 'prepared' : 'aborted'; // a read-only participant has nothing left to commit or abort
     return work.vote;
   }
 
   #end(transaction: string, id: NodeId, decision: CommitDecision): void {
     const all = this.#work.get(transaction)!;
     const work = all.get(id)!;
-    if (work.at !== 'open' && work.at !== 'prepared') return; // it has ended before
+    if (work.at !== 'open' && work.at !== 'prepared') return; // already finished
     if (decision === 'committed' && work.at === 'open')
       throw new InvariantViolation(`${id} commits what is not prepared`);
     work.at = decision;
     if (work.vote === 'yes') this.#decide(transaction, decision);
   }
 
-  /** All who decide agree; and commit only if all have voted yes. */
+  /** Checks that all decisions agree, and that a transaction commits only if all participants voted yes. */
   #decide(transaction: string, decision: CommitDecision): void {
     const known = this.#decisions.get(transaction) ?? decision;
     this.#decisions.set(transaction, known);
@@ -209,7 +209,7 @@ class Transactions implements PaxosCommitScenario {
     }
   }
 
-  /** Nothing is prepared any more, and all is forgotten. */
+  /** Checks that no work is still prepared, and that no node has an open transaction. */
   healed(hosts: readonly Host[]): void {
     for (const [transaction, work] of this.#work) {
       for (const [id, { at }] of work) {

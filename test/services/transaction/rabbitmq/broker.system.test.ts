@@ -15,7 +15,7 @@ import { startRabbitMq, type RabbitMqServer } from '../../../support/servers/rab
 import { Traces } from '../../../tools/metrics/real-opentelemetry.js';
 import { Moment } from '../moment.js';
 
-/** For what starts the broker, or its tools. */
+/** The timeout for tests and hooks that start the broker or run its CLI tools. */
 const SLOW_MS = 240_000;
 
 describe.runIf(isInstalled('rabbitmq'))('RabbitMQ', () => {
@@ -97,14 +97,14 @@ describe.runIf(isInstalled('rabbitmq'))('RabbitMQ', () => {
     });
   });
 
-  it('fails a message that a full queue refuses', async () => {
+  it('rejects a send when the queue is full', async () => {
     await declare('full', { 'x-queue-type': 'classic', 'x-max-length': 1, 'x-overflow': 'reject-publish' });
     await using send = toRabbitMq(connect, { queue: 'full' });
     await send(message(1));
     await expect(send(message(2))).rejects.toMatchObject({ code: 'not-received' });
   });
 
-  it('handles a repeated id once, and makes dead letters of what cannot be handled', async () => {
+  it('handles a duplicate id once, and dead-letters messages that cannot be handled', async () => {
     await publish('1', {});
     await publish('{', { messageId: 'broken' });
     await publish('2', { messageId: 'x'.repeat(129) });
@@ -125,7 +125,7 @@ describe.runIf(isInstalled('rabbitmq'))('RabbitMQ', () => {
     expect([await countOf(queue), onError.mock.calls.length]).toEqual([0, 6]);
   });
 
-  it('finishes and acknowledges what has begun when it closes, and gives back the rest', async () => {
+  it('on close, finishes and acknowledges running handlers, and requeues the other messages', async () => {
     await using send = toRabbitMq(connect, { queue });
     for (const body of [1, 2, 3]) await send(message(body));
     const [begun, end] = [new Moment(), new Moment()];
@@ -151,7 +151,7 @@ describe.runIf(isInstalled('rabbitmq'))('RabbitMQ', () => {
     await expect.poll(handled).toEqual([1, 2]);
   });
 
-  it('leaves a connection that has gone silent', async () => {
+  it('replaces a connection that has gone silent', async () => {
     await using relay = await Relay.open(broker.port);
     await using send = toRabbitMq(() => broker.connect(relay.port), { queue, timeoutMs: 1e6 });
     await send(message(1));
@@ -162,23 +162,27 @@ describe.runIf(isInstalled('rabbitmq'))('RabbitMQ', () => {
     await expect.poll(handled).toEqual([1, 2]);
   });
 
-  it.runIf(isThorough)('times out while the broker blocks publishers, and says why', { timeout: SLOW_MS }, async () => {
-    await add(1);
-    await broker.control('set_vm_memory_high_watermark', 'absolute', '1');
-    const send = toRabbitMq(connect, { queue, timeoutMs: 500 });
-    await using _ = outbox.relay(send, { pausesMs: [0], pollMs: 20, onError() {} });
-    try {
-      const reason = expect.stringMatching(/no answer within 500 ms.*blocks publishers: low on memory/);
-      await expect.poll(() => outbox.failing()).toMatchObject([{ reason }]);
-    } finally {
-      await broker.control('set_vm_memory_high_watermark', '0.6');
-    }
-    consume(store);
-    await expect.poll(handled).toEqual([1]);
-  });
+  it.runIf(isThorough)(
+    'times out while the broker blocks publishers, and reports the reason',
+    { timeout: SLOW_MS },
+    async () => {
+      await add(1);
+      await broker.control('set_vm_memory_high_watermark', 'absolute', '1');
+      const send = toRabbitMq(connect, { queue, timeoutMs: 500 });
+      await using _ = outbox.relay(send, { pausesMs: [0], pollMs: 20, onError() {} });
+      try {
+        const reason = expect.stringMatching(/no answer within 500 ms.*blocks publishers: low on memory/);
+        await expect.poll(() => outbox.failing()).toMatchObject([{ reason }]);
+      } finally {
+        await broker.control('set_vm_memory_high_watermark', '0.6');
+      }
+      consume(store);
+      await expect.poll(handled).toEqual([1]);
+    },
+  );
 
   it.runIf(isThorough)(
-    'handles each message once and in order through a kill of the broker',
+    'handles each message once and in order even if the broker is killed',
     { timeout: SLOW_MS },
     async () => {
       // A quorum queue may not come back if its only server is killed within a second of its creation.

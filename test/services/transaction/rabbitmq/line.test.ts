@@ -23,7 +23,7 @@ it.each([
   ['channel', 'close'],
   ['connection', 'error'],
   ['connection', 'close'],
-] as const)('a line is lost and closed when its %s emits %s', async (part, event) => {
+] as const)('an AMQP session is marked lost and closed when its %s emits %s', async (part, event) => {
   const scene = start();
   scene.channel.close = () => Promise.reject(new Error('closed already'));
   const line = await scene.open();
@@ -32,7 +32,7 @@ it.each([
   expect([line.lost.reason, scene.connection.isClosed]).toMatchObject([{ code: 'unavailable' }, true]);
 });
 
-it('a connection that gives no channel is closed', async () => {
+it('closes the connection if its channel cannot be created', async () => {
   const { clock, connection, open } = start();
   connection.createConfirmChannel = () => Promise.reject(new Error('no channel'));
   await expect(open()).rejects.toThrow('no channel');
@@ -48,7 +48,7 @@ it('the socket is destroyed if the broker does not answer a close', async () => 
   expect(destroy).toHaveBeenCalledOnce();
 });
 
-it('a connection whose channel does not open in time is destroyed, although its close fails', async () => {
+it('destroys a connection whose channel does not open in time, even if closing it fails', async () => {
   const { clock, connection, destroy, open } = start();
   connection.createConfirmChannel = () => new Promise(() => {});
   connection.close = () => Promise.reject(new Error('closed already'));

@@ -1,11 +1,11 @@
 import { EventEmitter } from 'node:events';
 import type { AmqpChannel, AmqpConnection, AmqpMessage } from '../../../../src/entries/transaction/rabbitmq.js';
 
-/** A connection that is its own channel, and whose broker the test plays. */
+/** A mock AMQP connection that doubles as its own channel. The test acts as the broker. */
 export class MockAmqp extends EventEmitter implements AmqpConnection, AmqpChannel {
-  /** What the client did, such as `ack m1`. */
+  /** The client's calls, such as `ack m1`. */
   readonly calls: string[] = [];
-  /** Answers each message that was published. */
+  /** The confirm callback of each published message. */
   readonly confirms: ((error: unknown) => void)[] = [];
   isClosed = false;
   #onMessage: (message: AmqpMessage | null) => void = () => {};

@@ -17,7 +17,7 @@ let lines: MockAmqp[];
 beforeEach(() => void ([clock, lines] = [new VirtualClock(), []]));
 const connect = async (): Promise<MockAmqp> => lines[lines.push(new MockAmqp()) - 1]!;
 
-/** Lets time pass, and all that is due in each tenth of a second come to its end. */
+/** Advances the clock in steps of 100 ms, letting pending work finish after each step. */
 async function pass(ms = 0): Promise<void> {
   for (let left = ms; left >= 0; left -= 100) {
     await new Promise((resolve) => setImmediate(resolve));
@@ -33,7 +33,7 @@ describe('a RabbitMQ target', () => {
       (error: unknown) => error,
     );
 
-  it('shares a connection, and fails only the message that came back', async () => {
+  it('shares one connection, and fails only the message that the broker returned', async () => {
     const send = toRabbitMq(connect, { exchange: 'shop', clock });
     const sent = ['a', 'b'].map((id) => outcome(send(message(id))));
     await pass();
@@ -48,7 +48,7 @@ describe('a RabbitMQ target', () => {
     [{ exchange: 'shop' }, 'shop', 'k'],
     [{ exchange: 'shop', routingKey: ({ id }: { id: string }) => `to.${id}` }, 'shop', 'to.m'],
     [{ exchange: 'shop', routingKey: '' }, 'shop', ''],
-  ])('sends persistent, mandatory messages to %j, also on a later connection', async (route, exchange, routingKey) => {
+  ])('sends persistent, mandatory messages to %j, including after a reconnect', async (route, exchange, routingKey) => {
     const publish = vi.spyOn(MockAmqp.prototype, 'publish');
     onTestFinished(() => publish.mockRestore());
     const send = toRabbitMq(connect, { ...route, clock });
@@ -63,7 +63,7 @@ describe('a RabbitMQ target', () => {
     }
   });
 
-  it('fails a message that is refused, and one that is not confirmed, whose connection it closes', async () => {
+  it('fails nacked and unconfirmed messages, and closes the connection on a confirm timeout', async () => {
     const send = toRabbitMq(connect, { queue: 'orders', clock, timeoutMs: 500 });
     const sent = ['a', 'b', 'c'].map((id) => outcome(send(message(id))));
     await pass();
@@ -74,7 +74,7 @@ describe('a RabbitMQ target', () => {
     expect(lines).toMatchObject([{ isClosed: true }]);
   });
 
-  it('writes nothing while it is blocked, and keeps its connection', async () => {
+  it('publishes nothing while the broker blocks it, and keeps its connection', async () => {
     const send = toRabbitMq(connect, { exchange: 'shop', clock, timeoutMs: 1000 });
     const first = outcome(send(message('a')));
     await pass();
@@ -90,7 +90,7 @@ describe('a RabbitMQ target', () => {
     expect(lines.map(({ calls }) => calls)).toEqual([['publish a', 'publish c']]);
   });
 
-  it('pauses between attempts to connect, however many messages fail', async () => {
+  it('backs off between connection attempts, however many messages fail', async () => {
     const refuse = vi.fn(() => Promise.reject(new Error('refused')));
     const send = toRabbitMq(refuse, { queue: 'orders', clock });
     const sending = (async () => {
@@ -103,7 +103,7 @@ describe('a RabbitMQ target', () => {
     await expect(send(message('a'))).rejects.toMatchObject({ code: 'closed' });
   });
 
-  it('opens one new connection for all messages, at once if the lost one had worked', async () => {
+  it('reconnects immediately, once for all messages, after losing a working connection', async () => {
     await using send = toRabbitMq(connect, { exchange: 'shop', clock });
     const first = send(message('a'));
     await pass();
@@ -115,7 +115,7 @@ describe('a RabbitMQ target', () => {
     expect(lines.map(({ calls }) => calls.join())).toEqual(['publish a', 'publish b,publish c,publish d']);
   });
 
-  it('gives up a message when its signal aborts, and keeps the connection', async () => {
+  it('abandons a send when its signal aborts, and keeps the connection', async () => {
     await using send = toRabbitMq(connect, { queue: 'orders', clock });
     const controller = new AbortController();
     const sent = outcome(send(message('a'), { signal: controller.signal }));
@@ -135,7 +135,7 @@ describe('a RabbitMQ target', () => {
     expect(lines).toMatchObject([{ isClosed: true, calls: [] }]);
   });
 
-  it('is disconnected by the last of its relays, and refuses a relay to another queue', async () => {
+  it('disconnects when its last relay closes, and conflicts with a relay to another queue', async () => {
     const outbox = new Outbox(sqliteDatabase(new Sqlite(':memory:')));
     await outbox.createTable();
     const send = toRabbitMq(connect, { queue: 'größe', clock });
@@ -155,14 +155,14 @@ describe('a RabbitMQ target', () => {
     [{ exchange: 'ü'.repeat(128) }, 'exchange'],
     [{ exchange: 'a'.repeat(255), routingKey: 7 }, 'routingKey'],
     [{ queue: 'a', timeoutMs: 0 }, 'timeoutMs'],
-  ])('refuses wrong options: %#', (options, option) => {
+  ])('rejects invalid options: %#', (options, option) => {
     expect(() => toRabbitMq(connect, options as never)).toThrow(expect.objectContaining({ option }));
   });
 });
 
 describe('a RabbitMQ consumer', () => {
   let inbox: Inbox;
-  /** The statements that fail. */
+  /** Statements that match this pattern fail. */
   let failing: RegExp | null;
   let handled: string[];
   const onError = vi.fn();
@@ -181,7 +181,7 @@ describe('a RabbitMQ consumer', () => {
     return consumer;
   }
 
-  it('pauses before each new attempt, holds back only that key, and rejects the message after the last one', async () => {
+  it('retries with backoff, blocks only that key, and rejects the message after maxAttempts', async () => {
     const poison: RabbitMqHandler = ({ id, attempt }) => {
       handled.push(`${id} ${attempt}`);
       if (id === 'a1') throw new Error('poison');
@@ -196,7 +196,7 @@ describe('a RabbitMQ consumer', () => {
     expect(onError.mock.lastCall).toMatchObject([{ message: 'poison' }, { id: 'a1', attempt: 3, isDead: true }]);
   });
 
-  it('handles a repeated delivery once in each queue, and acknowledges each', async () => {
+  it('handles a redelivered message once per queue, and acknowledges every delivery', async () => {
     for (const queue of ['orders', 'bills', 'orders']) await consume(note, { queue });
     for (const line of lines) line.deliver('a1', 'a1');
     await pass();
@@ -204,7 +204,7 @@ describe('a RabbitMQ consumer', () => {
     expect(lines.map(({ calls }) => calls.slice(1).join())).toEqual(Array(3).fill('ack a1,ack a1'));
   });
 
-  it('keeps a later delivery behind the second message of its key', async () => {
+  it('queues a new delivery behind an earlier message of its key that is being retried', async () => {
     await consume(({ id, attempt }) =>
       id === 'a2' && attempt === 1 ? Promise.reject(new Error('once')) : handled.push(id),
     );
@@ -215,14 +215,14 @@ describe('a RabbitMQ consumer', () => {
     expect(handled).toEqual(['a1', 'a2', 'a3']);
   });
 
-  it('rejects at once a message without an id, and one that its handler refuses for good', async () => {
+  it('immediately rejects a message that has no id or whose handler throws a FinalError', async () => {
     await consume(() => Promise.reject(new FinalError('no')));
     lines[0]!.deliver('', 'a1');
     await pass();
     expect(lines[0]!.calls).toEqual(['prefetch 32', 'reject ', 'reject a1']);
   });
 
-  it('makes no dead letters while the database is away', async () => {
+  it('dead-letters no message while the database is unavailable', async () => {
     await consume(note, { maxAttempts: 1, maxBackoffMs: 1000 });
     failing = /./;
     lines[0]!.deliver('a1');
@@ -253,7 +253,7 @@ describe('a RabbitMQ consumer', () => {
     expect(lines.map(({ calls }) => calls.join())).toEqual(['prefetch 32,reject a', 'prefetch 32']);
   });
 
-  it('holds back no message without a key, and rejects none if attempts have no limit', async () => {
+  it('does not order messages without a key, and rejects none if maxAttempts is Infinity', async () => {
     const subscribe = vi.spyOn(MockAmqp.prototype, 'consume');
     onTestFinished(() => subscribe.mockRestore());
     const handler: RabbitMqHandler = ({ id, attempt }) => id === 'a' && attempt < 12 && Promise.reject(new Error('no'));
@@ -274,7 +274,7 @@ describe('a RabbitMQ consumer', () => {
     expect(lines.map(({ isClosed }) => isClosed)).toEqual([true, false]);
   });
 
-  it('stays subscribed until the running handler has finished, so that no standby overtakes its messages', async () => {
+  it('stays subscribed on close until the handler finishes, so no standby consumer overtakes it', async () => {
     const end = new Moment();
     const consumer = await consume(() => end.comes, { prefetch: 5 });
     lines[0]!.deliver('a1', 'a2');
@@ -296,7 +296,7 @@ describe('a RabbitMQ consumer', () => {
     expect(log.mock.lastCall![2]).not.toHaveProperty('content');
   });
 
-  it('acknowledges nothing that did not commit', async () => {
+  it('does not acknowledge a message whose transaction failed to commit', async () => {
     await consume(note);
     failing = /COMMIT/;
     lines[0]!.deliver('a1');
@@ -304,7 +304,7 @@ describe('a RabbitMQ consumer', () => {
     expect([onError.mock.calls.length, lines[0]!.calls]).toEqual([1, ['prefetch 32']]);
   });
 
-  it('rolls back a handler whose channel is lost, and acknowledges only the new delivery on the new channel', async () => {
+  it('rolls back a handler whose channel is lost, and acknowledges only the redelivery', async () => {
     const end = new Moment();
     await consume(async (message, delivery) => (await end.comes, delivery.signal.aborted || note(message, delivery)));
     lines[0]!.deliver('a1', 'a2');
@@ -346,7 +346,7 @@ describe('a RabbitMQ consumer', () => {
     { prefetch: 0 },
     { prefetch: 65_536 },
     { maxAttempts: 0 },
-  ])('refuses wrong options: %#', async (more) => {
+  ])('rejects invalid options: %#', async (more) => {
     await expect(consume(note, more as object)).rejects.toMatchObject({ option: Object.keys(more)[0] });
   });
 });

@@ -1,16 +1,16 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { TransactionChange, TransactionHistory, TransactionStore } from '../../../../src/entries/transaction.js';
 
-/** A store for a test, and a way to let its time pass. */
+/** The store under test, and a way to advance its time. */
 export interface StoreScene {
   readonly store: TransactionStore;
-  /** Lets so many milliseconds pass for the store. */
+  /** Advances the store's time by `ms`. */
   pass(ms: number): Promise<void>;
 }
 
 let count = 0;
 
-/** The rules that each store of transactions keeps. */
+/** Registers the conformance tests that every transaction store must pass. */
 export function storeConformance(title: string, open: () => StoreScene | Promise<StoreScene>): void {
   describe(title, () => {
     let store: TransactionStore;
@@ -29,7 +29,7 @@ export function storeConformance(title: string, open: () => StoreScene | Promise
     const claimOne = async (owner = 'a') => (await claim(owner))[0]!;
     const mine = async () => (await store.count()).find((found) => found.name === name);
 
-    it('keeps what a transaction begins as', async () => {
+    it('stores a new transaction with its initial fields', async () => {
       expect(await store.create({ id, name, input: 'input', owner: 'a', dueInMs: 60_000 })).toBeNull();
       const created = await store.get(id);
       expect(created).toMatchObject({ id, name, state: 'open', token: 1, owner: 'a', input: 'input', attempts: 0 });
@@ -38,7 +38,7 @@ export function storeConformance(title: string, open: () => StoreScene | Promise
       expect(await store.get('another')).toBeNull();
     });
 
-    it('keeps the first transaction with an id', async () => {
+    it('returns the existing transaction when the same id is created again', async () => {
       await store.create({ id, name, input: 'first', owner: 'a', dueInMs: 0 });
       expect(await store.create({ id, name, input: 'second', owner: 'b', dueInMs: 0 })).toMatchObject({
         input: 'first',
@@ -46,7 +46,7 @@ export function storeConformance(title: string, open: () => StoreScene | Promise
       });
     });
 
-    it('gives each transaction that is due to one of those who claim', async () => {
+    it('assigns each due transaction to exactly one of several concurrent claimers', async () => {
       const ids = Array.from({ length: 12 }, (_, i) => `${id}-${i}`);
       for (const one of ids) await create(one);
       const claimed = await Promise.all(['a', 'b', 'c', 'd'].map((owner) => claim(owner, 60_000, 5)));
@@ -55,7 +55,7 @@ export function storeConformance(title: string, open: () => StoreScene | Promise
       expect(new Set([...claimed, rest].flat().map((one) => one.id))).toEqual(new Set(ids));
     });
 
-    it('claims no more than the limit, the longest due first, and only the names asked for', async () => {
+    it('claims at most `limit` transactions of the requested names, most overdue first', async () => {
       await create(`${id}-late`, 20_000);
       await create(`${id}-early`, 0);
       await scene.pass(30_000);
@@ -63,7 +63,7 @@ export function storeConformance(title: string, open: () => StoreScene | Promise
       expect((await claim('a', 60_000, 1)).map((one) => one.id)).toEqual([`${id}-early`]);
     });
 
-    it('claims only as many as fit wholly into the limit', async () => {
+    it('rounds a fractional claim limit down, and claims nothing with a limit of 0', async () => {
       for (const end of 'xyz') await create(id + end);
       expect(await claim('a', 60_000, 0)).toEqual([]);
       expect(await claim('a', 60_000, 1.5)).toHaveLength(1);
@@ -73,36 +73,39 @@ export function storeConformance(title: string, open: () => StoreScene | Promise
     const century = { dueInMs: 100 * 365 * 86_400_000 };
     const dueIds = async () => (await claim('b', 60_000, 100)).map((one) => one.id).sort();
 
-    it.each(['in turn', 'at once'])('suspends only transactions without an awaited record, %s', async (how) => {
-      const waits = [[], ['sent'], ['sent', 'paid'], ['paid'], ['paid'], ['paid']];
-      for (const at of waits.keys()) {
-        await create(`${id}-${at}`, 60_000);
-        if (at !== 3) await store.update(`${id}-${at}`, 1, paid);
-      }
-      const calls: Promise<boolean>[] = [];
-      for (const [at, wakeOn] of waits.entries()) {
-        calls.push(store.suspend!(`${id}-${at}`, at === 4 ? 2 : 1, century, wakeOn));
-        if (how === 'in turn') await calls[at];
-      }
-      expect(await Promise.all(calls)).toEqual([true, true, true, true, false, true]);
-      expect(await dueIds()).toEqual([`${id}-2`, `${id}-5`]);
-      expect((await store.get(`${id}-3`))!.dueInMs).toBeGreaterThan(century.dueInMs - 60_000);
-    });
+    it.each(['in turn', 'at once'])(
+      'suspends a transaction only if none of its wakeOn records exists yet (calls made %s)',
+      async (how) => {
+        const waits = [[], ['sent'], ['sent', 'paid'], ['paid'], ['paid'], ['paid']];
+        for (const at of waits.keys()) {
+          await create(`${id}-${at}`, 60_000);
+          if (at !== 3) await store.update(`${id}-${at}`, 1, paid);
+        }
+        const calls: Promise<boolean>[] = [];
+        for (const [at, wakeOn] of waits.entries()) {
+          calls.push(store.suspend!(`${id}-${at}`, at === 4 ? 2 : 1, century, wakeOn));
+          if (how === 'in turn') await calls[at];
+        }
+        expect(await Promise.all(calls)).toEqual([true, true, true, true, false, true]);
+        expect(await dueIds()).toEqual([`${id}-2`, `${id}-5`]);
+        expect((await store.get(`${id}-3`))!.dueInMs).toBeGreaterThan(century.dueInMs - 60_000);
+      },
+    );
 
-    it('does not wake a transaction that ends', async () => {
+    it('suspend does not wake a transaction that the same call finishes', async () => {
       await create();
       await store.suspend!(id, 1, { ...paid, state: 'aborted' }, ['paid']);
       expect(await dueIds()).toEqual([]);
     });
 
-    it('refuses a record for an open transaction after the decision', async () => {
+    it('rejects a record that expects the state `open` once the transaction is decided', async () => {
       await create();
       await store.update(id, 1, { state: 'aborting' });
       expect(await store.update(id, 1, { ...paid, state: 'open' })).toBe(false);
       expect(await store.get(id)).toMatchObject({ state: 'aborting', steps: [] });
     });
 
-    it('counts as waiting only what is not owned, due, failing or aborting', async () => {
+    it('counts a transaction as waiting only if it is not owned, due, failing or aborting', async () => {
       await store.create({ id, name, input: '', owner: 'a', ...century });
       const changes: TransactionChange[] = [
         { dueInMs: 0 },
@@ -121,7 +124,7 @@ export function storeConformance(title: string, open: () => StoreScene | Promise
       expect(counts).toEqual([undefined, undefined, undefined, undefined, 1, 2]);
     });
 
-    it('names overdue transactions once, until they end', async () => {
+    it('overdueNames lists each saga name once, until its transactions have finished', async () => {
       const overdue = async (ms: number) => (await store.overdueNames!(ms)).filter((found) => found === name);
       for (const end of 'xyz') await create(id + end);
       await scene.pass(2000);
@@ -130,12 +133,12 @@ export function storeConformance(title: string, open: () => StoreScene | Promise
       expect(await overdue(1000)).toEqual([]);
     });
 
-    it('finds nothing under an impossible id', async () => {
+    it('returns null for an invalid id', async () => {
       await create();
       expect(await store.get(`${id} `)).toBeNull();
     });
 
-    it('lets others claim what a dead owner had, and refuses what that one still writes', async () => {
+    it("lets a new owner claim an expired lease, and rejects the old owner's writes", async () => {
       await create();
       const [dead] = await claim('dead', 20_000);
       expect(await claim('b')).toEqual([]);
@@ -147,7 +150,7 @@ export function storeConformance(title: string, open: () => StoreScene | Promise
       expect(await store.get(id)).toMatchObject({ state: 'open', steps: [] });
     });
 
-    it('lets an owner keep its claims, and none that others have', async () => {
+    it("renews an owner's own leases, but not leases that another owner has taken", async () => {
       await create(`${id}-kept`);
       await create(`${id}-lost`);
       await claim('a', 20_000);
@@ -185,7 +188,7 @@ export function storeConformance(title: string, open: () => StoreScene | Promise
       expect(await store.get(id)).toMatchObject(isAllowed ? { state: second } : { state: first, output: 'first' });
     });
 
-    it('adds the result of each step once', async () => {
+    it('keeps only the first result stored for each step', async () => {
       await create();
       const { token } = await claimOne();
       for (const [step, value] of [
@@ -204,7 +207,7 @@ export function storeConformance(title: string, open: () => StoreScene | Promise
       expect(valuesOf(await claimOne('b'))?.sort()).toEqual(['book 2', 'credit {}', 'debit 1', 'ship 2']);
     });
 
-    it('adds a result together with a decision, or neither', async () => {
+    it('stores a step result and a decision atomically', async () => {
       await create();
       const { token } = await claimOne();
       const pay = { name: 'pay', value: '1' };
@@ -214,7 +217,7 @@ export function storeConformance(title: string, open: () => StoreScene | Promise
     });
 
     it.each([1, 3, 9])(
-      'adds %i results of a claim to their own transaction, and none of a former claim',
+      'stores %i step results in the right transaction, and rejects those with a stale token',
       async (length) => {
         const ids = ['x', 'y', 'z'].map((end) => id + end);
         const stepsOf = (value: string) => Array.from({ length }, (_, at) => ({ name: `step ${at}`, value }));
@@ -229,7 +232,7 @@ export function storeConformance(title: string, open: () => StoreScene | Promise
       },
     );
 
-    it('renews each claim of a call, and none that has ended', async () => {
+    it('renews all listed leases except those of released or finished transactions', async () => {
       const ids = ['w', 'x', 'y', 'z'].map((end) => id + end);
       for (const one of ids) await create(one);
       await claim('a', 0);
@@ -240,7 +243,7 @@ export function storeConformance(title: string, open: () => StoreScene | Promise
       expect(await store.get(ids[2]!)).toMatchObject({ dueInMs: null });
     });
 
-    it('cleans by the time since the end, and keeps what is decided and not finished', async () => {
+    it('cleans up by time since completion, and keeps decided but unfinished transactions', async () => {
       const states = ['aborted', 'committing', 'aborting', 'committed'] as const;
       for (const state of states) await create(id + state);
       for (const state of states) {
@@ -253,7 +256,7 @@ export function storeConformance(title: string, open: () => StoreScene | Promise
       expect((await claim('a')).map(({ state }) => state).sort()).toEqual(['aborting', 'committing']);
     });
 
-    it('ends a claim with the time of the next attempt', async () => {
+    it('releases a claim and schedules the next attempt when dueInMs is set', async () => {
       await create();
       const { token } = await claimOne();
       expect(await store.update(id, token, { dueInMs: 20_000, attempts: 3, problem: 'no answer' })).toBe(true);
@@ -264,7 +267,7 @@ export function storeConformance(title: string, open: () => StoreScene | Promise
       expect(await store.get(id)).toMatchObject({ attempts: 3, problem: null, owner: 'b' });
     });
 
-    it('gives away nothing that has ended, and changes nothing of it', async () => {
+    it('neither claims nor updates a finished transaction', async () => {
       await create();
       const { token } = await claimOne();
       await store.update(id, token, { state: 'committed', output: 'done' });
@@ -274,7 +277,7 @@ export function storeConformance(title: string, open: () => StoreScene | Promise
       expect(await store.get(id)).toMatchObject({ state: 'committed', output: 'done', dueInMs: null, steps: [] });
     });
 
-    it('counts and lists what has not ended, the oldest first', async () => {
+    it('counts and lists unfinished transactions, oldest first', async () => {
       expect(await mine()).toBeUndefined();
       for (const one of ['stuck', 'ended', 'waiting']) await create(`${id}-${one}`);
       for (const { id: of, token } of await claim('a')) {
@@ -299,7 +302,7 @@ export function storeConformance(title: string, open: () => StoreScene | Promise
 
     const records = (...names: string[]) => names.map((one) => ({ name: one, value: '{}' }));
 
-    it('finds the transactions that have a record which they themselves wait for', async () => {
+    it('woken returns the transactions that have one of their own wakeOn records', async () => {
       for (const end of 'abc') await create(id + end).then(() => store.update(id + end, 1, { steps: records(end) }));
       const waits = Object.entries({ a: 'xa', b: 'ac', c: 'c', d: 'd' }).map(([end, names]) => ({
         id: id + end,
@@ -341,7 +344,7 @@ export function storeConformance(title: string, open: () => StoreScene | Promise
       ['open', 1, 3],
       ['aborting', 1, 2],
       ['committed', 1, 2],
-    ] as const)('refuses a restart in state %s with token %i and a count of %i', async (state, token, stepCount) => {
+    ] as const)('rejects a restart in state %s with token %i and stepCount %i', async (state, token, stepCount) => {
       await create();
       await store.update(id, 1, { state, steps: records('a', 'b') });
       expect(await store.restart!(id, token, { name, steps: [], stepCount })).toBe(false);
@@ -364,7 +367,7 @@ export function storeConformance(title: string, open: () => StoreScene | Promise
       }
     });
 
-    it('deletes old transactions that have ended, a limited number at once', async () => {
+    it('deletes old finished transactions in batches', async () => {
       for (let i = 0; i < 4; i++) await create(`${id}-${i}`);
       const claimed = await claim('a');
       for (const one of claimed.slice(0, 3)) await store.update(one.id, one.token, { state: 'committed' });
@@ -374,7 +377,7 @@ export function storeConformance(title: string, open: () => StoreScene | Promise
       expect(left.map((one) => one?.state ?? null)).toEqual([null, null, null, 'open']);
     });
 
-    it('deletes the results of steps with their transaction, so that its id begins anew', async () => {
+    it('deletes step results with their transaction, so that the id can be reused', async () => {
       await create();
       await store.update(id, 1, { state: 'committed', steps: [{ name: 'pay', value: '{}' }] });
       while ((await store.clean(0)) > 0);
@@ -386,7 +389,7 @@ export function storeConformance(title: string, open: () => StoreScene | Promise
       await expect(create(wrong)).rejects.toMatchObject({ code: 'invalid-option' });
     });
 
-    it('keeps the steps of a transaction from one whose id is the beginning of its own', async () => {
+    it('does not mix up the steps of two transactions when one id is a prefix of the other', async () => {
       await create();
       await create(`${id}-long`);
       await store.update(`${id}-long`, 1, { steps: [{ name: 'pay', value: '{}' }] });

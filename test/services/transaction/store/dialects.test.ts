@@ -29,19 +29,22 @@ it.each(['postgres', 'mysql'] as const)(
   },
 );
 
-it.each([true, false])('a lone write needs no transaction only if it is one statement: %s', async (isSingle) => {
-  const { database, sent } = script('postgres');
-  await new SharedWrites(database).add({ one, isSingle: () => isSingle }, 'write');
-  expect(sent.includes('COMMIT')).toBe(!isSingle);
-});
+it.each([true, false])(
+  'an unbatched write skips the transaction only if it is a single statement: %s',
+  async (isSingle) => {
+    const { database, sent } = script('postgres');
+    await new SharedWrites(database).add({ one, isSingle: () => isSingle }, 'write');
+    expect(sent.includes('COMMIT')).toBe(!isSingle);
+  },
+);
 
-it('a lone write whose answer is lost has an unknown outcome, and is not repeated', async () => {
+it('an unbatched write whose response is lost has an unknown outcome, and is not retried', async () => {
   const { database, sent } = script('postgres', { write: cut() });
   await expect(new SharedWrites(database).add({ one }, 'write')).rejects.toMatchObject({ outcome: 'unknown' });
   expect(sent.filter((text) => text === 'write')).toHaveLength(1);
 });
 
-it('a lone write is repeated after a conflict', async () => {
+it('an unbatched write is retried after a serialization failure', async () => {
   const kind = { one: vi.fn(async () => 'done').mockRejectedValueOnce(refusal('40001')) };
   expect(await new SharedWrites(script('postgres').database).add(kind, null)).toBe('done');
 });
@@ -56,7 +59,7 @@ it.each(['postgres', 'mysql'] as const)('a claim in %s locks the rows that it re
 const steps = [{ name: 'x', value: '1' }];
 
 it.each([{ steps }, { state: 'committing' as const }, { state: 'committing' as const, steps }])(
-  'the update %j in PostgreSQL is forced, and counts only if it finds its row',
+  'on PostgreSQL, the update %j commits synchronously, and succeeds only if its row matches',
   async (change) => {
     for (const rows of [[], [{}]]) {
       const { database, sent } = script('postgres', { 'AND token =': rows });
@@ -69,32 +72,38 @@ it.each([{ steps }, { state: 'committing' as const }, { state: 'committing' as c
 it.each([
   [[], true],
   [steps, false],
-])('an update with the steps %j is unforced, for one transaction: %s', async (given, isUnforced) => {
-  const { database, sent } = script('postgres');
-  await new TransactionTable(database).updateUnforced('a', 2, { state: 'committed', steps: given });
-  expect(sent.join().includes("'synchronous_commit', 'off', true")).toBe(isUnforced);
-});
+])(
+  'updateUnforced with the steps %j turns synchronous_commit off for its transaction: %s',
+  async (given, isUnforced) => {
+    const { database, sent } = script('postgres');
+    await new TransactionTable(database).updateUnforced('a', 2, { state: 'committed', steps: given });
+    expect(sent.join().includes("'synchronous_commit', 'off', true")).toBe(isUnforced);
+  },
+);
 
-it.each(['postgres', 'mysql'] as const)('a step in %s is recorded under a lock on its claim', async (dialect) => {
-  const { database, query, sent } = script(dialect, { SELECT: [{}] });
-  await new TransactionTable(database).updateIn(query, 'a', 2, { steps });
-  expect(sent[0]).toMatch(/due > 0 (FOR SHARE|LOCK IN SHARE MODE)/);
-});
+it.each(['postgres', 'mysql'] as const)(
+  "on %s, a step is recorded while holding a share lock on its transaction's row",
+  async (dialect) => {
+    const { database, query, sent } = script(dialect, { SELECT: [{}] });
+    await new TransactionTable(database).updateIn(query, 'a', 2, { steps });
+    expect(sent[0]).toMatch(/due > 0 (FOR SHARE|LOCK IN SHARE MODE)/);
+  },
+);
 
-it('a decision and its steps are one transaction in MySQL', async () => {
+it('on MySQL, a decision and its steps are written in one transaction', async () => {
   const { database, sent } = script('mysql', { SELECT: [{}] });
   await new TransactionTable(database).update('a', 2, { state: 'committing', steps });
   expect(sent.join()).toMatch(/(BEGIN|START TRANSACTION).*UPDATE.*INSERT.*COMMIT/s);
 });
 
-it('a second creation in MySQL reads the first past its snapshot', async () => {
+it('on MySQL, a duplicate create reads the existing row with a locking read', async () => {
   const { database, query } = script('mysql', { INSERT: refusal(1062), 'LOCK IN SHARE MODE': [{ input: '1' }] });
   expect(
     await new TransactionTable(database).createIn(query, { id: 'a', name: 'n', input: '2', dueInMs: 0 }),
   ).toMatchObject({ input: '1' });
 });
 
-it('shared writes of several kinds each get their own result', async () => {
+it('batched writes of different kinds each get their own result', async () => {
   const writes = new SharedWrites(script('postgres').database);
   const [odd, even] = ['odd', 'even'].map((name) => ({
     one: async (_: Query, n: number) => `${name} ${n}`,
@@ -104,13 +113,13 @@ it('shared writes of several kinds each get their own result', async () => {
   expect(results).toEqual(['even 0', 'odd 1/3', 'even 2', 'odd 3/3', 'even 4', 'odd 5/3']);
 });
 
-it('a shared write that the database refuses fails alone', async () => {
+it('a batched write that the database rejects does not fail the rest of the batch', async () => {
   const writes = new SharedWrites(script('postgres', { wrong: refusal('22001') }).database);
   const ends = await Promise.allSettled(['a', 'b', 'wrong', 'c'].map((text) => writes.add({ one }, text)));
   expect(ends.map(({ status }) => status === 'fulfilled')).toEqual([true, true, false, true]);
 });
 
-it('unforced updates share no transaction with forced ones', async () => {
+it('unforced updates are never batched with forced updates', async () => {
   const { database } = script('postgres');
   const transactions: string[][] = [];
   vi.spyOn(database, 'transaction').mockImplementation(async (work) => {
@@ -124,7 +133,7 @@ it('unforced updates share no transaction with forced ones', async () => {
   expect(transactions.map((sent) => sent.join().includes('synchronous_commit')).sort()).toEqual([false, true]);
 });
 
-it('empty lists, which servers refuse, are not sent', async () => {
+it('claim and renew send no SQL for an empty list', async () => {
   const { database, sent } = script('postgres');
   const table = new TransactionTable(database);
   await table.claim({ owner: 'me', names: [], leaseMs: 7, limit: 3 });
@@ -140,13 +149,16 @@ it('cleaning on a server locks the rows that it will delete', async () => {
   expect(await new TransactionTable(database).clean(0, 5)).toBe(2);
 });
 
-it.each(['postgres', 'mysql', 'sqlite'] as const)('an idle table in %s is only read', async (dialect) => {
-  const { database, sent } = script(dialect);
-  const table = new TransactionTable(database);
-  await table.claim({ owner: 'me', names: ['n'], leaseMs: 7, limit: 3 });
-  await table.clean(0);
-  expect(sent.join()).not.toMatch(/BEGIN|START|UPDATE/);
-});
+it.each(['postgres', 'mysql', 'sqlite'] as const)(
+  'on %s, claim and clean only read when there is nothing to do',
+  async (dialect) => {
+    const { database, sent } = script(dialect);
+    const table = new TransactionTable(database);
+    await table.claim({ owner: 'me', names: ['n'], leaseMs: 7, limit: 3 });
+    await table.clean(0);
+    expect(sent.join()).not.toMatch(/BEGIN|START|UPDATE/);
+  },
+);
 
 it.each([
   ['postgres', /READ COMMITTED,UPDATE.*,SELECT transaction_id.*,COMMIT/s],
@@ -157,7 +169,7 @@ it.each([
   expect(sent.join()).toMatch(expected);
 });
 
-it('steps of a transaction that stays open do not rewrite its row', async () => {
+it('adding steps to a transaction that stays open does not rewrite its row', async () => {
   const { database, sent } = script('postgres', { 'ORDER BY id': [{ id: 'a', token: 2, state: 'open', due: 9 }] });
   const table = new TransactionTable(database);
   await Promise.all(Array.from({ length: 5 }, () => table.update('a', 2, { state: 'open', steps })));

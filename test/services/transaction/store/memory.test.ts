@@ -8,7 +8,7 @@ storeConformance('a store in memory', () => {
   return { store: new MemoryTransactionStore({ clock }), pass: (ms) => clock.run(ms) };
 });
 
-it('refuses more transactions than its limit, until old ones are deleted', async () => {
+it('rejects transactions beyond maxTransactions until old transactions are deleted', async () => {
   const store = new MemoryTransactionStore({ maxTransactions: 1 });
   const create = (id: string) => store.create({ id, name: 'transfer', input: '', dueInMs: 0 });
   await create('first');
@@ -18,14 +18,14 @@ it('refuses more transactions than its limit, until old ones are deleted', async
   await expect(create('second')).resolves.toBeNull();
 });
 
-it('counts ended transactions against its limit', async () => {
+it('counts finished transactions against maxTransactions', async () => {
   const store = new MemoryTransactionStore({ maxTransactions: 2 });
   const create = (id: string) => store.create({ id, name: 'transfer', input: '', state: 'committed', dueInMs: 0 });
   for (const id of 'aba') await create(id);
   await expect(create('c')).rejects.toMatchObject({ code: 'overloaded' });
 });
 
-it('counts the greatest age and delay, whichever transactions have them', async () => {
+it('reports the maximum age and overdue time, even if they belong to different transactions', async () => {
   const clock = new VirtualClock();
   const store = new MemoryTransactionStore({ clock });
   for (const dueInMs of [25, 3, 8]) {

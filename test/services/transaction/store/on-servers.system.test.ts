@@ -2,5 +2,5 @@ import { onEachServer } from '../databases.js';
 import { sharedWriteCases } from './shared-write-cases.js';
 import { tableCases } from './table-cases.js';
 
-onEachServer('a table of transactions', tableCases);
-onEachServer('writes to a table of transactions that come at once', sharedWriteCases);
+onEachServer('TransactionTable', tableCases);
+onEachServer('concurrent writes to a TransactionTable', sharedWriteCases);

@@ -13,7 +13,7 @@ beforeAll(async () => void (cluster = await StateCluster.start(transactionState,
 storeConformance('a replicated store', () => {
   const members = [...cluster.replicas.values()].map(({ state }) => replicatedTransactions(state));
   let calls = 0;
-  // Each call goes to another member, and virtual time passes until it has its answer.
+  // Send calls to the members round-robin, and advance virtual time until each call settles.
   const store = new Proxy(members[0]!, {
     get:
       (_, name: keyof TransactionStore) =>

@@ -7,15 +7,15 @@ const refuse = (code: string) => () => Promise.reject(new QuorateError(code, 're
 const lacking = ['page', 'claimable', 'cleanable', 'listIds', 'overdueNames'].map(
   (name) => [name, refuse('unknown-function')] as const,
 );
-/** A store on members of release 0.2.0. */
+/** Creates a store on a mock state that has only the calls of release 0.2.0. */
 const over = (calls: object) => replicatedTransactions({ ...Object.fromEntries(lacking), get, ...calls } as never);
 
-it('finds events by reading histories on members that lack the query', async () => {
+it('falls back to reading histories when the members lack the `woken` query', async () => {
   const store = over({ woken: refuse('unknown-function'), get: async ([name]: string[]) => [{ steps: [{ name }] }] });
   expect(await store.woken!([...'abc'].map((id) => ({ id, wakeOn: ['a', 'c'] })))).toEqual(['a', 'c']);
 });
 
-it('a claim leaves out a transaction that another owner has taken since', async () => {
+it('claim omits a transaction that another owner has taken in the meantime', async () => {
   const claim = vi.fn(async () => ['a', 'taken', 'c']);
   expect(await over({ claim }).claim({ owner: 'me', names: ['n'], leaseMs: 70, limit: 3 })).toEqual(
     await get(['a', 'c']),
@@ -26,13 +26,13 @@ it('a claim leaves out a transaction that another owner has taken since', async 
 it.each([
   [true, null],
   [false, { id: 'a', owner: 'me' }],
-])('create returns only a transaction that was there (new: %s)', async (isNew, found) => {
+])('create returns a transaction only if it already existed (new: %s)', async (isNew, found) => {
   expect(await over({ create: async () => isNew }).create({ id: 'a', name: 'n', input: '1', dueInMs: 0 })).toEqual(
     found,
   );
 });
 
-it('a replicated store passes arguments and refusals on', async () => {
+it('a replicated store forwards arguments to the state, and returns its results', async () => {
   const call = vi.fn(async () => false);
   const store = over({ renew: call, update: call, list: call, clean: call });
   await store.renew('me', [], 70);
@@ -50,7 +50,7 @@ it('a replicated store passes arguments and refusals on', async () => {
   ]);
 });
 
-it('a replicated store lists no more than a limit of 0 or a fraction', async () => {
+it("a replicated store's list honours a limit of 0, and rounds a fractional limit down", async () => {
   const list = vi.fn(async () => ['a', 'b']);
   expect(await over({ list }).list({ limit: 0 })).toEqual([]);
   await over({ list }).list({ limit: 2.5 });
@@ -68,16 +68,16 @@ it.each([
   expect(update.mock.calls).toEqual(dues.map((dueInMs) => ['a', 3, { dueInMs }]));
 });
 
-it('other errors cause no fallback', async () => {
+it('a timeout does not trigger the fallback for older members', async () => {
   await expect(over({ page: refuse('timeout') }).get('a')).rejects.toMatchObject({ code: 'timeout' });
 });
 
-it('older members tell overdue names by their counts', async () => {
+it('overdueNames falls back to `count` on older members', async () => {
   const count = async () => [4, 5, 6].map((overdueMs) => ({ name: `${overdueMs}`, overdueMs }));
   expect(await over({ count }).overdueNames!(5)).toEqual(['6']);
 });
 
-it('a list leaves out what has ended or recovered between its queries', async () => {
+it('list omits transactions that finished or recovered between its two queries', async () => {
   const items = [
     { id: 'a', state: 'aborted', problem: 'stuck' },
     { id: 'b', state: 'open', problem: null },

@@ -34,7 +34,7 @@ function randomChange(random: () => number): TransactionChange {
   return Object.assign({}, ...parts.filter(() => random() < 0.3)) as TransactionChange;
 }
 
-/** Without what depends on the moment. */
+/** Normalizes a history by removing time-dependent values. */
 function lasting(history: TransactionHistory | null): unknown {
   const { dueInMs, steps } = history!;
   const results = steps.map(({ name, value }) => `${name} ${value}`).sort();
@@ -56,35 +56,38 @@ export function sharedWriteCases(here: DatabasesHere): void {
   };
   const counted = (start: string): number => statements.filter((text) => text.includes(start)).length;
 
-  it.each(seedsFor(3, 20))('do what they do one after the other in memory, by seed %i', async (seed) => {
-    const random = seededRandom(seed);
-    const twin = new MemoryTransactionStore();
-    const ids = await created(40);
-    for (const id of ids) await create(twin, id);
-    const calls = Array.from({ length: 250 }, () => {
-      const id = ids[Math.floor(random() * (ids.length + 1))] ?? 'unknown';
-      return [id, random() < 0.1 ? 2 : 1, randomChange(random)] as const;
-    });
-    const expected: boolean[] = [];
-    for (const call of calls) expected.push(await twin.update(...call));
-    expect(await Promise.all(calls.map((call) => store.update(...call)))).toEqual(expected);
-    for (const id of ids) expect(lasting(await store.get(id))).toEqual(lasting(await twin.get(id)));
-  });
+  it.each(seedsFor(3, 20))(
+    'concurrent updates match the same updates applied sequentially in memory (seed %i)',
+    async (seed) => {
+      const random = seededRandom(seed);
+      const twin = new MemoryTransactionStore();
+      const ids = await created(40);
+      for (const id of ids) await create(twin, id);
+      const calls = Array.from({ length: 250 }, () => {
+        const id = ids[Math.floor(random() * (ids.length + 1))] ?? 'unknown';
+        return [id, random() < 0.1 ? 2 : 1, randomChange(random)] as const;
+      });
+      const expected: boolean[] = [];
+      for (const call of calls) expected.push(await twin.update(...call));
+      expect(await Promise.all(calls.map((call) => store.update(...call)))).toEqual(expected);
+      for (const id of ids) expect(lasting(await store.get(id))).toEqual(lasting(await twin.get(id)));
+    },
+  );
 
-  it('keep the first transaction with each id', async () => {
+  it('concurrent creates keep the first transaction with each id', async () => {
     const [old] = await created(1);
     const [alone, a, b] = newIds(3);
     const found = await Promise.all([alone, a, old, b, a].map((id, at) => create(store, id!, `call ${at}`)));
     expect(found.map((record) => record?.input)).toEqual([undefined, undefined, '', undefined, 'call 1']);
   });
 
-  it('share one statement, as many as a batch has', async () => {
+  it('concurrent creates share one INSERT per batch', async () => {
     statements = [];
     await Promise.all(newIds(1 + BATCH_SIZE + 3).map((id) => create(store, id)));
-    expect(counted('INSERT')).toBe(3); // the first one finds no queue
+    expect(counted('INSERT')).toBe(3); // the first write runs alone
   });
 
-  it('share one statement for their results, and one for their ends', async () => {
+  it('batched updates use one statement for step results and one for final states', async () => {
     const end = (id: string) =>
       store.update(id, 1, { state: 'committed', output: id, steps: [{ name: 'a', value: id }] });
     await Promise.all((await created(1 + BATCH_SIZE)).map(end));
@@ -96,20 +99,20 @@ export function sharedWriteCases(here: DatabasesHere): void {
     [MAX_BULK_LENGTH + 1, 1, 5],
     [1, MAX_BULK_STEPS, 2],
     [1, MAX_BULK_STEPS + 1, 5],
-  ])('share statements only while they are small: %i characters, %i results', async (length, results, updates) => {
+  ])('updates are batched only if they are small: %i characters, %i results', async (length, results, updates) => {
     const steps = Array.from({ length: results }, (_, at) => ({ name: `${at}`, value: '' }));
     const ids = await created(5);
     await Promise.all(ids.map((id) => store.update(id, 1, { output: 'x'.repeat(length), steps })));
     expect([counted('SET output'), (await store.get(ids[4]!))!.steps.length]).toEqual([updates, results]);
   });
 
-  it('share no statement when their inputs are large', async () => {
+  it('creates with large inputs are not batched', async () => {
     statements = [];
     await Promise.all(newIds(5).map((id) => create(store, id, 'x'.repeat(MAX_BULK_LENGTH + 1))));
     expect(counted('INSERT')).toBe(5);
   });
 
-  it('are not repeated when the answer to their shared commit is lost', async () => {
+  it('batched writes are not retried when the response to their COMMIT is lost', async () => {
     const ids = await created(4);
     let commits = 0;
     let isShared = false;
@@ -121,14 +124,14 @@ export function sharedWriteCases(here: DatabasesHere): void {
       }),
     );
     const end = (id: string): Promise<boolean> => cutting.update(id, 1, { state: 'committed' });
-    const [alone, ...shared] = ids.map(end); // the first one finds no queue
+    const [alone, ...shared] = ids.map(end); // the first write runs alone
     const ends = Promise.allSettled(shared);
     isShared = await alone!;
     expect(await ends).toMatchObject(shared.map(() => ({ reason: { code: 'commit-unknown', outcome: 'unknown' } })));
     for (const id of ids) expect(await store.get(id)).toMatchObject({ state: 'committed' });
   });
 
-  it('do not fail for a wrong name in one of them', async () => {
+  it('an invalid step name in one write does not fail the rest of the batch', async () => {
     const ids = await created(5);
     const ends = await Promise.allSettled(
       ids.map((id, at) => store.update(id, 1, { steps: [{ name: at === 2 ? 'NUL \0' : 'a', value: '' }] })),

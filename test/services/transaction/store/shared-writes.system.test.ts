@@ -4,10 +4,10 @@ import { onDatabases, onEachServer } from '../databases.js';
 import { intercept } from '../intercept.js';
 import { create, HOUR_MS, newIds } from './shared-write-cases.js';
 
-onEachServer('writes to a table of transactions on a server', (here) => {
+onEachServer('TransactionTable writes on a database server', (here) => {
   beforeAll(() => new TransactionTable(here.database).createTables());
 
-  it('keep a claim away between the check of their tokens and their commit', async () => {
+  it("no claim can slip in between a batch's token check and its commit", async () => {
     const other = new TransactionTable(here.database);
     const ids = newIds(4);
     for (const id of ids) await other.create({ id, name: 'due', input: '', dueInMs: 0 });
@@ -24,7 +24,7 @@ onEachServer('writes to a table of transactions on a server', (here) => {
     expect([allowed, claimed.filter(({ state }) => state === 'open')]).toEqual([[true, true, true, true], []]);
   });
 
-  it('wake a transaction whose event commits after suspend began, also at REPEATABLE READ', async () => {
+  it('suspend sees an event that commits after it began, even at REPEATABLE READ', async () => {
     const [id] = newIds(1) as [string];
     const sender = new TransactionTable(here.database);
     await create(sender, id);
@@ -44,7 +44,7 @@ onEachServer('writes to a table of transactions on a server', (here) => {
     expect((await sender.get(id))!.dueInMs).toBeLessThanOrEqual(0);
   });
 
-  it('are repeated after a deadlock', async () => {
+  it('a write is retried after a deadlock', async () => {
     let attempts = 0;
     const deadlock = Object.assign(new Error('deadlock'), { code: '40P01', errno: 1213 });
     const database = intercept(here.database, (text, run) =>
@@ -58,9 +58,9 @@ onDatabases(['mariadb', 'mysql'], 'a single write to a table of transactions', (
   beforeAll(() => new TransactionTable(here.database).createTables());
 
   it.each([
-    ['tells of open transactions', (rows: readonly unknown[]) => rows],
-    ['does not', (rows: readonly unknown[]) => [...rows]],
-  ])('is committed though autocommit is off, by a driver that %s', async (_, passOn) => {
+    ['reports open transactions', (rows: readonly unknown[]) => rows],
+    ['does not report open transactions', (rows: readonly unknown[]) => [...rows]],
+  ])('commits even if autocommit is off, with a driver that %s', async (_, passOn) => {
     const [id] = newIds(1) as [string];
     await here.database.connection(async (query, discard) => {
       discard();

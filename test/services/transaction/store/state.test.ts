@@ -8,9 +8,9 @@ import { FEW_HEARTBEATS, StateCluster } from '../../../replication/state/cluster
 import { storeConformance } from './conformance.js';
 
 const cluster = new StateCluster<typeof transactionState>();
-/** Its calls let virtual time pass until they have their answers. */
+/** A store whose calls advance virtual time until they settle. */
 let store: TransactionStore;
-/** The calls of the state, with the lengths of their answers. */
+/** The calls made to the state, with the size of each response. */
 let answers: { readonly name: string; readonly length: number }[] = [];
 
 beforeAll(async () => {
@@ -36,7 +36,7 @@ afterAll(() => cluster.crash('a'));
 
 storeConformance('a replicated store of one member', () => ({ store, pass: (ms) => cluster.clock.run(ms) }));
 
-it('a transaction that ended twice is cleaned once, and no more than the limit are', async () => {
+it('clean counts a twice-finished transaction once, and respects its limit', async () => {
   await store.clean(0);
   for (const id of 'abc') await store.create({ id, name: 'cleaned', input: '', dueInMs: 0 });
   for (const id of 'abca') {
@@ -46,13 +46,13 @@ it('a transaction that ended twice is cleaned once, and no more than the limit a
   expect([await store.clean(0, 2), await store.clean(0, 2)]).toEqual([2, 1]);
 });
 
-it('a step with an impossible name is refused', async () => {
+it('rejects a step with an invalid name', async () => {
   await expect(store.update('a', 1, { steps: [{ name: '\0', value: '' }] })).rejects.toMatchObject({ option: 'step' });
 });
 
 const claim = (name: string) => store.claim({ owner: 'me', names: [name], leaseMs: 60_000, limit: 9 });
 
-it('an idle store gets only queries', async () => {
+it('claim and clean send only read queries when there is nothing to do', async () => {
   await store.create({ id: 'later', name: 'idle', input: '', dueInMs: 60_000 });
   await store.create({ id: 'over', name: 'idle', input: '', dueInMs: 0, state: 'committed' });
   answers = [];

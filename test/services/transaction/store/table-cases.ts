@@ -10,14 +10,14 @@ export function tableCases(here: DatabasesHere): void {
     store = new TransactionTable(here.database);
     await store.createTables();
   });
-  /** What is stored gets older. */
+  /** Simulates passing time by shifting the stored timestamps. */
   const pass = async (ms: number) => {
     const due = `CASE WHEN due > 0 THEN due - ${ms} ELSE due + ${ms} END`;
     await here.database.transaction((query) =>
       query(`UPDATE quorate_transactions SET began = began - ${ms}, due = ${due}`),
     );
   };
-  it('does not say that a write failed when only its answer was lost', async () => {
+  it('does not report a write as failed when only its response was lost', async () => {
     for (let at = 0; at < 3; at++) {
       const id = `cut at ${at}`;
       const cut = new TransactionTable(cutConnection(here.database, at, 'after').database, { table: 'cut' });

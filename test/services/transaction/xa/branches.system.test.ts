@@ -43,7 +43,7 @@ onDatabases(ALL_SERVERS, 'a branch by XA', (here) => {
     expect(await balance()).toBe(110);
   });
 
-  it('leaves nothing when it is cancelled', async () => {
+  it('rolls back when it is cancelled', async () => {
     const context = await start();
     await credit.run(context);
     await credit.cancel(context);
@@ -51,7 +51,7 @@ onDatabases(ALL_SERVERS, 'a branch by XA', (here) => {
     expect(await xa.prepared()).toEqual([]);
   });
 
-  it('is confirmed and cancelled once, however often it is called', async () => {
+  it('confirm and cancel are idempotent, even when called concurrently', async () => {
     const [done, undone] = [await start(), await start()];
     await credit.run(done);
     await Promise.all([credit.confirm(done), credit.confirm(done), credit.confirm(done)]);
@@ -62,7 +62,7 @@ onDatabases(ALL_SERVERS, 'a branch by XA', (here) => {
     expect(await balance()).toBe(110);
   });
 
-  it('does its work no second time', async () => {
+  it('rejects a second `run` of the same branch', async () => {
     const context = await start();
     await credit.run(context);
     await expect(credit.run(context)).rejects.toMatchObject({ code: 'branch-prepared' });
@@ -71,7 +71,7 @@ onDatabases(ALL_SERVERS, 'a branch by XA', (here) => {
     expect(await balance()).toBe(110);
   });
 
-  it('is prepared no more when its work fails', async () => {
+  it('leaves no prepared transaction when the work throws', async () => {
     const context = await start();
     const failure = new Error('no such account');
     const failing = xa.branch(async (query) => {
@@ -85,7 +85,7 @@ onDatabases(ALL_SERVERS, 'a branch by XA', (here) => {
   });
 
   it.runIf(isThorough)('survives two crashes of the server', async () => {
-    // Its log has branches of the other format.
+    // MySQL's binary log still has branches with the other formatId.
     if (here.name === 'mysql') await here.database.connection((query) => query('FLUSH BINARY LOGS'));
     const [done, undone] = [await start(), await start()];
     await withFormat1().branch(add).run(done);
@@ -101,7 +101,7 @@ onDatabases(ALL_SERVERS, 'a branch by XA', (here) => {
     expect(await xa.prepared()).toEqual([]);
   });
 
-  it('is listed and confirmed after formatId was set', async () => {
+  it('lists and confirms a branch that was prepared before formatId was set', async () => {
     const context = await start();
     await new XaBranches(here.database, { coordinator: coordinator.id, maxKept: 0 }).branch(add).run(context);
     expect(await withFormat1().prepared()).toMatchObject([{ transaction: context.transaction }]);
@@ -109,7 +109,7 @@ onDatabases(ALL_SERVERS, 'a branch by XA', (here) => {
     expect(await balance()).toBe(110);
   });
 
-  it('takes a branch that is gone for cancelled, and asks the fence whether it was committed', async () => {
+  it('uses the fence to decide whether a branch that is not prepared was committed', async () => {
     const never = await start();
     await credit.cancel(never);
     await expect(credit.confirm(never)).rejects.toMatchObject({ code: 'branch-lost' });
@@ -121,7 +121,7 @@ onDatabases(ALL_SERVERS, 'a branch by XA', (here) => {
     expect(await balance()).toBe(110);
   });
 
-  it('is ended by hand with a record, and the coordinator that decided otherwise hears of it', async () => {
+  it('records a manual abort, and fails a later confirm with `branch-lost`', async () => {
     const context = await start();
     await credit.run(context);
     const other = new XaBranches(here.database, { coordinator: 'an-operator-of-the-bank' });
@@ -136,13 +136,13 @@ onDatabases(ALL_SERVERS, 'a branch by XA', (here) => {
     await expect(other.settle(found!, 'abort', '')).rejects.toMatchObject({ code: 'invalid-option' });
   });
 
-  it('does no work after it was cancelled', async () => {
+  it('rejects `run` after it was cancelled', async () => {
     const context = await start();
     await credit.cancel(context);
     await expect(credit.run(context)).rejects.toMatchObject({ code: 'branch-ended' });
   });
 
-  it('waits with an early cancel for work that still runs', async () => {
+  it('an early cancel waits for work that is still running', async () => {
     const context = await start();
     let cancelling: unknown;
     const slow = xa.branch(async (query) => {
@@ -157,14 +157,14 @@ onDatabases(ALL_SERVERS, 'a branch by XA', (here) => {
     expect(await balance()).toBe(100);
   });
 
-  it('fails when an error was swallowed that ended the transaction', async () => {
+  it('fails when the work swallows an error that aborted the transaction', async () => {
     const context = await start();
     const careless = xa.branch(async (query) => {
       await add(query);
       await query('SELECT nonsense').catch(() => {});
     });
     if (here.dialect === 'postgres') await expect(careless.run(context)).rejects.toThrow(/nonsense/);
-    else await careless.run(context); // the transaction of MariaDB lives on
+    else await careless.run(context); // on MariaDB the transaction survives the error
     await credit.cancel(context);
     expect(await balance()).toBe(100);
   });
@@ -188,7 +188,7 @@ onDatabases(ALL_SERVERS, 'a branch by XA', (here) => {
     await expect(wrong.run(await start())).rejects.toMatchObject({ code: 'transaction-over' });
   });
 
-  it('takes names with any characters, and says when they are too long', async () => {
+  it('accepts special characters in names, and rejects names that are too long', async () => {
     const context = { ...(await start()), branch: "d'é:%" };
     await credit.run(context);
     expect(await xa.prepared()).toMatchObject([{ transaction: context.transaction, branch: context.branch }]);
@@ -202,7 +202,7 @@ onDatabases(ALL_SERVERS, 'a branch by XA', (here) => {
     const recover = (options = {}) =>
       xa.recover({ store: coordinator.store, olderThanMs: 0, orphanAfterMs: 0, ...options });
 
-    it('ends branches as the coordinator decided', async () => {
+    it('commits or rolls back prepared branches according to the stored decision', async () => {
       const branches = { credit, insert: xa.branch((query) => query('INSERT INTO accounts VALUES (2, 5)')) };
       await coordinator.run(branches, 'between two branches');
       expect(await recover()).toMatchObject([{ branch: 'credit', state: 'committed' }]);
@@ -212,7 +212,7 @@ onDatabases(ALL_SERVERS, 'a branch by XA', (here) => {
       expect([await balance(), await recover()]).toEqual([110, []]);
     });
 
-    it('leaves branches alone that are young or undecided', async () => {
+    it('skips branches that are too recent or undecided', async () => {
       const [unknown, undecided] = [coordinator.context('unknown', 'credit'), await start()];
       await credit.run(unknown);
       expect(await recover({ olderThanMs: 60_000 })).toEqual([]);
@@ -223,7 +223,7 @@ onDatabases(ALL_SERVERS, 'a branch by XA', (here) => {
       expect(await balance()).toBe(120);
     });
 
-    it('reports branches of other coordinators, and what they lock', async () => {
+    it('reports the branches of other coordinators, and the tables that they lock', async () => {
       const other = new TestCoordinator();
       const theirs = new XaBranches(here.open(), { coordinator: other.id });
       await other.run({ credit: theirs.branch(add) }, 'after the decision');
@@ -237,17 +237,20 @@ onDatabases(ALL_SERVERS, 'a branch by XA', (here) => {
     });
   });
 
-  // MariaDB always allows them.
-  it.runIf(here.dialect === 'postgres')('says how to allow prepared transactions', async () => {
-    await here.database.connection((query) => query('ALTER SYSTEM SET max_prepared_transactions = 0'));
-    await here.database.connection((query) => query('CHECKPOINT')); // or it would not start: its log still has some
-    await here.server!.restart();
-    const context = await start();
-    await expect(credit.run(context)).rejects.toMatchObject({
-      code: 'prepare-disabled',
-      message: expect.stringContaining('set max_prepared_transactions') as string,
-    });
-    await here.database.connection((query) => query('ALTER SYSTEM RESET max_prepared_transactions'));
-    await here.server!.restart();
-  });
+  // MariaDB always allows prepared transactions.
+  it.runIf(here.dialect === 'postgres')(
+    'explains how to enable prepared transactions when they are disabled',
+    async () => {
+      await here.database.connection((query) => query('ALTER SYSTEM SET max_prepared_transactions = 0'));
+      await here.database.connection((query) => query('CHECKPOINT')); // otherwise the server would not start, since its WAL still has prepared transactions
+      await here.server!.restart();
+      const context = await start();
+      await expect(credit.run(context)).rejects.toMatchObject({
+        code: 'prepare-disabled',
+        message: expect.stringContaining('set max_prepared_transactions') as string,
+      });
+      await here.database.connection((query) => query('ALTER SYSTEM RESET max_prepared_transactions'));
+      await here.server!.restart();
+    },
+  );
 });
