@@ -10,7 +10,7 @@ import { never, range } from '../jobs/world.js';
 import { filled } from './filled.js';
 import { overlay, World } from './world.js';
 
-/** Three records, and a database with a backup. */
+/** A stream with three records, and a consumer database that can be backed up, restored and wiped. */
 async function ledger() {
   const all = await filled(3, 1);
   const { world, stream } = all;
@@ -37,39 +37,42 @@ async function ledger() {
 it.each([
   ['transaction', 500],
   ['connection', 1500],
-] as const)('ends a wait inside the only %s of the database', async (hold, timeoutMs) => {
+] as const)("`untilCaughtUp` resolves while its caller holds the database's only %s", async (hold, timeoutMs) => {
   const { world, group, options, start, caughtUp } = await ledger();
   start();
   await caughtUp();
   await expect(world.end(options.database[hold](() => group.untilCaughtUp({ timeoutMs })))).resolves.toBeUndefined();
 });
 
-describe('a database that goes back', () => {
-  it.each(['restore', 'wipe'] as const)('leaves out only what seeks have skipped, after a %s', async (loss) => {
-    const books = await ledger();
-    const work = async () => {
-      const consumer = books.start();
-      await books.world.run(1);
-      await books.caughtUp();
-      await books.world.end(consumer.close());
-    };
-    await work();
-    books.backUp();
-    for (const from of [3, 6]) {
-      await books.append(from, from + 2);
+describe('a consumer database that was restored or wiped', () => {
+  it.each(['restore', 'wipe'] as const)(
+    'redelivers lost records after a %s, except records that a seek skipped',
+    async (loss) => {
+      const books = await ledger();
+      const work = async () => {
+        const consumer = books.start();
+        await books.world.run(1);
+        await books.caughtUp();
+        await books.world.end(consumer.close());
+      };
       await work();
-      await books.append(from + 2, from + 3);
-      await books.seek(from + 3);
+      books.backUp();
+      for (const from of [3, 6]) {
+        await books.append(from, from + 2);
+        await work();
+        await books.append(from + 2, from + 3);
+        await books.seek(from + 3);
+        await work();
+      }
+      expect(books.options.log).not.toHaveBeenCalled();
+      books[loss]();
       await work();
-    }
-    expect(books.options.log).not.toHaveBeenCalled();
-    books[loss]();
-    await work();
-    expect(books.rows()).toEqual([0, 1, 2, 3, 4, 6, 7]);
-    expect(books.options.log).toHaveBeenCalledOnce();
-  });
+      expect(books.rows()).toEqual([0, 1, 2, 3, 4, 6, 7]);
+      expect(books.options.log).toHaveBeenCalledOnce();
+    },
+  );
 
-  it.each(['write', 'wait', 'timer'])('is noticed by the next %s of a running consumer', async (by) => {
+  it.each(['write', 'wait', 'timer'])('a running consumer detects the restore on its next %s', async (by) => {
     const { world, start, caughtUp, append, backUp, restore, rows } = await ledger();
     start();
     await caughtUp();
@@ -82,7 +85,7 @@ describe('a database that goes back', () => {
     expect(rows()).toEqual(range(by === 'write' ? 7 : 6));
   });
 
-  it('makes a projection unready in all processes until it has caught up', async () => {
+  it('marks a projection as not ready in all processes until it has caught up', async () => {
     const { world, stream, add, options, wipe, rows } = await ledger();
     const totals = new Projection(stream, 'p');
     const reader = new Projection(world.open().stream('s'), 'p');
@@ -100,7 +103,7 @@ describe('a database that goes back', () => {
     expect(await world.end(reader.untilReady(2).then(rows))).toEqual(range(3));
   });
 
-  it('is seen by a process without a consumer that is given the database', async () => {
+  it('a read-only process detects the restore if it is given the database', async () => {
     const { world, stream, add, options, append, backUp, restore } = await ledger();
     const given = { database: options.database };
     const elsewhere = world.open().stream('s');
@@ -126,7 +129,7 @@ describe('a database that goes back', () => {
     expect((await world.end(group.status())).lag).toBe(0);
   });
 
-  it('shows in the status beside a consumer, which gives the copy while the database is silent', async () => {
+  it('`status` reads lag from the database, and falls back to the engine if the database hangs', async () => {
     const { world, start, caughtUp, wipe, options, stream } = await ledger();
     const { group } = start();
     await caughtUp();
@@ -139,7 +142,7 @@ describe('a database that goes back', () => {
     await expect(world.end(asked, 1000)).rejects.toMatchObject({ code: 'timeout' });
   });
 
-  it('warns of a lost replay once', async () => {
+  it('warns once when a restore undoes a dead-letter replay', async () => {
     const { world, stream, start, caughtUp, options, backUp, restore } = await ledger();
     const broken = stream.consume('g', () => Promise.reject(new Error('bug')), {
       database: options.database,
@@ -158,8 +161,8 @@ describe('a database that goes back', () => {
     expect(options.log.mock.calls).toEqual([['warn', expect.stringContaining('replayDead'), expect.anything()]]);
   });
 
-  describe('to before its dead letters', () => {
-    /** The records 0 to 2 die before the backup, and 3 to 5 after it. */
+  describe('a backup older than some dead letters', () => {
+    /** Records 0 to 2 are dead-lettered before the backup, and records 3 to 5 after it. */
     async function restored() {
       const books = await ledger();
       const { world, stream, options } = books;
@@ -176,7 +179,7 @@ describe('a database that goes back', () => {
       return { ...books, fail };
     }
 
-    it('does not replay those that it has handled again', async () => {
+    it('does not replay dead letters whose records were handled after the restore', async () => {
       const { world, start, caughtUp, rows } = await restored();
       const consumer = start();
       await caughtUp();
@@ -185,7 +188,7 @@ describe('a database that goes back', () => {
       expect(rows()).toEqual([3, 4, 5, 0, 1, 2]);
     });
 
-    it('does not handle again those that it has replayed', async () => {
+    it('does not redeliver records whose dead letters were already replayed', async () => {
       const { world, group, start, caughtUp, rows } = await restored();
       await world.end(group.pause());
       await world.end(start().replayDead());
@@ -194,15 +197,15 @@ describe('a database that goes back', () => {
       expect(rows()).toEqual(range(6));
     });
 
-    it('replays once those that have died twice', async () => {
+    it('applies a record once even if it was dead-lettered twice', async () => {
       const { world, start, fail, rows } = await restored();
-      await world.run(300_000); // the engine forgets the ids of the first letters
+      await world.run(300_000); // lets the first dead letters' ids leave the deduplication window
       await fail();
       expect(await world.end(start().replayDead())).toBe(9);
       expect(rows()).toEqual(range(6));
     });
 
-    it('repeats only those that a seek asks for', async () => {
+    it('repeats only the records that a seek asks for', async () => {
       const { world, start, caughtUp, seek, rows } = await restored();
       const consumer = start();
       await caughtUp();
@@ -231,13 +234,13 @@ describe('a database that goes back', () => {
       [[0, 1]],
     ],
     [1, { at: 1, seek: 's' }, 3, []],
-  ])('a row at 3, a seek to %i and the note %j go on at %i without %j', (to, note, offset, skips) => {
+  ])('from offset 3, a seek to %i with metadata %j resumes at %i and skips %j', (to, note, offset, skips) => {
     const told = { offset: to, isCopy: true, seek: { id: 's', offset: to } };
     expect(resume({ offset: 3, seek: '' }, told, note)).toEqual({ offset, skips });
   });
 });
 
-it('stores which records have passed a failing one while it runs', async () => {
+it('persists which records finished ahead of a failing record, while still running', async () => {
   const { world, stream, consume } = await filled(9, 9, 1);
   consume((n) => (n === 0 ? Promise.reject(new Error('down')) : Promise.resolve()));
   await world.run(5000);
@@ -246,7 +249,7 @@ it('stores which records have passed a failing one while it runs', async () => {
   expect(JSON.parse(stored!.text)).toMatchObject({ offset: 0, passed: { offset: 8, open: [0] } });
 });
 
-it.each([false, true])('counts no attempt for a RetryLaterError, with database %s', async (hasDatabase) => {
+it.each([false, true])('does not count a `RetryLaterError` as an attempt (database: %s)', async (hasDatabase) => {
   const { stream, options, caughtUp } = await ledger();
   const attempts: number[] = [];
   const handle = (_: unknown, { attempt }: { attempt: number }) => {
@@ -265,7 +268,7 @@ describe('a record that crashes its process', () => {
     [false, undefined, 5],
     [true, undefined, 5],
   ])(
-    'with database %s and maxAttempts %s is the only dead letter, after %i crashes',
+    'with database %s and maxAttempts %s, dead-letters only that record after %i crashes',
     async (hasDatabase, maxAttempts, expected) => {
       const { world, group, seen, consume } = await filled(9, 9, 2);
       const database = sqliteDatabase(new Sqlite(':memory:'), { clock: world.clock });
@@ -317,17 +320,20 @@ describe('a record that crashes its process', () => {
     [0, 0, 9, undefined],
     [2, 29_999, 8, 3],
     [2, 30_000, 8, undefined],
-  ])('after %i crashes, %i ms and %i of 9 records, the count is %s', async (before, ms, offset, after) => {
-    const note = { crashes: before, strikes: { 7: 1, 9: 1 } };
-    const { clock, crashes, begin } = open(note);
-    await begin(1);
-    await begin(1);
-    clock.advance(ms);
-    crashes.advance(offset);
-    expect(note).toEqual({ crashes: after, strikes: { 9: 1 } });
-  });
+  ])(
+    'after %i crashes, %i ms of uptime and %i of 9 records, the crash count is %s',
+    async (before, ms, offset, after) => {
+      const note = { crashes: before, strikes: { 7: 1, 9: 1 } };
+      const { clock, crashes, begin } = open(note);
+      await begin(1);
+      await begin(1);
+      clock.advance(ms);
+      crashes.advance(offset);
+      expect(note).toEqual({ crashes: after, strikes: { 9: 1 } });
+    },
+  );
 
-  it('is not cleared by other keys that finish before the crash', async () => {
+  it('does not reset the crash count while the offset has not advanced', async () => {
     const note = {};
     const { clock, crashes, begin } = open(note);
     crashes.advance(0);
@@ -337,13 +343,13 @@ describe('a record that crashes its process', () => {
     expect(note).toEqual({ crashes: 1 });
   });
 
-  it('costs no write without a backlog', async () => {
+  it('writes no crash marker when there is no backlog', async () => {
     const { save, begin } = open({});
     await begin(0);
     expect(save).not.toHaveBeenCalled();
   });
 
-  it('clears a suspect that survives, which waits at most 30 s for one that hangs', async () => {
+  it('runs a suspect record after waiting 30 s for a hung one, and clears it if it succeeds', async () => {
     const note = { strikes: { 5: 1 } };
     const { clock, crashes } = open(note);
     const { signal } = new AbortController();
@@ -357,7 +363,7 @@ describe('a record that crashes its process', () => {
 it.each([
   ['a commit', true],
   ['only a seek', false],
-])("from: 'end' in a group with %s reads a partition without a position: %s", async (_, commits) => {
+])("with `from: 'end'` and %s, reads an uncommitted partition from the start: %s", async (_, commits) => {
   const { world, stream, seen, consume, caughtUp } = await filled(9, 9, 2);
   const info = await world.end(stream.status());
   const offset = info.bounds[0]!.end;

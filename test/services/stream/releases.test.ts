@@ -8,7 +8,10 @@ import { World } from './world.js';
 const newDatabase = () => sqliteDatabase(new Sqlite(':memory:'));
 
 describe('a group whose database changes', () => {
-  /** Each release finds two records waiting, and handles two more. The first begins on an empty stream. */
+  /**
+   * Runs one consumer per release, and returns the records handled. Two records are appended during each release, and
+   * two after it.
+   */
   async function handledBy(from: From, releases: readonly Partial<ConsumeInOptions>[]): Promise<number[]> {
     const world = new World();
     const stream = world.open().stream<number>('s');
@@ -26,22 +29,25 @@ describe('a group whose database changes', () => {
     return seen;
   }
 
-  it.each(['start', 'end'])('goes on where it was when it gains, loses and regains it, from %s', async (from) => {
-    const database = newDatabase();
-    expect(await handledBy(from, [{}, { database }, {}, { database }])).toEqual(range(14));
-  });
+  it.each(['start', 'end'])(
+    'keeps its position when `database` is added, removed and added again (from: %s)',
+    async (from) => {
+      const database = newDatabase();
+      expect(await handledBy(from, [{}, { database }, {}, { database }])).toEqual(range(14));
+    },
+  );
 
-  it('fills another database from the start', async () => {
+  it('replays from the start when it is given a new database', async () => {
     const releases = [{ database: newDatabase() }, { database: newDatabase() }];
     expect(await handledBy('start', releases)).toEqual([0, 1, ...range(6)]);
   });
 
-  it('skips nothing for another database, if it began at the end', async () => {
+  it("skips no records when it is given a new database with `from: 'end'`", async () => {
     expect(await handledBy('end', [{ database: newDatabase() }, { database: newDatabase() }])).toEqual(range(6));
   });
 });
 
-it('a release with another layout does not set its limits', async () => {
+it('does not apply the retention limits of a release whose layout differs', async () => {
   const world = new World();
   const stream = world.open().stream('s', { partitions: 2, maxAgeMs: 1e9 });
   await world.end(stream.status());
@@ -50,7 +56,7 @@ it('a release with another layout does not set its limits', async () => {
   expect(await world.end(world.open().streams())).toMatchObject([{ maxAgeMs: 1e9, maxBytes: null }]);
 });
 
-it('a projection waits for a release whose upcaster does not give up', async () => {
+it('a projection does not skip a record whose upcaster throws, so a fixed release handles it', async () => {
   const world = new World();
   await world.end(
     world

@@ -14,7 +14,7 @@ async function stopped(hasDatabase: boolean, reusesOffsets: boolean) {
     ? { database: sqliteDatabase(new Sqlite(':memory:'), { clock: world.clock }) }
     : {};
   const caps = { ...world.engine.caps, reusesOffsets };
-  /** Starts a process, to which the records from `lostFrom` on are others than before. */
+  /** Starts a consumer that sees different records from offset `lostFrom` on, as after a restore. */
   const start = async (lostFrom: number, failure?: Error) => {
     const read: StreamEngine['read'] = async (...request) => {
       const page = await (world.engine as StreamEngine).read(...request);
@@ -32,10 +32,10 @@ async function stopped(hasDatabase: boolean, reusesOffsets: boolean) {
 
 describe.each([
   ['a database', true, true],
-  ['a database, on an engine that keeps its offsets', true, false],
-  ['a store elsewhere', false, true],
-])('a position in %s', (_, hasDatabase, reusesOffsets) => {
-  it('holds if only later records were lost', async () => {
+  ['a database, on an engine that never reuses offsets', true, false],
+  ['a separate store', false, true],
+])('a group position stored in %s', (_, hasDatabase, reusesOffsets) => {
+  it('stays valid if the engine lost only later records', async () => {
     const { start, seen, codes } = await stopped(hasDatabase, reusesOffsets);
     await start(3);
     expect([seen, codes()]).toEqual([[0, 1, 2, 3, 4], []]);
@@ -44,7 +44,7 @@ describe.each([
   it.each([
     [2, [2, 3, 4]],
     [3, [3, 4]],
-  ])('is refused by each process after its record was lost, until a seek to %i', async (offset, rest) => {
+  ])('is rejected after the engine lost the last handled record, until a seek to %i', async (offset, rest) => {
     const { world, stream, group, start, seen, codes, caughtUp } = await stopped(hasDatabase, reusesOffsets);
     await world.end((await start(2)).close());
     await start(2);
@@ -59,14 +59,17 @@ it.each([
   ['trimmed', 5],
   ['journal-corrupt', 5],
   ['unavailable', 3],
-] as const)('when the last record is %s, a group gets to offset %i', async (code, count) => {
-  const { world, start, seen } = await stopped(true, false);
-  await start(Infinity, new QuorateError(code, 'no record'));
-  await world.run(60_000);
-  expect(seen).toHaveLength(count);
-});
+] as const)(
+  'when rereading the last handled record fails with %s, the group reaches offset %i',
+  async (code, count) => {
+    const { world, start, seen } = await stopped(true, false);
+    await start(Infinity, new QuorateError(code, 'no record'));
+    await world.run(60_000);
+    expect(seen).toHaveLength(count);
+  },
+);
 
-it('a row keeps its fingerprint when the engine names an older seek, but not when it moves', async () => {
+it('a position row keeps its fingerprint on a stale seek, and drops it when the offset moves', async () => {
   const table = new PositionTable(sqliteDatabase(new Sqlite(':memory:')), 'positions');
   const row = { name: 'row', owner: 'me' };
   const claim = (id: string, offset: number, isCopy = true) =>

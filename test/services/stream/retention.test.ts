@@ -8,9 +8,9 @@ const PARTITIONS = [0, 1, 2];
 
 describe.each<[string, (world: World) => Streams | Promise<Streams>]>([
   ['in memory', ({ clock }) => memoryStreams({ clock })],
-  ['on a member', (world) => world.start('a')],
+  ['on an embedded member', (world) => world.start('a')],
   ['in SQLite', ({ clock }) => sqlStreams({ database: sqliteAt(clock) })],
-])('a stream %s', (_, openStreams) => {
+])('retention %s', (_, openStreams) => {
   async function setUp(options: Partial<StreamInfo>) {
     const world = new World(['a'], { segmentBytes: 100 });
     const streams = await openStreams(world);
@@ -32,7 +32,7 @@ describe.each<[string, (world: World) => Streams | Promise<Streams>]>([
     };
   }
 
-  it('drops records by their age, and keeps the younger ones', async () => {
+  it('drops records older than `maxAgeMs`, and keeps newer records', async () => {
     const { world, add, afterSweep } = await setUp({ maxAgeMs: 2700 });
     for (const id of 'abcde') {
       await add(id);
@@ -41,7 +41,7 @@ describe.each<[string, (world: World) => Streams | Promise<Streams>]>([
     expect(await afterSweep()).toEqual(['de', 'de', 'de']);
   });
 
-  it('keeps a third of maxBytes in each partition, sweep after sweep', async () => {
+  it('keeps a third of `maxBytes` in each of three partitions over repeated sweeps', async () => {
     const { add, afterSweep } = await setUp({ maxBytes: 7500 });
     for (const ids of ['abcd', 'efg', 'hijkl']) {
       for (const id of ids) await add(id);
@@ -49,7 +49,7 @@ describe.each<[string, (world: World) => Streams | Promise<Streams>]>([
     }
   });
 
-  it('with versions is full at a third of maxBytes in each partition', async () => {
+  it('rejects versioned appends once a partition reaches its share of `maxBytes`', async () => {
     const { add, afterSweep } = await setUp({ versioned: true, maxBytes: 7500 });
     for (const id of 'ab') await add(id);
     expect(await add('c')).toMatchObject(PARTITIONS.map(() => ({ refused: { code: 'stream-full' } })));
@@ -57,7 +57,7 @@ describe.each<[string, (world: World) => Streams | Promise<Streams>]>([
     expect(await afterSweep()).toEqual(['ab', 'ab', 'ab']);
   });
 
-  it('knows the id of a trimmed record for two minutes', async () => {
+  it("deduplicates a trimmed record's id for two minutes", async () => {
     const { world, engine, stream, inEach, add, afterSweep } = await setUp({});
     await add('a');
     world.clock.advance(118_000);

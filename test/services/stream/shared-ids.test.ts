@@ -15,7 +15,7 @@ function open() {
 }
 
 it.each(['t', 'tu', 'tx', 'xty'])(
-  'stores the ids %s once and in order, though another key has t and u',
+  'stores ids %s once and in order, even though another key already uses t and u',
   async (ids) => {
     const { stream, append } = open();
     await Promise.all([append('ann', 'tu'), append('bob', ids), append('bob', 'z', ids.length)]);
@@ -26,13 +26,13 @@ it.each(['t', 'tu', 'tx', 'xty'])(
   },
 );
 
-it('recognizes a repeat after the id of the other key has expired', async () => {
+it("deduplicates a colliding id even after the other key's id has expired", async () => {
   const { clock, append } = open();
   for (const key of ['ann', 'bob']) await append(key, 't').then(() => clock.run(100_000));
   expect(await append('bob', 't')).toMatchObject({ added: 0, version: 1 });
 });
 
-it('gives a conflict the actual version', async () => {
+it('includes `actualVersion` in a version conflict', async () => {
   const { stream, append } = open();
   await append('ann', 'tu');
   await expect(append('bob', 't', 3)).rejects.toMatchObject({ code: 'conflict', actualVersion: 0 });

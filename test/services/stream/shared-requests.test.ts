@@ -14,7 +14,7 @@ function open() {
   return { clock, request, ask };
 }
 
-it('callers who come during a request share the next one', async () => {
+it('callers that arrive while a request is in flight share the next request', async () => {
   const { clock, ask } = open();
   const answers = [ask(), ask()];
   for (const ms of [3, 3, 6, 3]) {
@@ -25,7 +25,7 @@ it('callers who come during a request share the next one', async () => {
   expect(await Promise.all(answers)).toEqual([1, 1, 2, 2, 3, 3]);
 });
 
-it('a request is aborted only when its last caller has left', async () => {
+it('aborts a shared request only after all its callers have aborted', async () => {
   const { clock, request, ask } = open();
   const callers = range(3).map(() => new AbortController());
   for (const caller of callers) void ask(caller);
@@ -39,7 +39,7 @@ it('a request is aborted only when its last caller has left', async () => {
   expect(aborted).toEqual([false, false, true]);
 });
 
-it('a request gets the partitions of all its callers, and of no earlier ones', async () => {
+it('a shared request covers the partitions of its own callers only', async () => {
   const shared = new SharedRequests();
   const ask = (...partitions: number[]) =>
     shared.ask('q', new AbortController().signal, async (_, all) => all, partitions);
@@ -47,7 +47,7 @@ it('a request gets the partitions of all its callers, and of no earlier ones', a
   expect(await ask(2)).toEqual([2]);
 });
 
-it('waits for one append share their requests, and ask only about its partition', async () => {
+it("concurrent `waitFor` calls share requests, and query only the position's partition", async () => {
   const world = new World();
   const boundsOf = vi.fn(async () => ({ start: 0, end: 1 }));
   const stream = world.open({ boundsOf }).stream('s', { partitions: 8 });
@@ -62,7 +62,7 @@ it('waits for one append share their requests, and ask only about its partition'
   expect(list).toHaveBeenCalledOnce();
 });
 
-it('a failure does not reach the callers of the next request', async () => {
+it('a failed request does not fail the callers of the next request', async () => {
   const { clock, request, ask } = open();
   request.mockImplementationOnce(() => pause(clock, 10).then(() => Promise.reject(away())));
   const first = ask();

@@ -21,7 +21,7 @@ class Simulation {
   readonly world = new World();
   readonly faults: string[] = [];
   readonly acknowledged = new Map<string, string>();
-  /** What the group `plain` has finished, by id. */
+  /** The ids of the records that the group `plain` has finished. */
   readonly finished = new Set<string>();
   readonly followed: StreamRecord[][] = [];
   readonly sqlite = new Sqlite(':memory:');
@@ -56,7 +56,7 @@ class Simulation {
     await this.world.sleep(budget(3000, 10_000));
     const stream = this.world.open({ groups: storeGroups(createStore(this.#store)) }).stream('s');
     for (const group of ['plain', 'exact']) await stream.group(group).untilCaughtUp({ timeoutMs: 120_000 });
-    await this.world.sleep(16_000); // for followers whose wake was lost, or whose last read must time out
+    await this.world.sleep(16_000); // for followers whose notification was lost, or whose last read must time out
   }
 
   #start(at: number): void {
@@ -98,7 +98,7 @@ class Simulation {
           this.acknowledged.set(id, position);
           await pauseInBackground(clock, 400 * this.#random());
         }
-      })().catch(() => {}); // its key ends
+      })().catch(() => {}); // a failed append stops this key's writer
   }
 
   #storeOf(clock: SimulatedProcess): StoreEngine {
@@ -141,7 +141,10 @@ class Simulation {
     return Object.fromEntries(names.split(' ').map((name) => [name, remote(name)])) as Partial<Target>;
   }
 
-  /** A request may be lost, or arrive long after its sender has given up. So may its answer. */
+  /**
+   * Sends a request over a faulty network. The request or its response may be lost, or arrive long after the sender has
+   * timed out.
+   */
   async #reach<Result>(process: SimulatedProcess, call: () => Promise<Result>): Promise<Result> {
     const dice = this.#isStormy ? this.#random() : 1;
     const back = () => new Promise<void>((resolve) => process.receive(resolve));
@@ -159,7 +162,7 @@ class Simulation {
 }
 
 it.each(seedsFor(1, 20))(
-  'each group has each acknowledged record in order, and no former owner commits: seed %i',
+  'delivers all records in order, and fences former owners, under random faults (seed %i)',
   async (seed) => {
     const simulation = new Simulation(seed);
     const { world, acknowledged, finished, followed, faults, sqlite } = simulation;

@@ -10,18 +10,18 @@ it.each([
   [999, 10_000, [true, false]],
   [1000, 9999, [false, true]],
   [1000, 0, [false, true]],
-])('counts %i streams and %i of dead letters apart', (own, dead, expected) => {
+])('applies separate limits to %i streams and %i dead-letter streams', (own, dead, expected) => {
   const streams = new Map([...names(own), ...names(dead, '.g.dead')].map((name) => [name, null]));
   expect(['s', 's.g.dead'].map((name) => canCreateStream(name, streams))).toEqual(expected);
 });
 
-it('has room for dead letters in a full memory engine', async () => {
+it('the memory engine accepts a dead-letter stream at the 1,000-stream limit', async () => {
   await using streams = memoryStreams();
   for (const name of [...names(1000), '0.g.dead']) await streams.engine.open({ ...LAYOUT, name });
   await expect(streams.engine.open(LAYOUT)).rejects.toThrow('there may be 1000 streams;');
 });
 
-it('has room for dead letters on full members, once all of them read format 2', async () => {
+it('accepts a dead-letter stream at the stream limit once all members support format 2', async () => {
   const { clock, engine, info, machine, outdatedMembers: outdated, node } = await bareMember();
   for (const name of names(999)) machine.state.streams.set(name, machine.state.find(info));
   await expect(engine.open({ ...LAYOUT, name: 'more' })).rejects.toThrow('there may be 1000 streams;');
@@ -33,5 +33,5 @@ it('has room for dead letters on full members, once all of them read format 2', 
   await clock.run(RECLAIM_MS);
   await engine.open({ ...LAYOUT, maxBytes: 1e6 });
   await clock.run(RECLAIM_MS);
-  expect(node.snapshot).toHaveBeenCalledOnce(); // from which 0.2.0 can start
+  expect(node.snapshot).toHaveBeenCalledOnce(); // so that 0.2.0 can start from the snapshot
 });

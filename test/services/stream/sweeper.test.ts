@@ -27,7 +27,7 @@ it('sweeps each time that small appends add up to a sixteenth of maxBytes', asyn
   expect(counts).toEqual([1, 1, 2, 2, 2, 3]);
 });
 
-it('goes on until nothing is left, also after a failure', async () => {
+it('keeps sweeping until no work is left, even after a failure', async () => {
   const { clock, sweep, start } = open();
   sweep.mockResolvedValueOnce(true).mockRejectedValueOnce(away()).mockResolvedValueOnce(true);
   start();
@@ -35,7 +35,7 @@ it('goes on until nothing is left, also after a failure', async () => {
   expect(sweep).toHaveBeenCalledTimes(4);
 });
 
-it('stops when the stream is deleted', async () => {
+it('stops sweeping when the stream is deleted', async () => {
   const { clock, sweep, start } = open();
   sweep.mockRejectedValue(new QuorateError('stream-deleted', 'gone'));
   start();

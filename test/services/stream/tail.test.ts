@@ -20,7 +20,7 @@ function open() {
   return { clock, unwatch, bounds, follow };
 }
 
-it('wakes a reader for the partitions in which it is behind or ahead', async () => {
+it("wakes a reader for each partition whose end differs from the reader's offset", async () => {
   const { clock, follow } = open();
   const { wake } = follow();
   await clock.run(150);
@@ -30,7 +30,7 @@ it('wakes a reader for the partitions in which it is behind or ahead', async () 
   ]);
 });
 
-it('polls until the last reader has left, and again for a new one', async () => {
+it('stops polling when the last reader leaves, and restarts for a new reader', async () => {
   const { clock, unwatch, bounds, follow } = open();
   for (const { leave } of range(3).map(follow)) {
     await clock.run(110);
@@ -50,7 +50,7 @@ it.each([
   [[2], 2],
   [[undefined, 3], 2],
   [[3, undefined], 2],
-])('wakes for the ends %j during a read that ends at 3 lead to %i reads', async (ends, count) => {
+])('notifications of end offsets %j during a read that ends at 3 cause %i read(s) in total', async (ends, count) => {
   const clock = new VirtualClock();
   const read = vi.fn(async () => {
     if (read.mock.calls.length === 1) for (const end of ends) cursor.wake(0, end);

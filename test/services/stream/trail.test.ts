@@ -2,7 +2,7 @@ import { expect, it, vi } from 'vitest';
 import { TruncationCheck } from '../../../src/services/stream/truncation-check.js';
 import { infoOf, recordOf } from './samples.js';
 
-/** A partition of 200 records in pages of two. Those from `lostFrom` on were written again, with the same ids. */
+/** A partition of 200 records in pages of two. Records from `lostFrom` on were rewritten with the same ids. */
 const pagesOf =
   (lostFrom = Infinity) =>
   async (from: number) => ({
@@ -22,13 +22,13 @@ async function trailOf(from: number, to: number) {
   return trail;
 }
 
-it.each([5, 65, 66, 67])('notices that the last of %i records was written again', async (count) => {
+it.each([5, 65, 66, 67])('detects that the last of %i records was rewritten', async (count) => {
   const trail = await trailOf(0, count);
   await trail.read(2, 0, pagesOf());
   await expect(trail.read(1, count, pagesOf(count - 1))).rejects.toMatchObject({ code: 'foreign-position' });
 });
 
-it('forgets what it has seen when the reader jumps', async () => {
+it('resets its history when the reader jumps to another offset', async () => {
   const trail = await trailOf(0, 9);
   expect(await trail.read(1, 3, pagesOf(0))).toMatchObject({ records: [{ offset: 3 }], next: 4 });
 });
@@ -39,24 +39,24 @@ it.each([
   { from: 0, start: 7, lostFrom: 5, intact: 7 },
   { from: 4, start: 0, lostFrom: 4, intact: 4 },
   { from: 4, start: 0, lostFrom: 2, intact: undefined },
-])('finds where to go back to: %j', async ({ from, start, lostFrom, intact }) => {
+])('`intactUntil` finds the offset to rewind to: %j', async ({ from, start, lostFrom, intact }) => {
   const trail = await trailOf(from, 9);
   expect(await trail.intactUntil(1, start, pagesOf(lostFrom))).toBe(intact);
 });
 
-it('does not skip its check when the read for it fails', async () => {
+it('propagates a failed verification read instead of skipping the check', async () => {
   const trail = await trailOf(0, 5);
   await expect(trail.read(1, 5, vi.fn(pagesOf()).mockRejectedValueOnce(new Error('away')))).rejects.toThrow('away');
 });
 
-it('gets past a last record that fills a page', async () => {
+it('makes progress when the reread last record fills a whole page', async () => {
   const trail = await trailOf(0, 5);
   const { records } = await pagesOf()(4);
   const read = vi.fn(pagesOf()).mockResolvedValueOnce({ records: records.slice(0, 1), next: 5, end: 200 });
   expect(await trail.read(1, 5, read)).toMatchObject({ next: 7 });
 });
 
-it('goes back to the start of an emptied partition only if it has read from there', async () => {
+it('rewinds to the start of an emptied partition only if it has read from the start', async () => {
   const trail = await trailOf(0, 5);
   const empty = async (next: number) => ({ records: [], next, end: 0 });
   expect([await trail.intactUntil(1, 0, empty), await trail.intactUntil(2, 0, empty)]).toEqual([0, undefined]);

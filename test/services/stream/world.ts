@@ -8,7 +8,7 @@ import { MemoryStreamEngine } from '../../../src/services/stream/memory.js';
 import { toArray } from '../../support/to-array.js';
 import { drive } from '../jobs/drive.js';
 
-/** An object with some members replaced. They may be changed later. */
+/** Proxies `base` with the members in `changes` overridden. Later edits to `changes` take effect too. */
 export function overlay<Base extends object>(base: Base, changes: Partial<Base>): Base {
   return new Proxy(base, {
     get(_, name) {
@@ -21,15 +21,15 @@ export function overlay<Base extends object>(base: Base, changes: Partial<Base>)
 export const dataIn = async <Data>(records: AsyncIterable<{ data: Data }>): Promise<Data[]> =>
   (await toArray(records)).map(({ data }) => data);
 
-/** An engine in memory, and processes that use it. */
+/** An in-memory stream engine on a virtual clock, shared by simulated processes. */
 export class World {
   readonly clock = new VirtualClock(0, 1.8e12);
   readonly store = memoryStore({ clock: this.clock });
   readonly engine = new MemoryStreamEngine(this.clock, this.store);
-  /** What all processes have reported. */
+  /** The errors that all processes have passed to `onError`. */
   readonly reports: (Partial<FailedRecord> & { code?: string; message: string })[] = [];
 
-  /** A process, with some members of its engine replaced. */
+  /** Opens a simulated process, optionally overriding members of its engine. */
   open(changes: Partial<StreamEngine> = {}, options: StreamsOptions = {}): Streams {
     const onError = (error: unknown, record?: FailedRecord) => {
       const { code, message } = Object(error) as QuorateError;
@@ -45,12 +45,12 @@ export class World {
     return pauseInBackground(this.clock, ms, signal);
   }
 
-  /** Lets time pass. */
+  /** Advances virtual time by `ms`. */
   run(ms = 0): Promise<void> {
     return this.end(this.sleep(ms), Math.max(1, ms / 100));
   }
 
-  /** Lets time pass until the work ends. */
+  /** Advances virtual time until `work` settles. */
   end<Value>(work: Promise<Value>, stepMs = 20): Promise<Value> {
     return drive(this.clock, work, stepMs);
   }

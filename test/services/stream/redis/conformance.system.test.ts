@@ -27,7 +27,7 @@ const servers = [
 ] as const;
 
 describe.runIf(isInstalled('redis')).each(servers.slice(0, budget(1, 2)))(
-  'streams on %s, with the least rights of the guide',
+  "streams on %s, with the guide's minimal ACL",
   (_, start) => {
     let server: Awaited<ReturnType<typeof start>>;
     beforeAll(async () => void (server = await start()));

@@ -14,7 +14,7 @@ import { until } from '../../../support/until.js';
 const [META, RECORDS] = ['quorate:stream:s', 'quorate:stream:s:0'];
 const program = bundledForTests(['test/services/stream/redis/one-record.ts']);
 
-/** Its readers do not poll. */
+/** Connects with polling effectively disabled, so that readers depend on notifications. */
 async function open(url: string, more: Partial<RedisStreamsOptions> = {}): Promise<Streams> {
   const streams = await connectRedisStreams({ url, pollMs: 3_600_000, log: () => {}, ...more });
   onTestFinished(() => streams.close());
@@ -27,7 +27,7 @@ async function start(options: StreamOptions = {}, ...config: readonly string[]) 
   const url = `redis://127.0.0.1:${server.port}`;
   const streams = await open(url);
   const stream = streams.stream('s', options);
-  /** How often an action makes the server run a command. */
+  /** Counts how often the server runs `command` during `action`. */
   const count = async (command: string, action: () => Promise<unknown>): Promise<number> => {
     await server.call('CONFIG', 'RESETSTAT');
     await action();
@@ -50,7 +50,10 @@ async function fill(stream: Stream, thousands: number, key = 'k'): Promise<void>
   await Promise.all(Array.from({ length: thousands }, () => stream.append(drafts(1000, key))));
 }
 
-/** Starts a group in a client of its own. The result appends a record, and waits until the group has stored a position after it. */
+/**
+ * Starts a consumer on a separate client. Returns a function that appends a record and waits until the group has
+ * committed it.
+ */
 async function consuming(url: string): Promise<() => Promise<void>> {
   (await open(url)).stream('s').consume('g', () => {});
   const streams = await open(url);
@@ -67,14 +70,14 @@ describe.runIf(isInstalled('redis'))('streams on Redis', () => {
     [['appendonly yes', 'maxmemory 100mb', 'maxmemory-policy allkeys-lru'], [/allkeys-lru/]],
     [['appendonly yes', 'maxmemory 100mb', 'maxmemory-policy volatile-lru'], []],
     [['rename-command CONFIG ""'], [/appendonly no/]],
-  ])('with %j warn of %s', async (config, patterns) => {
+  ])('with server config %j, logs the warnings %s', async (config, patterns) => {
     const { url } = await start({}, ...config);
     const warnings: string[] = [];
     await open(url, { log: (_level, message) => void warnings.push(message) });
     expect(warnings).toEqual(patterns.map((pattern): unknown => expect.stringMatching(pattern)));
   });
 
-  it('are stored as the guide says', async () => {
+  it('stores records in the layout that the guide documents', async () => {
     const { server, stream } = await start({ versioned: true });
     await stream.append({ id: 'a', key: 'ada', data: { total: 12 }, headers: { by: 'web' } });
     const time: unknown = expect.stringMatching(/^\d{13}$/);
@@ -87,7 +90,7 @@ describe.runIf(isInstalled('redis'))('streams on Redis', () => {
     await expect(stream.status()).rejects.toMatchObject({ code: 'unknown-format' });
   });
 
-  it('take the appends of one turn in one script', async () => {
+  it('sends all appends from the same tick in one script call', async () => {
     const { stream, count } = await start({ partitions: 8 });
     await stream.status();
     expect(await count('evalsha', () => Promise.all(drafts(64).map(({ data }) => stream.append({ data }))))).toBe(1);
@@ -99,23 +102,26 @@ describe.runIf(isInstalled('redis'))('streams on Redis', () => {
     [['XTRIM', RECORDS, 'MAXLEN', 0], [], false],
     [['DEL', RECORDS], [], false],
     [['DEL', RECORDS], [], true],
-  ] as const)('tell a reader of %j', async ([command, ...args], left, versioned) => {
-    const { server, engine, stream } = await start({ versioned });
-    const { position } = await stream.append(drafts(1));
-    await stream.append(drafts(5).slice(1));
-    const info = await stream.status();
-    const bytes = (info.bounds[0]!.bytes! / 5) * left.length;
-    await server.call(command, ...args);
-    expect(await engine.bounds(info)).toEqual([{ start: 5 - left.length, end: 5, bytes }]);
-    await expect(dataOf(stream.read({ from: position }))).rejects.toMatchObject({ code: 'trimmed' });
-    await stream.append({ key: 'k', data: 5 });
-    if (versioned) await stream.erase('other');
-    await expect(dataOf(stream.read({ from: position }))).rejects.toMatchObject({ code: 'trimmed' });
-    expect(await dataOf(stream.read())).toEqual([...left, 5]);
-    if (versioned) await expect(dataOf(stream.readKey('k'))).rejects.toMatchObject({ code: 'trimmed' });
-  });
+  ] as const)(
+    'fails a lagging reader with `trimmed` after a manual %j',
+    async ([command, ...args], left, versioned) => {
+      const { server, engine, stream } = await start({ versioned });
+      const { position } = await stream.append(drafts(1));
+      await stream.append(drafts(5).slice(1));
+      const info = await stream.status();
+      const bytes = (info.bounds[0]!.bytes! / 5) * left.length;
+      await server.call(command, ...args);
+      expect(await engine.bounds(info)).toEqual([{ start: 5 - left.length, end: 5, bytes }]);
+      await expect(dataOf(stream.read({ from: position }))).rejects.toMatchObject({ code: 'trimmed' });
+      await stream.append({ key: 'k', data: 5 });
+      if (versioned) await stream.erase('other');
+      await expect(dataOf(stream.read({ from: position }))).rejects.toMatchObject({ code: 'trimmed' });
+      expect(await dataOf(stream.read())).toEqual([...left, 5]);
+      if (versioned) await expect(dataOf(stream.readKey('k'))).rejects.toMatchObject({ code: 'trimmed' });
+    },
+  );
 
-  it('keep the records of a stream whose hash is lost, and outlive the loss of the names', async () => {
+  it('rebuilds a lost name index, and keeps the records if the metadata hash is lost', async () => {
     const { server, url, streams, stream } = await start();
     await stream.append(drafts(2));
     await server.call('DEL', 'quorate:streams');
@@ -127,7 +133,7 @@ describe.runIf(isInstalled('redis'))('streams on Redis', () => {
     expect([await streams.streams(), await server.call('XLEN', RECORDS)]).toEqual([[], 2]);
   });
 
-  it('refuse to append after the entry of another program, and do not show it', async () => {
+  it('rejects appends after a third-party XADD, and hides the foreign entry', async () => {
     const { server, stream } = await start();
     await stream.append(drafts(2));
     await server.call('XADD', RECORDS, '*', 'foreign', 'entry');
@@ -135,7 +141,7 @@ describe.runIf(isInstalled('redis'))('streams on Redis', () => {
     expect(await dataOf(stream.read())).toEqual([0, 1]);
   });
 
-  it('know ids of the last period, and forget older ones', async () => {
+  it('deduplicates ids from the previous period, and expires older ids', async () => {
     const { server, engine, stream } = await start();
     const info = await stream.status();
     const age = async (periods: number): Promise<void> => {
@@ -154,7 +160,7 @@ describe.runIf(isInstalled('redis'))('streams on Redis', () => {
     expect(await server.call('KEYS', `${META}:ids:*`)).toEqual([]);
   });
 
-  it('are refused as a whole by a full server, which can still be read and emptied', async () => {
+  it('rejects appends at maxmemory, but still allows reads, trims and deletes', async () => {
     const { server, streams, stream } = await start({ partitions: 4 });
     const versioned = streams.stream('v', { versioned: true });
     await versioned.append(drafts(2));
@@ -174,14 +180,14 @@ describe.runIf(isInstalled('redis'))('streams on Redis', () => {
     expect(await server.call('KEYS', '*')).toEqual([]);
   });
 
-  it('are consumed on a full server, also by a new group', async () => {
+  it('lets a new group consume while the server is at maxmemory', async () => {
     const { server, stream } = await start();
     await stream.append(drafts(3));
     await server.call('CONFIG', 'SET', 'maxmemory', '1');
     await stream.consume('g', () => {}).group.untilCaughtUp({ timeoutMs: 3000 });
   });
 
-  it.each(['xadd', 'hset', 'hmget', 'publish'])('write nothing for a user without %s', async (command) => {
+  it.each(['xadd', 'hset', 'hmget', 'publish'])('writes nothing if the ACL user lacks %s', async (command) => {
     const { server, url, stream } = await start({}, 'user app on >secret ~* &* +@all -info');
     const limited = (await open(url, { username: 'app', password: 'secret' })).stream('s');
     await limited.status();
@@ -190,7 +196,7 @@ describe.runIf(isInstalled('redis'))('streams on Redis', () => {
     expect([await server.call('XLEN', RECORDS), (await stream.status()).bounds[0]!.end]).toEqual([0, 0]);
   });
 
-  it('are 1,000 at most', async () => {
+  it('allows at most 1,000 streams, not counting dead-letter streams', async () => {
     const { server, streams, stream } = await start();
     await server.call(
       'ZADD',
@@ -204,7 +210,7 @@ describe.runIf(isInstalled('redis'))('streams on Redis', () => {
     await streams.stream('b.g.dead').append({ data: 1 });
   });
 
-  it('are trimmed and swept in steps of records or bytes', async () => {
+  it('trims and sweeps in batches limited by record count or bytes', async () => {
     const { server, engine, stream, count } = await start();
     await fill(stream, 21);
     const info = await stream.status();
@@ -217,7 +223,7 @@ describe.runIf(isInstalled('redis'))('streams on Redis', () => {
     expect(await count('xtrim', () => stream.trim('end'))).toBe(2);
   });
 
-  it('fetch no record for their bounds, and no more large ones than a page has', async () => {
+  it('fetches no records for `bounds`, and only one page of large records per read', async () => {
     const { server, engine, stream, count } = await start();
     await Promise.all(drafts(8).map(() => stream.append({ data: 'x'.repeat(500_000) })));
     const info = await stream.status();
@@ -227,7 +233,7 @@ describe.runIf(isInstalled('redis'))('streams on Redis', () => {
     expect(String(await server.call('SLOWLOG', 'GET', 100))).toContain(`XRANGE,${RECORDS},0,7,COUNT,3,`);
   });
 
-  it('erase a long key in steps, and read a key without the others', async () => {
+  it('erases a long key history in batches, and reads a key without scanning other keys', async () => {
     const { server, stream, count } = await start({ versioned: true });
     await stream.append(drafts(1));
     await stream.append(drafts(2, 'other'));
@@ -239,7 +245,7 @@ describe.runIf(isInstalled('redis'))('streams on Redis', () => {
     expect(await server.call('HLEN', META)).toBeLessThan(20);
   });
 
-  it('leave no bytes of an erased key with the setting of the guide', async () => {
+  it('leaves no bytes of an erased key with `stream-node-max-entries 1`', async () => {
     const { server, stream } = await start({ versioned: true }, 'stream-node-max-entries 1', 'rdbcompression no');
     await stream.append(['kept', 'secret'].map((data, at) => ({ key: `${at}`, data })));
     await stream.erase('1');
@@ -248,7 +254,7 @@ describe.runIf(isInstalled('redis'))('streams on Redis', () => {
     expect(String(await redis.dumpBuffer(RECORDS)).match(/kept|secret/g)).toEqual(['kept']);
   });
 
-  it('with 256 partitions are read, swept and deleted', async () => {
+  it('reads, sweeps and deletes a stream with 256 partitions', async () => {
     const { server, engine, stream } = await start({ partitions: 256 });
     await stream.append(drafts(1000).map(({ data }) => ({ data })));
     expect(await dataOf(stream.read())).toHaveLength(1000);
@@ -259,7 +265,7 @@ describe.runIf(isInstalled('redis'))('streams on Redis', () => {
     expect(await server.call('KEYS', '*')).toEqual([]);
   });
 
-  it('take certificates, and keep prefixes apart', async () => {
+  it('connects over TLS, and isolates key prefixes', async () => {
     await using files = await writeTlsFiles();
     const { tls, paths } = files;
     const [port] = await freePorts(1);
@@ -271,7 +277,7 @@ describe.runIf(isInstalled('redis'))('streams on Redis', () => {
     expect(await server.call('KEYS', 'quorate*')).toEqual([]);
   });
 
-  it('outlive a crash and the loss of the script, and wake a consumer afterwards', async () => {
+  it('keeps records and wakes consumers after a server crash or SCRIPT FLUSH', async () => {
     const { server, url, stream } = await start({}, 'appendonly yes', 'appendfsync always');
     const roundTrip = await consuming(url);
     await roundTrip();
@@ -282,7 +288,7 @@ describe.runIf(isInstalled('redis'))('streams on Redis', () => {
     expect(await dataOf(stream.read())).toEqual([1, 1, 1]);
   });
 
-  it('are new after a restart without data', async () => {
+  it('treats a stream as deleted after a restart without persistence', async () => {
     const { server, url, stream } = await start();
     const { position } = await stream.append(drafts(1));
     const reader = stream.read({ follow: true });
@@ -294,7 +300,7 @@ describe.runIf(isInstalled('redis'))('streams on Redis', () => {
     await expect(dataOf(stream.read({ from: position }))).rejects.toMatchObject({ code: 'foreign-position' });
   });
 
-  it('wake a reader for what was appended while it did not listen', async () => {
+  it('wakes a reader for records appended while its pub/sub connection was down', async () => {
     const { server, url, stream } = await start();
     const next = (await open(url)).stream('s').read({ follow: true }).next();
     await until(async () => String(await server.call('PUBSUB', 'CHANNELS')) !== '');
@@ -303,13 +309,13 @@ describe.runIf(isInstalled('redis'))('streams on Redis', () => {
     expect((await next).value).toMatchObject({ data: 'missed' });
   });
 
-  it('keep a process alive for a consumer, and not for a connection', async () => {
+  it('keeps the process alive for a consumer, but not for an idle connection', async () => {
     const { url } = await start();
     const { status, stdout } = spawnSync(process.execPath, [program('one-record'), url], { timeout: 30_000 });
     expect({ status, stdout: String(stdout) }).toEqual({ status: 0, stdout: '2\n' });
   });
 
-  it.runIf(isThorough)('follow a failover by sentinels', async () => {
+  it.runIf(isThorough)('follows a Sentinel failover', async () => {
     const { primary, replica, sentinels, hosts, stop } = await startSentinels();
     onTestFinished(stop);
     const roundTrip = await consuming(`redis+sentinel://${hosts}/main`);
@@ -321,7 +327,7 @@ describe.runIf(isInstalled('redis'))('streams on Redis', () => {
     expect(await replica.call('XLEN', RECORDS)).toBe(2);
   });
 
-  it('wait for the move of their slot, and go on', async () => {
+  it('continues through a Redis Cluster slot migration', async () => {
     const { primary, second, stop } = await startRedisCluster();
     onTestFinished(stop);
     const roundTrip = await consuming(`redis+cluster://127.0.0.1:${second.port}`);

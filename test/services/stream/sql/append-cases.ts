@@ -6,7 +6,7 @@ import { dataOf, intercepted, newName, streamOn } from './bench.js';
 const versioned = { versioned: true };
 
 export function appendCases(here: DatabasesHere): void {
-  it('leave it usable after a conflict and a repeated id, and show it its own records', async () => {
+  it('keeps the transaction usable after a conflict or duplicate id, and reads its own writes', async () => {
     const stream = await streamOn(here.database, newName(), versioned);
     await stream.append({ id: 'a', key: 'k', data: 'a' });
     const engine = sqlStreams({ database: here.database }).engine;
@@ -24,7 +24,7 @@ export function appendCases(here: DatabasesHere): void {
     expect(await dataOf(stream)).toEqual(['a', 'k', 'K', 'k ']);
   });
 
-  it('are erased and deleted also before anybody has read them', async () => {
+  it('`erase` and `delete` also remove pending records that nobody has read yet', async () => {
     const stream = await streamOn(here.database, newName(), versioned);
     const append = (key: string) =>
       here.database.transaction((query) => stream.append({ key, data: 'secret' }, { query }));
@@ -47,7 +47,7 @@ export function appendCases(here: DatabasesHere): void {
     expect(await left()).toHaveLength(0);
   });
 
-  it('gives no emptied rows to a reader that a trim overtakes', async () => {
+  it('fails a read that races with a trim, instead of returning emptied rows', async () => {
     const stream = await streamOn(here.database);
     await stream.append({ data: 'a' });
     const overtaken = intercepted(here.open(), (text, send) =>
@@ -56,7 +56,7 @@ export function appendCases(here: DatabasesHere): void {
     await expect(dataOf(await streamOn(overtaken, stream.name))).rejects.toMatchObject({ code: 'trimmed' });
   });
 
-  it('keep their order in each partition, and drop ids that wait for an offset or have one', async () => {
+  it('keeps per-key order, and deduplicates against pending and stored records', async () => {
     const stream = await streamOn(here.database, newName(), { partitions: 3 });
     const keys = [...'abcdefg'];
     const round = (n: number) => keys.map((key) => ({ id: key + n, key, data: key + n }));
@@ -71,7 +71,7 @@ export function appendCases(here: DatabasesHere): void {
       expect(all.filter((data) => data.startsWith(key))).toEqual([0, 1, 2, 3].map((n) => key + n));
   });
 
-  it('count their bytes, which an erase gives back', async () => {
+  it('counts the bytes of transactional appends, and frees them on `erase`', async () => {
     const stream = await streamOn(here.database, newName(), versioned);
     const bytes = async () => (await stream.status()).bounds[0]!.bytes!;
     await stream.append({ id: 'x', key: 'a', data: '' });
@@ -83,7 +83,7 @@ export function appendCases(here: DatabasesHere): void {
     expect(await bytes()).toBe(ofOne);
   });
 
-  it('are refused for a stream that was deleted and created again', async () => {
+  it('rejects an append to a stream that was deleted and recreated', async () => {
     const stream = await streamOn(here.database);
     await stream.status();
     const other = await streamOn(here.database, stream.name);
@@ -94,7 +94,7 @@ export function appendCases(here: DatabasesHere): void {
     });
   });
 
-  it('are refused as a whole, wherever an erased key is among their keys', async () => {
+  it('rejects the whole append if any of its keys is erased', async () => {
     const stream = await streamOn(here.database, newName(), { ...versioned, partitions: 1 });
     await stream.append({ key: 'x', data: 'x' });
     await stream.erase('x');

@@ -9,7 +9,7 @@ let names = 0;
 
 export const newName = (): string => `s${names++}`;
 
-/** A stream as one process has it, until the test ends. It may not be there yet. */
+/** Opens a stream handle as a separate process would, until the test ends. The stream may not exist yet. */
 export async function streamOn(database: Database, name = newName(), options: StreamOptions = {}) {
   const streams = sqlStreams({ database, pollMs: 50, onError: () => {} });
   onTestFinished(() => streams.close());

@@ -7,17 +7,17 @@ import { runCases, sampleOf } from '../../../tools/testing/conformance/run-cases
 import { isHeavy } from '../../jobs/sql/bench.js';
 import { onEachServer, onSqlite } from '../../transaction/databases.js';
 
-onSqlite('the engine of streams', (here) => {
+onSqlite('the SQL stream engine', (here) => {
   const open = () => sqlStreams({ database: here.database }).engine;
   runCases(streamEngineCases({ place: () => ({ open }) }).filter(isHeavy));
 });
 
-onEachServer('the engine of streams', (here) => {
+onEachServer('the SQL stream engine', (here) => {
   const open = () => sqlStreams({ database: here.database }).engine;
   runCases(streamEngineCases({ place: () => ({ open }) }));
 });
 
-describe.runIf(isInstalled('postgres'))('by url, serializable and behind PgBouncer', () => {
+describe.runIf(isInstalled('postgres'))('connectPostgresStreams with serializable isolation, behind PgBouncer', () => {
   let server: PostgresServer;
   let pooler: PostgresServer;
   beforeAll(async () => {

@@ -4,7 +4,7 @@ import { runCases } from '../../../tools/testing/conformance/run-cases.js';
 import { isHeavy } from '../../jobs/sql/bench.js';
 import { onSqlite } from '../../transaction/databases.js';
 
-onSqlite('the engine of streams', (here) => {
+onSqlite('the SQL stream engine', (here) => {
   const open = () => sqlStreams({ database: here.database }).engine;
   runCases(streamEngineCases({ place: () => ({ open }) }).filter((one) => !isHeavy(one)));
 });

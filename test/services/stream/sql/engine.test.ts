@@ -27,7 +27,7 @@ function engineOn(database: Database): SqlStreamEngine {
   return engine;
 }
 
-describe('in SQLite', () => {
+describe('SqlStreamEngine on SQLite', () => {
   async function open(more: Partial<StreamInfo> = {}) {
     const sqlite = new Sqlite(':memory:');
     onTestFinished(() => void sqlite.close());
@@ -42,7 +42,7 @@ describe('in SQLite', () => {
   const numbers = (count: number) =>
     `WITH RECURSIVE numbers (n) AS (SELECT 0 UNION ALL SELECT n + 1 FROM numbers LIMIT ${count})`;
 
-  it('a read has what overlapping transactions committed, with each id once', async () => {
+  it('deduplicates ids committed by overlapping transactions when they are read', async () => {
     const { sqlite, append, commit, ids } = await open();
     await append(appendOf('a'));
     await commit(appendOf('AbBc'));
@@ -50,14 +50,14 @@ describe('in SQLite', () => {
     expect(await ids()).toBe('abc');
   });
 
-  it('times do not go back with the clock', async () => {
+  it('keeps record times monotonic when the clock moves backwards', async () => {
     const { sqlite, engine, stream, append } = await open();
     sqlite.exec(`UPDATE p_partitions SET last_at = ${9e12}`);
     for (const id of 'ab') await append(appendOf(id));
     expect((await engine.read(stream, 0, 0)).records.map(({ time }) => time)).toEqual([9e12, 9e12]);
   });
 
-  it('a search for a time skips no record before erased ones', async () => {
+  it('a search by time does not skip records that precede erased records', async () => {
     const { sqlite, engine, stream, append } = await open({ versioned: true });
     await append(appendOf('ab', 'kept'), appendOf('cdefg', 'gone'));
     await engine.erase(stream, 0, 'gone');
@@ -65,7 +65,7 @@ describe('in SQLite', () => {
     expect(await Promise.all([0, 10, 11].map((time) => engine.offsetAt(stream, 0, time)))).toEqual([0, 1, 2]);
   });
 
-  it('a key is not read with a gap in its versions', async () => {
+  it('`readKey` reports `state-damaged` when a version is missing', async () => {
     const { sqlite, engine, stream, append } = await open({ versioned: true });
     await append(appendOf('abc', 'k'));
     sqlite.exec('DELETE FROM p_records WHERE version = 2');
@@ -74,7 +74,7 @@ describe('in SQLite', () => {
     });
   });
 
-  it('a transaction counts the bytes of each partition', async () => {
+  it('enforces `maxBytes` per partition for transactional appends', async () => {
     const { commit } = await open({ versioned: true, maxBytes: 240 });
     await commit(appendOf('ab', 'i', 0), appendOf('c', 'j', 1), appendOf('de', 'k', 2));
     const full = { refused: { code: 'stream-full' } };
@@ -85,7 +85,7 @@ describe('in SQLite', () => {
     ]);
   });
 
-  /** Makes the lock of a key fail as on a server, `left` more times. */
+  /** Makes the next `left` attempts to lock `key` fail with PostgreSQL's lock_not_available error. */
   function hold(key: string) {
     const failures = { left: Infinity };
     const { insertion } = SqlSession.prototype;
@@ -100,7 +100,7 @@ describe('in SQLite', () => {
   it.each([
     ['append', 'held,k'],
     ['execute', 'k,held'],
-  ])('with a key that is held for a moment, %s writes %s', async (call, order) => {
+  ])('when one key is briefly locked, %s writes the keys in the order %s', async (call, order) => {
     const { engine, stream: info } = await open({ versioned: true, hash: 'murmur3', partitions: 1 });
     const stream = new Streams(engine).stream(info.name);
     const aggregate = new Aggregate(stream, { initial: () => 0, decide: () => 1, evolve: () => 1 });
@@ -111,7 +111,7 @@ describe('in SQLite', () => {
     expect((await engine.read(info, 0, 0)).records.map(({ key }) => key).join()).toBe(order);
   });
 
-  it('an append that may be passed can wait for its held key', async () => {
+  it('an append with `mayBePassed` can wait for its locked key through `untilFree`', async () => {
     const { append, ids } = await open({ versioned: true });
     const failures = hold('held');
     const all = [appendOf('a', 'k'), appendOf('b', 'held'), { ...appendOf('e', 'n'), expected: 1 }];
@@ -123,7 +123,7 @@ describe('in SQLite', () => {
     expect(failures.left).toBe(-1);
   });
 
-  it('a key that a transaction holds blocks neither other keys nor its own repeats', async () => {
+  it('a key locked by a transaction blocks neither other keys nor duplicate appends', async () => {
     const { sqlite, append, ids } = await open({ versioned: true });
     await append(appendOf('a', 'held'));
     hold('held');
@@ -143,8 +143,8 @@ describe('in SQLite', () => {
 
   it.each([
     ['records to drop', 0, 9e12],
-    ['ids to forget', 2003, 0],
-  ])('a sweep has more to do while any partition has %s', async (_, start, time) => {
+    ['ids to expire', 2003, 0],
+  ])('`sweep` returns true while any partition still has %s', async (_, start, time) => {
     const { sqlite, engine, stream, append } = await open({ maxBytes: 3 });
     await append(appendOf('ab', null, 2));
     sqlite.exec(`${numbers(2003)} INSERT INTO p_records SELECT n, ${time}, NULL, 1, 's1/0', n, NULL, NULL, '{}', '' FROM numbers;
@@ -154,12 +154,12 @@ describe('in SQLite', () => {
     expect(await engine.sweep(stream)).toBe(false);
   });
 
-  it('an earlier stream of the same name is not swept', async () => {
+  it('rejects a sweep of a deleted stream whose name was reused', async () => {
     const { engine, stream } = await open();
     await expect(engine.sweep({ ...stream, id: 's0' })).rejects.toMatchObject({ code: 'stream-deleted' });
   });
 
-  it('there is room for 1000 streams beside deleted ones and those of dead letters', async () => {
+  it('allows 1,000 streams, not counting deleted or dead-letter streams', async () => {
     const { sqlite, engine } = await open();
     sqlite.exec(
       `${numbers(999)} INSERT INTO p_streams SELECT iif(n = 0, '~0', n), n, 1, '', 0, NULL, NULL FROM numbers`,
@@ -172,7 +172,7 @@ describe('in SQLite', () => {
   });
 });
 
-describe('on servers', () => {
+describe('SQL statements for PostgreSQL and MySQL', () => {
   const row = { name: 'orders', id: 's1', parts: 3, hash: 'murmur2', versioned: 0, max_bytes: null, max_age_ms: null };
   function on(dialect: 'postgres' | 'mysql', answers: Answers = {}) {
     const server = script(dialect, answers);
@@ -185,47 +185,50 @@ describe('on servers', () => {
     ['postgres', 'as-set', [['a', 'b']], /^INSERT/],
     ['mysql', 'never', Array(3).fill(['a', 'b']), /NOWAIT,INSERT.*FOR UPDATE$/],
     ['mysql', 'as-set', Array(2).fill(['a', 'b']), /^INSERT.*path = path.*FOR UPDATE$/],
-  ] as const)('%s locks keys once and in order, and waits: %s', async (dialect, patience, expected, pattern) => {
-    const { session, sent, values } = on(dialect);
-    await lockVersions(session, ['b', 'a', 'b'], patience);
-    expect([values, sent.join()]).toEqual([expected, expect.stringMatching(pattern)]);
-  });
+  ] as const)(
+    '%s locks each key once, in sorted order (lock wait: %s)',
+    async (dialect, patience, expected, pattern) => {
+      const { session, sent, values } = on(dialect);
+      await lockVersions(session, ['b', 'a', 'b'], patience);
+      expect([values, sent.join()]).toEqual([expected, expect.stringMatching(pattern)]);
+    },
+  );
 
   it.each([
     [1205, 'never', true],
     [3572, 'never', true],
     [1213, 'never', false],
     [1205, 'as-set', false],
-  ] as const)('error %i with the patience %s means that a key is held: %s', async (errno, patience, isHeld) => {
+  ] as const)('MySQL error %i with lock wait %s becomes a `RowLockedError`: %s', async (errno, patience, isHeld) => {
     const locking = lockVersions(on('mysql', { '': refusal(errno) }).session, ['a'], patience);
     expect(await locking.catch((error: unknown) => error instanceof RowLockedError)).toBe(isHeld);
   });
 
-  it('a stream that a snapshot hides is not taken for deleted', async () => {
+  it("does not treat a stream hidden by the transaction's snapshot as deleted", async () => {
     expect(await requireStream(on('mysql', { 'SHARE MODE': [row] }).session, infoOf())).toEqual(infoOf());
     await expect(requireStream(on('postgres', { INSERT: refusal('40001') }).session, infoOf())).rejects.toThrow(
       '40001',
     );
   });
 
-  it('PostgreSQL removes only its probe for a stream that was replaced', async () => {
+  it('deletes only its own probe row when a PostgreSQL stream was recreated', async () => {
     const { session, sent, values } = on('postgres', { SELECT: [{ ...row, id: 's2' }] });
     await expect(requireStream(session, infoOf())).rejects.toMatchObject({ code: 'stream-deleted' });
     expect([sent.at(-1), values.at(-1)]).toEqual([expect.stringMatching(/^DELETE.*AND id = /), ['orders', '~']]);
   });
 
-  it('only a snapshot of PostgreSQL cannot see later streams', async () => {
+  it('`seesLaterCommits` is false only on PostgreSQL above READ COMMITTED', async () => {
     const servers = [on('mysql'), on('postgres', { "= 'read committed'": [{}] }), on('postgres')];
     expect(await Promise.all(servers.map(({ session }) => seesLaterCommits(session)))).toEqual([true, true, false]);
   });
 
-  it('a transaction of PostgreSQL wakes the readers of its stream', async () => {
+  it("a transactional append notifies the stream's readers with pg_notify", async () => {
     const { session, sent, values } = on('postgres', { p_streams: [row] });
     await appendPending(session, infoOf(), [appendOf('a')]);
     expect([sent.at(-1), values.at(-1)]).toEqual([expect.stringContaining('pg_notify'), ['p', 's1']]);
   });
 
-  it('one statement counts each new id once, and gives up unless it locks all partitions', async () => {
+  it('a single-statement append counts each new id once, and bails out if a partition is not locked', async () => {
     const { session } = on('postgres', {
       'ORDER BY part FOR UPDATE': [
         { part: 's1/0', end_at: '7', ids: '["a","b","c"]' },
@@ -241,7 +244,7 @@ describe('on servers', () => {
     expect(await appendInOneStatement(session, infoOf(), [...appends, appendOf('e', null, 1)])).toBeUndefined();
   });
 
-  describe('one statement for a versioned stream', () => {
+  describe('a single-statement append to a versioned stream', () => {
     const stream = { ...infoOf(), versioned: true };
     const versions = [
       { path: 's1/0/kk', version: 3 },
@@ -249,7 +252,7 @@ describe('on servers', () => {
     ];
     const answering = (written: Answers[string]) => on('postgres', { 'WITH locked': written, 'SELECT path': versions });
 
-    it('compares with the versions that it has read, and counts on from them', async () => {
+    it('checks the versions that it read, and assigns the following versions', async () => {
       const { session, values } = answering([{ part: 's1/0', end_at: '7', ids: '["a","b","c"]' }]);
       expect(await appendInOneStatement(session, stream, [appendOf('ab', 'k'), appendOf('c', 'n')])).toEqual([
         { added: 2, next: 7, version: 5 },
@@ -262,7 +265,7 @@ describe('on servers', () => {
     it.each([
       ['a conflict', { ...appendOf('b', 'k'), expected: 2 }],
       ['a repeated id', appendOf('bz', 'k')],
-    ])('is not sent with %s', async (_, append) => {
+    ])('is skipped when the batch contains %s', async (_, append) => {
       const { session, sent } = answering([]);
       expect(await appendInOneStatement(session, stream, [appendOf('a', 'n'), append])).toBeUndefined();
       expect(sent).toHaveLength(1);
@@ -272,7 +275,7 @@ describe('on servers', () => {
       ['55P03', 1],
       ['23502', 1],
       ['08006', 0],
-    ])('is followed after the error %s by %i transactions', async (code, count) => {
+    ])('falls back after error %s to %i transaction(s)', async (code, count) => {
       const { database, session } = answering(refusal(code));
       const engine = engineOn(database);
       vi.spyOn(engine.access, 'autocommit').mockImplementation((_, work) => work(session));

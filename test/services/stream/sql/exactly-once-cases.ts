@@ -7,7 +7,7 @@ import type { DatabasesHere } from '../../transaction/databases.js';
 import { intercepted, newName, streamOn } from './bench.js';
 
 export function exactlyOnceCases(here: DatabasesHere): void {
-  /** A stream with three records, and a table for what handlers do. */
+  /** Creates a stream with three records, and a table for the handlers' writes. */
   async function setUp() {
     const name = newName();
     const stream = await streamOn(here.database, name);
@@ -23,7 +23,7 @@ export function exactlyOnceCases(here: DatabasesHere): void {
     return { name, stream, write, done };
   }
 
-  /** The same database, with a function in place of the first COMMIT of a handler. */
+  /** The same database, with `instead` intercepting a handler's first COMMIT. */
   function atCommit(instead: (send: () => Promise<unknown>) => Promise<unknown>): Database {
     let state = 'waiting';
     return intercepted(here.open(), (text, send) => {
@@ -32,7 +32,7 @@ export function exactlyOnceCases(here: DatabasesHere): void {
     });
   }
 
-  it.each(['answer', 'request'])('holds when the %s of COMMIT is lost', async (lost) => {
+  it.each(['answer', 'request'])('applies each record once when the COMMIT %s is lost', async (lost) => {
     const { stream, write, done } = await setUp();
     const database = atCommit(async (send) => {
       if (lost === 'answer') await send();
@@ -42,7 +42,7 @@ export function exactlyOnceCases(here: DatabasesHere): void {
     expect(await done()).toBe('abc');
   });
 
-  it('handles records again after a seek, and only once after a restart', async () => {
+  it('redelivers records after a seek, but not after a restart', async () => {
     const { stream, write, done } = await setUp();
     const consumer = stream.consume('g', write, { database: here.database });
     expect(await done()).toBe('abc');
@@ -54,23 +54,26 @@ export function exactlyOnceCases(here: DatabasesHere): void {
     expect(await done()).toBe('aabbccd');
   });
 
-  it.each(['finished', 'pending', 'paused'])('applies a dead letter once if a seek before it is %s', async (seek) => {
-    const { stream, write, done } = await setUp();
-    const options = { database: here.database, maxAttempts: 1, onError: () => {} };
-    const broken = stream.consume('g', () => Promise.reject(new Error('a bug')), options);
-    expect(await done()).toBe('');
-    await broken.close();
-    if (seek === 'paused') await broken.group.pause();
-    await broken.group.seek('start');
-    const fixed = stream.consume('g', write, options);
-    if (seek === 'finished') await done();
-    if (seek === 'paused') await expect(fixed.replayDead()).rejects.toMatchObject({ code: 'conflict' });
-    await fixed.group.resume();
-    await fixed.replayDead();
-    expect(await done()).toBe('abc');
-  });
+  it.each(['finished', 'pending', 'paused'])(
+    'applies a dead letter once when a seek to before its record is %s',
+    async (seek) => {
+      const { stream, write, done } = await setUp();
+      const options = { database: here.database, maxAttempts: 1, onError: () => {} };
+      const broken = stream.consume('g', () => Promise.reject(new Error('a bug')), options);
+      expect(await done()).toBe('');
+      await broken.close();
+      if (seek === 'paused') await broken.group.pause();
+      await broken.group.seek('start');
+      const fixed = stream.consume('g', write, options);
+      if (seek === 'finished') await done();
+      if (seek === 'paused') await expect(fixed.replayDead()).rejects.toMatchObject({ code: 'conflict' });
+      await fixed.group.resume();
+      await fixed.replayDead();
+      expect(await done()).toBe('abc');
+    },
+  );
 
-  it('stops at a position that has not gone back with the records', async () => {
+  it('stops with `foreign-position` if the records were restored but the position was not', async () => {
     const { stream, write, done } = await setUp();
     const { id } = await stream.status();
     const codes: unknown[] = [];
@@ -87,7 +90,7 @@ export function exactlyOnceCases(here: DatabasesHere): void {
     expect(await done()).toBe('aabbccd');
   });
 
-  it('rolls back the transaction of a handler that never returns, when it is closed', async () => {
+  it("rolls back a hung handler's transaction when the consumer closes", async () => {
     const { stream, write, done } = await setUp();
     const [begun, ended] = [deferred(), deferred()];
     const database = intercepted(here.open(), (text, send) =>
@@ -102,7 +105,7 @@ export function exactlyOnceCases(here: DatabasesHere): void {
     expect(await done()).toBe('abc');
   });
 
-  it('does not blame the next record for an error that a handler has caught', async () => {
+  it('does not dead-letter the next record for an SQL error that a handler caught', async () => {
     const { stream, write, done } = await setUp();
     let isFirst = true;
     stream.consume(
@@ -119,7 +122,7 @@ export function exactlyOnceCases(here: DatabasesHere): void {
     expect(await stream.group('g').deadLetters()).not.toContainEqual(expect.objectContaining({ data: 'c' }));
   });
 
-  it('takes back what a dead letter wrote, and handles it once in a replay', async () => {
+  it("rolls back a dead-lettered record's writes, and applies it once on replay", async () => {
     const { stream, write, done } = await setUp();
     let isBroken = true;
     const options = { database: here.database, maxAttempts: 2, backoffMs: 1 };
@@ -132,14 +135,14 @@ export function exactlyOnceCases(here: DatabasesHere): void {
       options,
     );
     expect(await done()).toBe('ac');
-    expect(await consumer.replayDead()).toBe(1); // and it dies again
+    expect(await consumer.replayDead()).toBe(1); // and it is dead-lettered again
     expect(await stream.group('g').deadLetters()).toMatchObject([{ data: 'b', attempts: 2 }]);
     isBroken = false;
     expect([await consumer.replayDead(), await consumer.replayDead()]).toEqual([1, 0]);
     expect(await done()).toBe('abc');
   });
 
-  it('handles a dead letter once if a restored database also reads its record again', async () => {
+  it('applies a dead letter once even if a database restore also redelivers its record', async () => {
     const { name, stream, write, done } = await setUp();
     const options = { database: here.database, table: `at_${name}`, maxAttempts: 1, log: () => {} };
     const broken = stream.consume('g', () => Promise.reject(new Error('bug')), options);
@@ -152,7 +155,7 @@ export function exactlyOnceCases(here: DatabasesHere): void {
     expect(await done()).toBe('aabbcc');
   });
 
-  it('lets an old owner neither commit nor apply an old seek', async () => {
+  it('prevents a former owner from committing or applying a stale seek', async () => {
     const table = new PositionTable(here.database, 'quorate_stream_positions');
     const name = newName();
     const lost = new Error('lost');
@@ -172,29 +175,32 @@ export function exactlyOnceCases(here: DatabasesHere): void {
     expect(await claim('again', { id: 'second', offset: 2 })).toMatchObject({ offset: 5 });
   });
 
-  // In SQLite it would hold up all writers.
-  it.runIf(here.dialect !== 'sqlite')('holds when an old owner goes on inside its open transaction', async () => {
-    const { name, stream, write, done } = await setUp();
-    const [inside, thawed, ended] = [deferred(), deferred(), deferred<string>()];
-    let isCut = false;
-    const cut = intercepted(here.open(), (_, send) => (isCut ? thawed.promise.then(send) : send()));
-    const database = intercepted(here.open(), async (text, send) => {
-      // It has passed all checks of its own.
-      if (text.includes('SET place')) await ((isCut = true), inside.resolve(), thawed.promise);
-      const rows = await send();
-      if (isCut && text === 'ROLLBACK') ended.resolve(text); // a look at the positions may commit meanwhile
-      return rows;
-    });
-    (await streamOn(cut, name)).consume('g', write, { database, ttlMs: 2000 });
-    await inside.promise;
-    stream.consume('g', write, { database: here.database });
-    expect(await done()).toBe('abc');
-    thawed.resolve();
-    expect(await ended.promise).toBe('ROLLBACK');
-    expect(await done()).toBe('abc');
-  });
+  // On SQLite, the open transaction would block all writers.
+  it.runIf(here.dialect !== 'sqlite')(
+    'applies each record once when a former owner resumes its open transaction',
+    async () => {
+      const { name, stream, write, done } = await setUp();
+      const [inside, thawed, ended] = [deferred(), deferred(), deferred<string>()];
+      let isCut = false;
+      const cut = intercepted(here.open(), (_, send) => (isCut ? thawed.promise.then(send) : send()));
+      const database = intercepted(here.open(), async (text, send) => {
+        // Freeze the old owner after it has passed all its local checks.
+        if (text.includes('SET place')) await ((isCut = true), inside.resolve(), thawed.promise);
+        const rows = await send();
+        if (isCut && text === 'ROLLBACK') ended.resolve(text); // ignore COMMIT, which a position poll may send meanwhile
+        return rows;
+      });
+      (await streamOn(cut, name)).consume('g', write, { database, ttlMs: 2000 });
+      await inside.promise;
+      stream.consume('g', write, { database: here.database });
+      expect(await done()).toBe('abc');
+      thawed.resolve();
+      expect(await ended.promise).toBe('ROLLBACK');
+      expect(await done()).toBe('abc');
+    },
+  );
 
-  it.runIf(here.dialect === 'postgres')('goes on when an old owner freezes just before its COMMIT', async () => {
+  it.runIf(here.dialect === 'postgres')('keeps consuming when an owner freezes just before its COMMIT', async () => {
     const { stream, write, done } = await setUp();
     const thawed = deferred();
     let isFrozen = false;

@@ -22,7 +22,7 @@ describe.runIf(isInstalled('postgres'))('streams on PostgreSQL', () => {
     return postgresDatabase(pool);
   }
 
-  it.each(['pg', 'postgres'])('works with a pool of one of %s, and wakes another process', async (driver) => {
+  it.each(['pg', 'postgres'])('works with a single-connection %s pool, and wakes another process', async (driver) => {
     const [database, name] = [open(driver, 1), newName()];
     const stream = await streamOn(database, name, { versioned: true });
     await database.transaction((query) => stream.append({ key: 'k', data: 'a' }, { query }));
@@ -36,7 +36,7 @@ describe.runIf(isInstalled('postgres'))('streams on PostgreSQL', () => {
     expect(await dataOf(stream)).toEqual(['a', 'b']);
   });
 
-  it('gives way to a transaction that takes the same keys in another order', async () => {
+  it('avoids a deadlock with a transaction that locks the same keys in another order', async () => {
     const database = open('pg', 4);
     const stream = await streamOn(database, newName(), { versioned: true });
     const { query, commit } = await begin(database);
@@ -48,21 +48,24 @@ describe.runIf(isInstalled('postgres'))('streams on PostgreSQL', () => {
     expect(await dataOf(stream)).toEqual(['b', 'a']);
   });
 
-  it.each([0, 2])('writes nothing if version %i changes between its read and its write', async (expected) => {
-    const database = open('pg', 2);
-    const other = await streamOn(database, newName(), { versioned: true });
-    await other.status();
-    const draft = { key: 'k', data: 'other' };
-    for (let version = 0; version < expected; version++) await other.append(draft);
-    const overtaken = intercepted(open('pg', 2), (text, send) =>
-      text.includes('swapped AS') ? other.append(draft).then(send) : send(),
-    );
-    const late = (await streamOn(overtaken, other.name)).append({ key: 'k', data: 'late' }, { expected });
-    await expect(late).rejects.toMatchObject({ code: 'conflict' });
-    expect(await dataOf(other)).toEqual(Array(expected + 1).fill('other'));
-  });
+  it.each([0, 2])(
+    'writes nothing if another append changes expected version %i between read and write',
+    async (expected) => {
+      const database = open('pg', 2);
+      const other = await streamOn(database, newName(), { versioned: true });
+      await other.status();
+      const draft = { key: 'k', data: 'other' };
+      for (let version = 0; version < expected; version++) await other.append(draft);
+      const overtaken = intercepted(open('pg', 2), (text, send) =>
+        text.includes('swapped AS') ? other.append(draft).then(send) : send(),
+      );
+      const late = (await streamOn(overtaken, other.name)).append({ key: 'k', data: 'late' }, { expected });
+      await expect(late).rejects.toMatchObject({ code: 'conflict' });
+      expect(await dataOf(other)).toEqual(Array(expected + 1).fill('other'));
+    },
+  );
 
-  it('works in a schema with the rights to rows alone', async () => {
+  it('works in a custom schema with only SELECT, INSERT, UPDATE and DELETE privileges', async () => {
     const prefix = 'work.log';
     const { schema } = sqlStreams({ database: open('pg', 1), prefix });
     const grants = [
@@ -80,7 +83,7 @@ describe.runIf(isInstalled('postgres'))('streams on PostgreSQL', () => {
     expect(await dataOf(stream)).toEqual(['a']);
   });
 
-  it('keeps what it has acknowledged through a crash, although synchronous_commit is off', async () => {
+  it('keeps acknowledged records through a crash, even with synchronous_commit off', async () => {
     const streams = await connectPostgresStreams({ url: postgresUrl(server.port), onError: () => {} });
     onTestFinished(() => streams.close());
     const stream = streams.stream<string>('crash');

@@ -8,7 +8,7 @@ import { dataOf, streamOn } from './bench.js';
 const inMemory = () => sqliteDatabase(new Sqlite(':memory:'));
 
 describe('streams in SQLite', () => {
-  it('puts what transactions have committed before a later append, however much it is', async () => {
+  it('orders over 1,000 records committed in a transaction before a later direct append', async () => {
     const database = inMemory();
     const stream = await streamOn(database);
     const data = Array.from({ length: 1001 }, (_, at) => `${at}`);
@@ -23,7 +23,7 @@ describe('streams in SQLite', () => {
     expect(await dataOf(stream)).toEqual([...data, 'direct']);
   });
 
-  it('forgets a stream and its records that were rolled back, and shows what was committed', async () => {
+  it('recreates a stream after its first transaction rolls back, keeping only committed records', async () => {
     const database = inMemory();
     const stream = await streamOn(database);
     const undone = database.transaction(async (query) => {
@@ -35,7 +35,7 @@ describe('streams in SQLite', () => {
     expect(await dataOf(stream)).toEqual(['kept']);
   });
 
-  it('counts records without offsets against maxBytes', async () => {
+  it('counts pending records against `maxBytes`', async () => {
     const database = inMemory();
     const stream = await streamOn(database, 'full', { versioned: true, maxBytes: 300 });
     const append = () => database.transaction((query) => stream.append({ key: 'k', data: 'x'.repeat(100) }, { query }));
@@ -43,7 +43,7 @@ describe('streams in SQLite', () => {
     await expect(append()).rejects.toMatchObject({ code: 'stream-full' });
   });
 
-  it('empties the rows of trimmed records, and removes them once their ids need not be known', async () => {
+  it('empties the rows of trimmed records, and deletes them after the deduplication window', async () => {
     const database = inMemory();
     const stream = await streamOn(database);
     const run = (text: string) => database.connection((query) => query(text));
@@ -54,7 +54,7 @@ describe('streams in SQLite', () => {
     expect(await stream.append({ id: 'young', data: '' })).toMatchObject({ added: 0 });
   });
 
-  it('keeps groups in a store that it is given, and leaves that open', async () => {
+  it('keeps groups in a custom `store`, and does not close that store', async () => {
     const [database, store] = [inMemory(), memoryStore()];
     const streams = sqlStreams({ database, store });
     await streams.stream('s').group('g').pause();

@@ -7,7 +7,7 @@ const versioned = { versioned: true };
 const REPEATABLE_READ = 'SET TRANSACTION ISOLATION LEVEL REPEATABLE READ';
 
 onEachServer('streams and open transactions', (here) => {
-  /** A transaction that has its snapshot. MySQL has that isolation by default. */
+  /** Begins a REPEATABLE READ transaction, which is MySQL's default, and takes its snapshot. */
   async function withSnapshot() {
     const transaction = await begin(here.database);
     if (here.dialect === 'postgres') await transaction.query(REPEATABLE_READ);
@@ -15,28 +15,31 @@ onEachServer('streams and open transactions', (here) => {
     return transaction;
   }
 
-  it.each([false, true])('skips nothing when commits come out of order (versioned: %s)', async (versioned) => {
-    const stream = await streamOn(here.database, newName(), { versioned });
-    const [first, second, undone] = [
-      await begin(here.database),
-      await begin(here.database),
-      await begin(here.database),
-    ];
-    // The first of them creates the stream, and that holds nobody up either.
-    for (const [data, { query }] of Object.entries({ first, second, undone }))
-      await stream.append({ key: data, data }, { query });
-    const reader = stream.read({ follow: true });
-    await stream.append({ key: 'direct', data: 'direct' });
-    expect((await reader.next()).value).toMatchObject({ data: 'direct', offset: 0 });
-    await Promise.all([second.commit(), undone.rollBack()]);
-    expect((await reader.next()).value).toMatchObject({ data: 'second', offset: 1 });
-    await first.commit();
-    expect((await reader.next()).value).toMatchObject({ data: 'first', offset: 2 });
-    await reader.return!();
-    expect(await dataOf(stream)).toEqual(['direct', 'second', 'first']);
-  });
+  it.each([false, true])(
+    'skips no records when transactions commit out of order (versioned: %s)',
+    async (versioned) => {
+      const stream = await streamOn(here.database, newName(), { versioned });
+      const [first, second, undone] = [
+        await begin(here.database),
+        await begin(here.database),
+        await begin(here.database),
+      ];
+      // The first transaction also creates the stream, which must not block the others.
+      for (const [data, { query }] of Object.entries({ first, second, undone }))
+        await stream.append({ key: data, data }, { query });
+      const reader = stream.read({ follow: true });
+      await stream.append({ key: 'direct', data: 'direct' });
+      expect((await reader.next()).value).toMatchObject({ data: 'direct', offset: 0 });
+      await Promise.all([second.commit(), undone.rollBack()]);
+      expect((await reader.next()).value).toMatchObject({ data: 'second', offset: 1 });
+      await first.commit();
+      expect((await reader.next()).value).toMatchObject({ data: 'first', offset: 2 });
+      await reader.return!();
+      expect(await dataOf(stream)).toEqual(['direct', 'second', 'first']);
+    },
+  );
 
-  it('keeps one record of an id that overlapping transactions append', async () => {
+  it('stores one record per id when overlapping transactions append the same ids', async () => {
     const stream = await streamOn(here.database);
     const both = [await begin(here.database), await begin(here.database)];
     for (const { query } of both)
@@ -52,7 +55,7 @@ onEachServer('streams and open transactions', (here) => {
     expect(await dataOf(stream)).toEqual(['b', 'a']);
   });
 
-  it('refuses only the append whose key stays with an open transaction, unless it is a repeat', async () => {
+  it('rejects only non-duplicate appends to keys locked by an open transaction', async () => {
     const stream = await streamOn(here.database, newName(), versioned);
     await stream.append({ id: 'old', key: 'held', data: 'old' });
     const { query, commit } = await begin(here.database);
@@ -72,7 +75,7 @@ onEachServer('streams and open transactions', (here) => {
     expect(await dataOf(stream)).toEqual(['old', 'free', 'inside', 'new', 'after']);
   });
 
-  it('gives one version to one of many transactions and direct appends, and keeps their order', async () => {
+  it('lets exactly one racing transaction or direct append win each version', async () => {
     const name = newName();
     const write = async (isDirect: boolean): Promise<void> => {
       const stream = await streamOn(here.database, name, versioned);
@@ -91,7 +94,7 @@ onEachServer('streams and open transactions', (here) => {
     expect(await dataOf(await streamOn(here.database, name))).toEqual(Array.from({ length: 12 }, (_, at) => `${at}`));
   });
 
-  it('never decides by an old snapshot', async () => {
+  it('never checks ids or versions against a stale transaction snapshot', async () => {
     const stream = await streamOn(here.database, newName(), versioned);
     await stream.status();
     const { query, commit, rollBack } = await withSnapshot();
@@ -108,7 +111,7 @@ onEachServer('streams and open transactions', (here) => {
     expect(await dataOf(stream)).toEqual(['a']);
   });
 
-  it('does not take a stream for deleted that is newer than the snapshot', async () => {
+  it("does not treat a stream created after the transaction's snapshot as deleted", async () => {
     const stream = await streamOn(here.database);
     const { query, commit, rollBack } = await withSnapshot();
     await stream.append({ data: 'a' });
@@ -118,7 +121,7 @@ onEachServer('streams and open transactions', (here) => {
     expect(await dataOf(stream)).toEqual(['a', 'b']);
   });
 
-  it('goes on when a process freezes with the lock of a partition', async () => {
+  it('keeps accepting appends when a process freezes while holding a partition lock', async () => {
     const [name, frozen, thawed] = [newName(), deferred(), deferred()];
     let isArmed = false;
     const freezing = intercepted(here.open(), async (text, send) => {
