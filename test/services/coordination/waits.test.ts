@@ -4,7 +4,7 @@ import { QuorateError } from '../../../src/entries/core.js';
 import { Owners } from './owners.js';
 import { retryWatch, withLockOptions } from '../../../src/services/coordination/waits.js';
 
-/** The store of a process that can be cut off. */
+/** Opens a store whose reads and writes fail after `cut`. */
 function openCable(owners: Owners): { readonly store: CoordinationStore; readonly cut: () => void } {
   const engine = owners.client();
   let isCut = false;
@@ -21,13 +21,13 @@ function openCable(owners: Owners): { readonly store: CoordinationStore; readonl
   return { store, cut: () => void (isCut = true) };
 }
 
-describe('a wait with a time limit', () => {
+describe('a wait with `timeoutMs`', () => {
   it.each<[string, (store: CoordinationStore) => Promise<unknown>]>([
     ['a mutex', (store) => new Mutex(store, 'b').lock({ timeoutMs: 100 })],
     ['several locks', (store) => lockAll([new Mutex(store, 'a'), new Mutex(store, 'b')], { timeoutMs: 100 })],
     ['a permit', (store) => new Semaphore(store, 'permits', 1).acquire({ timeoutMs: 100 })],
     ['a barrier', (store) => new Barrier(store, 'barrier', 2).wait({ timeoutMs: 100 })],
-  ])('ends in time though the store is out of reach: %s', async (_, wait) => {
+  ])('times out promptly even if the store is unreachable: %s', async (_, wait) => {
     const owners = new Owners();
     await new Mutex(owners.open(), 'b').lock();
     await new Semaphore(owners.open(), 'permits', 1).acquire();

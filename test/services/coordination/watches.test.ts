@@ -9,7 +9,7 @@ function shown(event: WatchEvent): string {
   return `${event.type === 'delete' ? `delete ${event.key}` : 'resync'} ${event.revision}`;
 }
 
-it('a watch reports the writes around its first listing once each', async () => {
+it('a watch neither misses nor repeats writes that race with its initial listing', async () => {
   const owners = new Owners();
   const writer = owners.open();
   const store = owners.open({
@@ -25,7 +25,7 @@ it('a watch reports the writes around its first listing once each', async () => 
   expect(follower.events.map(shown)).toEqual(['resync 2', 'put c 3', 'put d 4']);
 });
 
-it('a watch that polls reports changes by their revisions, and lists again once for another cluster', async () => {
+it('a polling watch reports changes in revision order, and resyncs once when the cluster changes', async () => {
   const owners = new Owners();
   const { subscribe, ...client } = owners.client();
   let change = deferred();
@@ -52,7 +52,7 @@ it('a watch that polls reports changes by their revisions, and lists again once 
   ]);
 });
 
-it('a reader that is too slow gets a listing in place of the changes that it has missed', async () => {
+it('a slow watch consumer gets a resync instead of the changes it missed', async () => {
   const store = new Owners().open();
   const events = store.watch('')[Symbol.asyncIterator]();
   for (let times = 0; times < 2; times++) {
@@ -62,7 +62,7 @@ it('a reader that is too slow gets a listing in place of the changes that it has
   expect((await events.next()).value).toMatchObject({ type: 'resync', revision: 2050n });
 });
 
-it('a watch that polls lists at once after each failure, since the engine may have lost its data', async () => {
+it('a polling watch lists again after each failure, since the engine may have lost data', async () => {
   const owners = new Owners();
   const { subscribe: _, ...engine } = owners.client();
   const store = createStore({ ...engine, changed: () => Promise.reject(unavailableError('memory', 'it restarts')) });

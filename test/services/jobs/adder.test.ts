@@ -7,7 +7,7 @@ import { Link } from '../../../src/services/jobs/link.js';
 import { newJob, newJobs } from './embedded/drafts.js';
 import { never } from './world.js';
 
-/** An adder on a mock of an engine, which knows no id. */
+/** Creates an `Adder` on a mock engine that has no existing jobs. */
 function open(add: JobEngine['add']) {
   const clock = new VirtualClock();
   const states = vi.fn<JobEngine['states']>(async (_, ids) => ids.map(() => null));
@@ -17,7 +17,7 @@ function open(add: JobEngine['add']) {
   });
   onTestFinished(() => link.close(async () => {}));
   const adder = new Adder(link);
-  /** What each call has ended with, by the id of its job. */
+  /** The result of each call (`isNew` or an error code), by job id. */
   const ends: Record<string, unknown> = {};
   const send = (...jobs: NewJob[]): Promise<void> => {
     for (const job of jobs)
@@ -30,7 +30,7 @@ function open(add: JobEngine['add']) {
   return { clock, adder, states, ends, send };
 }
 
-/** Refuses each request that has the job `j0`. */
+/** Rejects every request that contains the job `j0`. */
 const refusing =
   (code: string): JobEngine['add'] =>
   async (jobs) => {
@@ -38,7 +38,7 @@ const refusing =
     return jobs.map(() => true);
   };
 
-it.each(['unauthorized', 'conflict'])('gives each caller of a request a lasting %s error', async (code) => {
+it.each(['unauthorized', 'conflict'])('fails every caller in a batch on a permanent %s error', async (code) => {
   const { send, ends } = open(refusing(code));
   await send(...newJobs(3));
   expect(ends).toEqual({ j0: code, j1: code, j2: code });
@@ -46,29 +46,29 @@ it.each(['unauthorized', 'conflict'])('gives each caller of a request a lasting 
 
 it.each<[string, Partial<NewJob>]>([
   ['is smaller', { input: '' }],
-  ['has another maxJobs', { maxJobs: 2e6 }],
+  ['has a different `maxJobs`', { maxJobs: 2e6 }],
   ['has children', { children: { group: 'g', jobs: [newJob('child')] } }],
-])('after a full queue, still sends a job that %s', async (_, difference) => {
+])('after `queue-full`, still sends a job that %s', async (_, difference) => {
   const { send, ends } = open(refusing('queue-full'));
   await send(...newJobs(3, (at) => ({ input: 'x'.repeat(9000), ...(at === 2 && difference) })));
   expect(ends).toEqual({ j0: 'queue-full', j1: 'queue-full', j2: true });
 });
 
-it('after a full queue, sends the other jobs if their ids cannot be looked up', async () => {
+it('after `queue-full`, sends the remaining jobs if looking up their ids fails', async () => {
   const { send, ends, states } = open(refusing('queue-full'));
   states.mockRejectedValue(new Error('away'));
   await send(...newJobs(3));
   expect(ends).toEqual({ j0: 'queue-full', j1: true, j2: true });
 });
 
-it('holds back the keys of the children of a job that waits for a transaction, but no job without a key', async () => {
+it("a job blocked by a transaction delays jobs with its children's keys, but no others", async () => {
   const { send, ends } = open((jobs, options) => (options?.givesWay ? refusing('conflict')(jobs) : never()));
   await send(newJob('j0', { children: { group: 'g', jobs: [newJob('child', { key: 'k' })] } }));
   await send(newJob('same', { key: 'k' }), newJob('none'), newJob('elsewhere', { queue: 'r', key: 'k' }));
   expect(ends).toEqual({ none: true, elsewhere: true });
 });
 
-it('says unknown when the time of a caller ends after its job was sent', async () => {
+it('reports outcome `unknown` when a caller times out after its job was sent', async () => {
   const { clock, adder } = open(never);
   const checked = new Promise<void>((resolve) => clock.after(500, resolve));
   const ended = adder.add(newJobs(1), checked).catch((error: unknown) => error);
@@ -76,7 +76,7 @@ it('says unknown when the time of a caller ends after its job was sent', async (
   expect(await ended).toMatchObject({ code: 'timeout', outcome: 'unknown' });
 });
 
-it('has no room while 100,000 jobs wait, and has it again once they have left', async () => {
+it('`checkCapacity` throws while 100,000 jobs are unsent, and recovers once they are rejected', async () => {
   const { clock, adder } = open(never);
   const leaving = adder.add(new Array<NewJob>(99_999).fill(newJob('a')), Promise.reject(new Error('invalid')));
   adder.checkCapacity();

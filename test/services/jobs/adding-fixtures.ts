@@ -3,7 +3,7 @@ import { range } from './world.js';
 
 export const MIB = 1024 ** 2;
 
-/** An engine that takes all jobs, and notes their inputs by request. */
+/** A mock `add` that accepts all jobs, and records the inputs of each request. */
 export function recording() {
   const requests: unknown[][] = [];
   const add: JobEngine['add'] = async (jobs) => (

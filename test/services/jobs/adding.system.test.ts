@@ -8,7 +8,7 @@ import { range, World } from './world.js';
 import { many, MIB, recording } from './adding-fixtures.js';
 
 describe('add', () => {
-  it('has no room while 100,000 jobs wait, and has it again once they are sent', async () => {
+  it('is overloaded while 100,000 jobs are unsent, and recovers once they are sent', async () => {
     const { model, clock } = new World();
     const adder = new Adder(new Link('Jobs', overlay(model, { add: async () => [] }), { clock }));
     const jobs = newJobs(1000);
@@ -20,7 +20,7 @@ describe('add', () => {
 });
 
 describe('addMany', () => {
-  it('sends up to 1,000 jobs or 4 MiB in a step', async () => {
+  it('sends at most 1,000 jobs or 4 MiB per request', async () => {
     const { requests, add } = recording();
     const queue = new World().open({ add }).queue('q');
     expect(await queue.addMany([])).toEqual([]);

@@ -6,8 +6,8 @@ import { Jobs, type JobEngine, type JobOptions, type QueueOptions } from '../../
 import { away, never, range, World } from './world.js';
 import { many, MIB, recording } from './adding-fixtures.js';
 
-describe('inputs', () => {
-  it('are checked at add, and handlers get what the schema makes of them', async () => {
+describe('job inputs', () => {
+  it("are validated by `add`, and handlers receive the schema's output", async () => {
     const world = new World();
     const queue = world.open().queue('q', { input: z.object({ at: z.string().transform((text) => new Date(text)) }) });
     const refusal = { code: 'invalid-input', outcome: 'failed', message: expect.stringContaining('at') };
@@ -24,7 +24,7 @@ describe('inputs', () => {
     expect(await queue.counts()).toMatchObject({ waiting: 0, done: 1 });
   });
 
-  it('that the schema of a worker refuses become dead letters', async () => {
+  it("are dead-lettered if the worker's schema rejects them", async () => {
     const world = new World();
     const handler = vi.fn();
     world.open().queue('q', { input: z.number(), maxAttempts: 1 }).work(handler);
@@ -35,7 +35,7 @@ describe('inputs', () => {
     expect(handler).not.toHaveBeenCalled();
   });
 
-  it('may have 1 MiB as JSON, and nothing that JSON loses', async () => {
+  it('are limited to 1 MiB, and to values that survive JSON encoding', async () => {
     const queue = new World().open().queue('q');
     await queue.add('x'.repeat(MIB - 2));
     await expect(queue.add('x'.repeat(MIB - 1))).rejects.toMatchObject({ code: 'too-large', outcome: 'failed' });
@@ -46,7 +46,7 @@ describe('inputs', () => {
       expect((await queue.get((await queue.add(input)).id))!.input).toBe(input);
   });
 
-  it('whose check never ends do not hold up later ones for ever', async () => {
+  it('time out if validation hangs, so that later jobs are not blocked', async () => {
     const world = new World();
     const jobs = world.open();
     const stuck = jobs.queue('q', { input: z.any().refine(never) }).add(1);
@@ -55,7 +55,7 @@ describe('inputs', () => {
   });
 });
 
-describe('options', () => {
+describe('option validation', () => {
   it.each<JobOptions>([
     { id: '' },
     { id: 'x'.repeat(256) },
@@ -71,7 +71,7 @@ describe('options', () => {
     { runAt: new Date(NaN) },
     { runAt: '2027' as never },
     { children: [1 as never] },
-  ])('of a job are refused: %j', async (options) => {
+  ])('rejects the job options %j', async (options) => {
     const queue = new World().open().queue('q');
     await expect(queue.add(1, options)).rejects.toMatchObject({ code: 'invalid-option' });
     expect((await queue.counts()).waiting).toBe(0);
@@ -88,11 +88,11 @@ describe('options', () => {
     { limits: { rate: { limit: 1 } as never } },
     { limits: { keyRate: { limit: 0, windowMs: 1 } } },
     { keep: { done: { maxCount: -1 } } },
-  ])('of a queue are refused: %j', (options) => {
+  ])('rejects the queue options %j', (options) => {
     expect(() => new World().open().queue('q', options)).toThrow(expect.objectContaining({ code: 'invalid-option' }));
   });
 
-  it('are taken up to their limits', async () => {
+  it('accepts values at their limits, and rejects values beyond them', async () => {
     const jobs = new World().open();
     const queue = jobs.queue('q'.repeat(64), { maxAttempts: Infinity, timeoutMs: Infinity, maxJobs: Infinity });
     await queue.add(1, { id: '€'.repeat(85), key: 'k'.repeat(255), priority: -1000 });
@@ -106,7 +106,7 @@ describe('options', () => {
     expect(() => new Jobs({} as never)).toThrow('JobEngine');
   });
 
-  it('pass a transaction to an engine that takes one, and to no other', async () => {
+  it('accepts `query` only if the engine supports transactions', async () => {
     const [world, query, add] = [new World(), vi.fn(), vi.fn().mockRejectedValue(away())];
     await expect(world.open().queue('q').add(1, { query })).rejects.toMatchObject({ code: 'invalid-option' });
     const queue = world.open({ add, caps: { ...world.model.caps, transactions: true } }).queue('q');
@@ -116,14 +116,14 @@ describe('options', () => {
 });
 
 describe('add', () => {
-  it('drops a repeated id, and keeps the first job', async () => {
+  it('ignores a duplicate id, and keeps the first job', async () => {
     const queue = new World().open().queue('q');
     const added = await Promise.all([queue.add(1, { id: 'a' }), queue.add(2, { id: 'a' })]);
     expect(added).toEqual([true, false].map((isNew) => ({ id: 'a', isNew })));
     expect((await queue.get('a'))!.input).toBe(1);
   });
 
-  it('keeps the order of calls that are not awaited, across slow checks and failed requests', async () => {
+  it('preserves the order of unawaited calls despite slow validation and failed requests', async () => {
     const [world, { requests, add }] = [new World(), recording()];
     const jobs = world.open({ add: vi.fn(add).mockRejectedValueOnce(away()) });
     const slow = jobs.queue('q', { input: z.number().refine((n) => world.sleep(50 - n).then(() => n !== 2)) });
@@ -134,7 +134,7 @@ describe('add', () => {
     expect(requests).toEqual([[1, 3, 4], [5]]);
   });
 
-  it('gives each caller of a shared request the answers for its own jobs', async () => {
+  it('returns to each caller in a batch the results for its own jobs', async () => {
     const queue = new World().open().queue('q');
     const calls = ['abc', 'cd', 'eaf'].map((ids) => queue.addMany([...ids].map((id) => ({ id, input: 1 }))));
     const fresh = (await Promise.all(calls)).map((added) =>
@@ -146,7 +146,7 @@ describe('add', () => {
     expect(fresh).toEqual(['abc', 'd', 'ef']);
   });
 
-  it('goes on with a shared request when one of its callers leaves', async () => {
+  it('continues a batched request when one of its callers aborts', async () => {
     const world = new World();
     const leaving = new AbortController();
     const add = vi.fn(world.model.add.bind(world.model)).mockRejectedValueOnce(away());
@@ -165,7 +165,7 @@ describe('add', () => {
     expect(ends).toMatchObject([{ value: {} }, { value: {} }, full, { value: {} }]);
   });
 
-  it('says unknown of a full queue after a request without an answer, and still serves the others', async () => {
+  it('reports `queue-full` with outcome `unknown` after a lost response, and adds jobs that fit', async () => {
     const world = new World();
     const add = vi.fn<JobEngine['add']>((jobs) => world.model.add(jobs)).mockRejectedValueOnce(away());
     const small = world.open({ add }).queue('small', { maxJobs: 1 });
@@ -173,7 +173,7 @@ describe('add', () => {
     expect(ends).toMatchObject([{ value: {} }, { reason: { code: 'queue-full', outcome: 'unknown' } }]);
   });
 
-  it('says failed of a full queue after a request that was not sent', async () => {
+  it('reports `queue-full` with outcome `failed` if the earlier attempt was never sent', async () => {
     const world = new World();
     const add = vi.fn<JobEngine['add']>((jobs) => world.model.add(jobs)).mockRejectedValueOnce(away('failed'));
     const added = world
@@ -183,7 +183,7 @@ describe('add', () => {
     await expect(world.end(added)).rejects.toMatchObject({ code: 'queue-full', outcome: 'failed' });
   });
 
-  it('goes on beside a job whose id is held, keeps the order of its key, and closes after it', async () => {
+  it("delays only same-key jobs and `close` while a transaction locks a job's id", async () => {
     const [world, free, { requests, add }] = [new World(), deferred(), recording()];
     const held: JobEngine['add'] = async (jobs, options) => {
       if (jobs.some(({ id }) => id === 'held')) {
@@ -207,7 +207,7 @@ describe('add', () => {
     expect(requests).toEqual([[4], [1], [2, 3]]);
   });
 
-  it('adds a job once whose answer was lost', async () => {
+  it('adds a job only once when the response is lost', async () => {
     const world = new World();
     const add = vi.fn<JobEngine['add']>((jobs) => world.model.add(jobs));
     add.mockImplementationOnce((jobs) => world.model.add(jobs).then(never));
@@ -216,7 +216,7 @@ describe('add', () => {
     expect((await queue.counts()).waiting).toBe(1);
   });
 
-  it('gives up after timeoutMs, and names the last error', async () => {
+  it('times out after `timeoutMs`, with the last error as the cause', async () => {
     const world = new World();
     const added = world
       .open({ add: () => Promise.reject(away()) })
@@ -225,7 +225,7 @@ describe('add', () => {
     await expect(world.end(added, 1000)).rejects.toMatchObject({ code: 'timeout', outcome: 'unknown', cause: away() });
   });
 
-  it('does not send, or go on sending, what its caller gave up', async () => {
+  it('neither sends nor retries a job whose caller aborted', async () => {
     const [world, { requests, add }, controller] = [new World(), recording(), new AbortController()];
     const queue = world.open({ add: vi.fn(add).mockRejectedValueOnce(away()) }).queue('q');
     const first = queue.add(1, { signal: controller.signal }).catch((error: unknown) => error);
@@ -237,7 +237,7 @@ describe('add', () => {
     expect(requests).toEqual([[3]]);
   });
 
-  it('refuses a burst for a full queue in a few requests, but not known ids or other queues', async () => {
+  it('rejects a burst to a full queue in few requests, except existing ids and other queues', async () => {
     const world = new World();
     const add = vi.fn(world.model.add.bind(world.model));
     const jobs = world.open({ add });
@@ -252,7 +252,7 @@ describe('add', () => {
     expect(add.mock.calls.length).toBeLessThan(30);
   });
 
-  it('is sent before the engine closes, and refused after that', async () => {
+  it('is flushed by `close`, after which calls fail with `closed`', async () => {
     const [world, { requests, add }] = [new World(), recording()];
     const jobs = world.open({ add: vi.fn(add).mockRejectedValueOnce(away()) });
     const queue = jobs.queue('q');
@@ -266,20 +266,20 @@ describe('add', () => {
 });
 
 describe('addMany', () => {
-  it.each([2, 1001])('adds none of %i if the last is wrong', async (count) => {
+  it.each([2, 1001])('adds none of %i jobs if the last job is invalid', async (count) => {
     const queue = new World().open().queue('q', { input: z.number().max(count - 2) });
     await expect(queue.addMany(many(count))).rejects.toMatchObject({ code: 'invalid-input' });
     expect((await queue.counts()).waiting).toBe(0);
   });
 
-  it('says how many were added before a step failed', async () => {
+  it('reports how many jobs were added before a batch failed', async () => {
     const added = new World().open().queue('q', { maxJobs: 1000 }).addMany(many(1001));
     const message = expect.stringContaining('the first 1000 of 1001') as string;
     await expect(added).rejects.toMatchObject({ code: 'queue-full', outcome: 'unknown', message });
   });
 });
 
-it('keeps the order of a key while several of its jobs wait for open transactions', async () => {
+it('preserves per-key order while several jobs with that key wait for open transactions', async () => {
   const world = new World();
   const engine = recording();
   const commits = [deferred(), deferred()];

@@ -4,7 +4,7 @@ import { never, range, World } from './world.js';
 const MIB = 1024 ** 2;
 
 describe('add', () => {
-  it('lets 128 MiB of inputs wait in a process, and no more', async () => {
+  it('buffers at most 128 MiB of unsent inputs per process', async () => {
     const [world, controller] = [new World(), new AbortController()];
     const queue = world.open({ add: never }).queue('q');
     const children = [queue.child('x'.repeat(MIB - 2))];
@@ -17,7 +17,7 @@ describe('add', () => {
     expect((await waiting).at(-1)).toMatchObject({ reason: { name: 'AbortError' } });
   });
 
-  it('lets 100 full requests wait in a process, and no more', async () => {
+  it('buffers at most 100 full batches per process', async () => {
     const [world, controller] = [new World(), new AbortController()];
     const queue = world.open({ add: never }).queue('q');
     const children = range(999).map((n) => queue.child(n));
@@ -28,8 +28,8 @@ describe('add', () => {
   });
 });
 
-describe('children', () => {
-  it('may have 128 MiB of results together, and no more', async () => {
+describe('job.children', () => {
+  it('returns up to 128 MiB of results, and throws `too-large` beyond that', async () => {
     const outcome = '{}'.padEnd(1024 ** 2);
     const queue = new World().open({ childOutcomes: async () => [{ state: 'done', outcome }] }).queue('q');
     const codeOf = (error: unknown) => (error as { code: string }).code;
@@ -41,7 +41,7 @@ describe('children', () => {
 });
 
 describe('result', () => {
-  it('lets 10,000 callers wait, and ends them on close', async () => {
+  it('allows at most 10,000 waiting callers, and rejects them on close', async () => {
     const jobs = new World().open();
     const queue = jobs.queue('q');
     await queue.add(1, { id: 'a' });

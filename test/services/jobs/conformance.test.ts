@@ -20,7 +20,7 @@ function casesOf(flaw: Flaw = () => ({})) {
   }));
 }
 
-describe('the model', () => runCases(casesOf()));
+describe('the model job engine', () => runCases(casesOf()));
 
 it('reports a case as skipped if the engine lacks its optional method', async () => {
   const { run } = casesOf().find(({ name }) => name.endsWith('if it has upsert'))!;
@@ -32,11 +32,11 @@ it('reports a case as skipped if the engine lacks its optional method', async ()
 
 const FLAWS: readonly (readonly [string, RegExp, Flaw])[] = [
   [
-    'ignores case',
+    'treats ids as case-insensitive',
     /odd texts/,
     (m) => ({ add: (jobs) => m.add(jobs.map((job) => ({ ...job, id: job.id.toLowerCase() }))) }),
   ],
-  ['promises tokens that grow along a key', /random calls/, (m) => ({ caps: { ...m.caps, keyTokens: true } })],
+  ['falsely claims the `keyTokens` capability', /random calls/, (m) => ({ caps: { ...m.caps, keyTokens: true } })],
   [
     'ignores limits',
     /random calls, with rates/,
@@ -44,7 +44,7 @@ const FLAWS: readonly (readonly [string, RegExp, Flaw])[] = [
   ],
   ['trims ids', /odd texts/, (m) => ({ get: async (queue, id) => m.get(queue, id.trimEnd()) })],
   [
-    'cuts inputs',
+    'truncates inputs',
     /1 MiB/,
     (m) => ({ add: (jobs) => m.add(jobs.map((job) => ({ ...job, input: job.input.slice(0, 65_535) }))) }),
   ],
@@ -54,28 +54,28 @@ const FLAWS: readonly (readonly [string, RegExp, Flaw])[] = [
     (m) => ({ add: (jobs) => m.add(jobs.map((job) => ({ ...job, priority: 0 }))) }),
   ],
   [
-    'adds a part',
+    'adds batches non-atomically',
     /maxJobs, and/,
     (m) => ({ add: async (jobs) => (await Promise.all(jobs.map((job) => m.add([job])))).flat() }),
   ],
   [
-    'claims again on a repeat',
+    'treats a retried claim as new',
     /repeated claim/,
     (m) => ({ claim: (queue, claim) => m.claim(queue, { ...claim, isRepeat: false }) }),
   ],
   [
-    'never says when to come back',
+    'never returns `nextInMs`',
     /before its time/,
     (m) => ({ claim: async (queue, claim) => ({ ...(await m.claim(queue, claim)), nextInMs: null }) }),
   ],
   [
-    'says that all holds',
+    'reports every settlement as accepted',
     /refuses its former worker/,
     (m) => ({ settle: async (queue, all) => (await m.settle(queue, all)).map(() => true) }),
   ],
-  ['wakes only at first', /wakes workers/, () => ({ watch: (_queue, _topic, wake) => (wake(), () => {}) })],
+  ['wakes a watcher only once', /wakes workers/, () => ({ watch: (_queue, _topic, wake) => (wake(), () => {}) })],
   [
-    'counts running jobs before it claims',
+    'checks concurrency separately from claiming',
     /than concurrency to claims/,
     (m) => ({
       async claim(queue, { limits: { concurrency = Infinity, ...limits }, ...claim }) {
@@ -86,7 +86,7 @@ const FLAWS: readonly (readonly [string, RegExp, Flaw])[] = [
   ],
 ];
 
-it.each(FLAWS)('catches an engine that %s', async (_, pattern, flaw) => {
+it.each(FLAWS)('the conformance suite catches an engine that %s', async (_, pattern, flaw) => {
   const cases = casesOf(flaw);
   const { name } = cases.find(({ name }) => pattern.test(name))!;
   expect(await failureOf(cases, name)).not.toMatch(/never settled/);

@@ -1,6 +1,6 @@
 import type { VirtualClock } from '../../../src/entries/testing.js';
 
-/** Runs a clock in steps until the work ends. */
+/** Advances `clock` in steps until `work` settles. */
 export async function drive<Value>(clock: VirtualClock, work: Promise<Value>, stepMs = 1): Promise<Value> {
   let isOver = false;
   const end = () => (isOver = true);

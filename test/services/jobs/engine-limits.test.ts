@@ -6,7 +6,7 @@ import { VirtualClock } from '../../../src/entries/testing.js';
 import { idsOf, JobFixture, numbers } from '../../../src/tools/testing/conformance/job-fixture.js';
 import { sqliteAt } from './sql/bench.js';
 
-/** The third of these passes the size of an answer. */
+/** Three of these exceed the response size limit. */
 const LARGE = 'x'.repeat(700_000);
 
 describe.each<[string, (clock: VirtualClock) => JobEngine]>([
@@ -24,13 +24,13 @@ describe.each<[string, (clock: VirtualClock) => JobEngine]>([
   const start = async (claim: Parameters<JobFixture['claim']>[0] = {}) =>
     idsOf((await bench.claim(claim)).jobs).join('');
 
-  it('ends a page and a claim with the job that passes the size of an answer', async () => {
+  it('ends a page or claim with the job that exceeds the response size limit', async () => {
     await bench.add(...numbers(3).map((id) => ({ id, input: LARGE })), '3', '4');
     expect((await bench.pages('waiting', 9)).map((page) => idsOf(page).join(''))).toEqual(['012', '34']);
     expect([await start(), await start()]).toEqual(['012', '34']);
   });
 
-  it('gives large outcomes of children in pages, and none for a missing parent', async () => {
+  it('paginates large child outcomes, and returns none for a missing parent', async () => {
     await bench.add({ id: 'p', children: { group: 'g', jobs: bench.jobs(...numbers(4)) } });
     for (const job of await bench.take(4))
       await bench.settle(job, { type: 'done', outcome: job.id === '3' ? 'last' : LARGE });
@@ -39,31 +39,31 @@ describe.each<[string, (clock: VirtualClock) => JobEngine]>([
     expect(await bench.engine.childOutcomes('q', 'missing', 0)).toEqual([]);
   });
 
-  it('fills only the places that concurrency leaves, also with later jobs of a key', async () => {
+  it('claims only the free `concurrency` slots, even when keys allow more jobs', async () => {
     const limits = { concurrency: 3, keyConcurrency: 9 };
     await bench.add(...numbers(7).map((id) => ({ id, key: `${Number(id) % 2}` })));
     await start({ limits, maxJobs: 1 });
     expect(await start({ limits })).toHaveLength(2);
   });
 
-  it('starts the next job of a key by its priority, and not before it is due', async () => {
+  it("starts a key's next job according to its priority, and not before it is due", async () => {
     await bench.add({ id: 'a', key: 'k' }, 'b', { id: 'c', key: 'k', priority: 5 }, { id: 'd', key: 'k', delayMs: 9 });
     expect(await start({ limits: { keyConcurrency: 9 } })).toBe('acb');
   });
 
-  it('frees a held job when the limit of its key rises', async () => {
+  it("unblocks a key's waiting jobs when `keyConcurrency` is raised", async () => {
     await bench.add(...numbers(4).map((id) => ({ id, key: 'k' })));
     expect([await start(), await start(), await start({ limits: { keyConcurrency: 3 } })]).toEqual(['0', '', '12']);
   });
 
-  it('takes no more lost jobs than a claim asks for', async () => {
+  it('reclaims at most `maxJobs` jobs with expired leases', async () => {
     await bench.add('a', 'b', 'c');
     await start({ ttlMs: 5 });
     clock.advance(5);
     expect([await start({ maxJobs: 2 }), await start()]).toEqual(['ab', 'c']);
   });
 
-  it('waits for the first of several lost jobs whose keys have used up their rates', async () => {
+  it('returns the earliest `nextInMs` among lost jobs whose keys are rate limited', async () => {
     const claim = { ttlMs: 5, limits: { keyRate: { limit: 1, windowMs: 100 } } };
     for (const id of ['a', 'b', 'c']) {
       await bench.add({ id, key: id });
@@ -79,7 +79,7 @@ describe.each<[string, (clock: VirtualClock) => JobEngine]>([
     expect(await start({ isRepeat: true })).toBe('');
   });
 
-  it('wakes the queue of each parent whose child ends', async () => {
+  it("wakes each parent's queue when its child finishes", async () => {
     const woken = new Set<string>();
     for (const id of ['a', 'b', 'c']) {
       await bench.add({ id, queue: id, children: { group: id, jobs: bench.jobs(id) } });

@@ -11,7 +11,7 @@ describe.each<[string, (clock: VirtualClock) => JobEngine]>([
   ['the model', (clock) => new ModelEngine(clock)],
   ['the embedded engine', (clock) => memoryJobs({ clock }).engine],
   ['SQLite', (clock) => sqlJobs({ database: sqliteAt(clock) }).engine],
-])('%s, to the millisecond,', (name, open) => {
+])('exact timing on %s', (name, open) => {
   let clock: VirtualClock;
   let bench: JobFixture;
   beforeEach(() => {
@@ -21,7 +21,7 @@ describe.each<[string, (clock: VirtualClock) => JobEngine]>([
     return () => engine.close();
   });
 
-  /** Checks that a job starts after this time and no sooner, and that a claim says so. */
+  /** Asserts that job `id` starts after exactly `ms`, and that earlier claims report the remaining time. */
   async function startsIn(ms: number, id: string, claim: Partial<Claim> = {}): Promise<ClaimedTestJob> {
     expect(await bench.claim(claim)).toEqual({ jobs: [], nextInMs: ms });
     clock.advance(ms - 1);
@@ -30,7 +30,7 @@ describe.each<[string, (clock: VirtualClock) => JobEngine]>([
     return bench.claimNext(id, claim);
   }
 
-  it('starts delayed jobs, whatever their priorities and keys', async () => {
+  it('starts delayed jobs exactly when due, regardless of priority and key', async () => {
     await bench.add(
       { id: 'c', delayMs: 1013, priority: 2 },
       { id: 'a', delayMs: 37, key: 'k' },
@@ -52,7 +52,7 @@ describe.each<[string, (clock: VirtualClock) => JobEngine]>([
     }
   });
 
-  it('counts a lease from the claim, from a renewal and from a repeat of the claim', async () => {
+  it('restarts a lease at each claim, renewal and repeated claim', async () => {
     await bench.add('a');
     await bench.claimNext('a', { ttlMs: 101 });
     const second = await startsIn(101, 'a', { ttlMs: 307 });
@@ -64,15 +64,15 @@ describe.each<[string, (clock: VirtualClock) => JobEngine]>([
     expect(await startsIn(211, 'a')).toMatchObject({ attempts: 4, wasLost: true });
   });
 
-  it('gives a repeated claim no job of another claim', async () => {
+  it("returns only a claim's own jobs when that claim is repeated", async () => {
     const held = [];
     for (const id of ['a', 'b', 'c']) held.push(await bench.add(id).then(() => bench.claimNext(id)));
     for (const { id, claim } of held)
       expect(idsOf((await bench.claim({ id: claim, isRepeat: true })).jobs)).toEqual([id]);
   });
 
-  describe.each(['rate', 'keyRate'])('with a %s', (name) => {
-    it('adds up fractions of a millisecond, and saves up no more than one window', async () => {
+  describe.each(['rate', 'keyRate'])('with a %s limit', (name) => {
+    it('refills at sub-millisecond precision, and caps bursts at one window', async () => {
       const limits = { keyConcurrency: 99, [name]: { limit: 7, windowMs: 10 } };
       await bench.add(...numbers(40).map((id) => ({ id, key: 'k' })));
       let started = 0;
@@ -84,7 +84,7 @@ describe.each<[string, (clock: VirtualClock) => JobEngine]>([
       expect((await bench.claim({ limits })).jobs).toHaveLength(7);
     });
 
-    it('counts the attempts after a lost lease', async () => {
+    it('applies the limit to attempts after a lost lease', async () => {
       const claim = { ttlMs: 5, limits: { [name]: { limit: 1, windowMs: 103 } } };
       await bench.add({ id: 'a', key: 'k' });
       await bench.claimNext('a', claim);
@@ -95,7 +95,7 @@ describe.each<[string, (clock: VirtualClock) => JobEngine]>([
     });
   });
 
-  it('says how many swept jobs were cancelled', async () => {
+  it('reports how many swept jobs were cancelled', async () => {
     const onCancelled = vi.fn();
     await bench.add('a');
     await bench.finish(await bench.claimOnly(['a']), 'dead');
@@ -105,7 +105,7 @@ describe.each<[string, (clock: VirtualClock) => JobEngine]>([
     expect(onCancelled.mock.calls).toEqual(name === 'the model' ? [] : [[1]]);
   });
 
-  it.each(['done', 'dead'] as const)('sweeps %s jobs by the time since they ended', async (state) => {
+  it.each(['done', 'dead'] as const)('sweeps %s jobs by the time since they finished', async (state) => {
     await bench.add('a', 'b', 'c');
     for (const job of await bench.claimOnly(['c', 'a', 'b'])) {
       clock.advance(1009);

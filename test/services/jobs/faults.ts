@@ -5,9 +5,9 @@ import { overlay } from './model-engine.js';
 
 /** The clock of one process, whose timers wait while it is frozen. */
 export interface ProcessClock extends Clock {
-  /** `Infinity` is a crash. */
+  /** Delays all timers for `ms`. `Infinity` simulates a crash. */
   readonly freeze: (ms: number) => void;
-  /** Whether it is frozen, or was within the last so many milliseconds. */
+  /** Whether the process is frozen, or was frozen within the last `withinMs`. */
   readonly isFrozen: (withinMs?: number) => boolean;
 }
 
@@ -41,7 +41,7 @@ const CALLS = [
   'changeSchedule',
 ] as const;
 
-/** The way from one process to an engine. Requests and answers are lost, late and doubled; wakes are lost. */
+/** The connection from one process to an engine. It drops, delays and duplicates messages, and drops wake-ups. */
 export class FaultyLink {
   readonly engine: JobEngine;
   /** The chance of each fault. */
@@ -55,7 +55,7 @@ export class FaultyLink {
     [this.#world, this.#process, this.#random] = [world, process, random];
     const calls = CALLS.filter((name) => server[name] !== undefined).map((name) => {
       const call = server[name]!.bind(server) as (...args: unknown[]) => Promise<unknown>;
-      // The last argument has the signal: a request that has left cannot be taken back.
+      // Drop the last argument, which holds the signal: a request cannot be recalled once it is sent.
       return [name, (...args: unknown[]) => this.#send(() => call(...args.slice(0, -1)))] as const;
     });
     this.engine = overlay(server, {

@@ -9,7 +9,10 @@ export const KEPT_WHEN_FULL: [NonNullable<QueueOptions['keep']>, number][] = [
   [{ dead: { maxCount: 5 } }, 0],
 ];
 
-/** Finishes three jobs, calls `limit`, and fills the engine through another queue. Returns how many of them are left. */
+/**
+ * Completes three jobs, calls `setLimit`, and fills the engine through another queue. Returns how many of the three
+ * jobs remain.
+ */
 export async function keptWhenFull(jobs: Jobs, options: QueueOptions, limit?: () => unknown): Promise<number> {
   const payments = jobs.queue('payments', options);
   await payments.addMany([...'abc'].map((id) => ({ id, input: 'x'.repeat(100) })));

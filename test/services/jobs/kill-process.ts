@@ -1,5 +1,6 @@
 /*
- * A replica that adds, works and schedules until it is killed: `kill-process.ts ID SETUP`. What it does goes to one file for all replicas.
+ * A replica that adds, runs and schedules jobs until it is killed: `kill-process.ts ID SETUP`. All replicas append
+ * their events to one history file.
  */
 import { appendFileSync } from 'node:fs';
 import { pause } from '../../../src/base/waiting/index.js';

@@ -13,7 +13,7 @@ export const QUEUE = {
   keep: { done: { maxCount: Infinity } },
 };
 
-/** @param id - `null` for one that only looks */
+/** @param id - the replica's id, or `null` for an observing client */
 export async function openReplica({ engine, folder }: KillSetup, id: string | null): Promise<Jobs> {
   const options = { onError: () => {}, timeoutMs: 120_000 };
   if ('members' in engine) {

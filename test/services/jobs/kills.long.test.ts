@@ -16,7 +16,7 @@ async function doneJobs(queue: Queue): Promise<JobInfo[]> {
   }
 }
 
-/** What contradicts the promises, given the lines of the replicas and the jobs that are done. */
+/** Lists violated guarantees, given the replicas' history lines and the completed jobs. */
 function anomaliesOf(lines: readonly string[], done: readonly JobInfo[]): string[] {
   const byId = new Map(done.map((job) => [job.id, job]));
   const [seen, found] = [new Set<string>(), [] as string[]];
@@ -38,14 +38,14 @@ const here = enginesHere('embedded', 'postgres', 'mariadb', 'redis');
 
 describe.each(here)(`after ${FAULTS} kills and freezes on %s`, (name) => {
   it(
-    'no job is lost or out of order, no former worker has won, and each slot ran',
+    "no job is lost or reordered, no stale worker's result is kept, and every schedule slot ran",
     { timeout: FAULTS * 25_000 },
     async () => {
       const { setup, replicas, makeFaults } = await startReplicas(program('kill-process'), name);
       await using jobs = await openReplica(setup, null);
       const [orders, ticks] = [jobs.queue('orders'), jobs.queue('ticks')];
 
-      await makeFaults(async () => orders.result((await orders.add(null, { delayMs: 600 })).id)); // due after the leases
+      await makeFaults(async () => orders.result((await orders.add(null, { delayMs: 600 })).id)); // due after the leases expire
 
       const lines = readFileSync(setup.history, 'utf8').split('\n').slice(0, -1);
       const added = lines.filter((line) => line.startsWith('added ')).map((line) => line.split(' ')[1]!);

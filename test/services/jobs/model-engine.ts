@@ -6,10 +6,10 @@ type Mutable<Value> = { -readonly [Name in keyof Value]: Value[Name] };
 
 interface Row {
   readonly job: Mutable<Seam.StoredJob>;
-  /** The place in the order of adding, or of finishing. */
+  /** Sequence number, assigned when the job is added and again when it finishes. */
   order: number;
   hasStarted: boolean;
-  /** Since when its key lets it start. */
+  /** When the job stopped being blocked by its key; `null` while it is blocked. */
   freeSince: number | null;
   claim: string | null;
   leaseUntil: number;
@@ -20,7 +20,7 @@ interface Row {
 class QueueData {
   readonly rows = new Map<string, Row>();
   readonly schedules = new Map<string, string>();
-  /** When the buckets of the queue and of each key are full, by window. */
+  /** When each rate limit bucket will be full again, by window and key. */
   readonly fullAt = new Map<string, number>();
   isPaused = false;
 }
@@ -34,13 +34,16 @@ function bytesOf(item: object): number {
   );
 }
 
-/** The items up to the one that passes the limit on answers. */
+/** Returns the items up to and including the first that exceeds `MAX_RESPONSE_BYTES`. */
 function fitting<Item extends object>(items: readonly Item[]): Item[] {
   let room = MAX_RESPONSE_BYTES;
   return items.filter((item) => room >= 0 && Number.isFinite((room -= bytesOf(item))));
 }
 
-/** The plainest engine: it scans everything for each call. What real engines are compared with, and what tests of workers run on. */
+/**
+ * A minimal engine that scans all jobs on every call. It is the reference for the real engines, and worker tests run on
+ * it.
+ */
 export class ModelEngine implements Seam.JobEngine {
   readonly name = 'the model';
   readonly caps = { wakes: true, transactions: false, exactMaxJobs: true };
@@ -51,7 +54,7 @@ export class ModelEngine implements Seam.JobEngine {
   #order = 0;
   #isClosed = false;
 
-  /** By default it is a custom engine without any rule of `roundTrips`. */
+  /** By default, behaves like a custom engine that implements none of the `roundTrips` rules. */
   constructor(clock: Clock, { reopensParents = false } = {}) {
     this.#reopensParents = reopensParents;
     this.#clock = clock;
@@ -114,7 +117,7 @@ export class ModelEngine implements Seam.JobEngine {
     else this.#free(queue, 1);
   }
 
-  /** Notes which jobs their keys let start, and returns those that wait. */
+  /** Sets `freeSince` on the jobs that their keys no longer block, and returns the unblocked waiting jobs. */
   #free(queue: string, keyConcurrency: number): Row[] {
     const [started, passed] = [new Map<string | null, number>(), new Set<string>()];
     const open = this.#rows(queue).filter(isOpen);
@@ -338,7 +341,7 @@ export class ModelEngine implements Seam.JobEngine {
   }
 }
 
-/** An engine with some members replaced. */
+/** Wraps an engine, replacing the members given in `overrides`. */
 export function overlay(engine: Seam.JobEngine, changes: Partial<Seam.JobEngine>): Seam.JobEngine {
   return new Proxy(engine, {
     get(_, name: keyof Seam.JobEngine) {

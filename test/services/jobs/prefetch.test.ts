@@ -6,7 +6,7 @@ import { sqliteAt } from './sql/bench.js';
 import { never, range, World } from './world.js';
 
 describe.each(['embedded', 'sqlite'])('prefetch on %s', (engine) => {
-  /** Eight jobs of a second each, two at a time, and three more claimed ahead. */
+  /** Starts a worker with concurrency 2 and prefetch 3 on eight one-second jobs. */
   async function start(options: WorkerOptions = {}, { limits = {} as JobLimits, keys = 0, hangs = false } = {}) {
     const world = new World();
     const settings = { clock: world.clock, onError() {} };
@@ -22,19 +22,19 @@ describe.each(['embedded', 'sqlite'])('prefetch on %s', (engine) => {
     return { world, queue, worker, started, counts: () => world.end(queue.counts(), 1) };
   }
 
-  it('claims ahead, but runs only as many as concurrency allows', async () => {
+  it('claims extra jobs, but runs no more than `concurrency`', async () => {
     const { worker, started, counts } = await start();
     expect([started, worker.status().running, (await counts()).running]).toEqual([[0, 1], 2, 5]);
   });
 
-  it('renews the leases of waiting jobs, and starts them in order', async () => {
+  it('renews the leases of prefetched jobs, and starts them in order', async () => {
     const { world, worker, started } = await start({ ttlMs: 600 });
     await world.run(5000, 50);
     expect(started).toEqual(range(8));
     expect(worker.status()).toMatchObject({ done: 8, lost: 0 });
   });
 
-  it('returns waiting jobs as soon as it closes, without using an attempt', async () => {
+  it('releases prefetched jobs immediately on close, without using an attempt', async () => {
     const { world, queue, worker, started } = await start();
     void worker.close();
     await world.run(100);
@@ -43,7 +43,7 @@ describe.each(['embedded', 'sqlite'])('prefetch on %s', (engine) => {
     expect(started).toEqual([0, 1]);
   });
 
-  it('starts no waiting job while the queue is paused', async () => {
+  it('starts no prefetched job while the queue is paused', async () => {
     const { world, queue, started, counts } = await start();
     await world.end(queue.pause());
     await world.run(3000);
@@ -53,7 +53,7 @@ describe.each(['embedded', 'sqlite'])('prefetch on %s', (engine) => {
     expect(started.toSorted()).toEqual(range(8));
   });
 
-  it('never starts a waiting job that was cancelled or removed', async () => {
+  it('never starts a prefetched job that was cancelled or removed', async () => {
     const { world, queue, started } = await start();
     await world.end(Promise.all([queue.cancel('2'), queue.remove('3')]));
     await world.run(100);
@@ -62,21 +62,21 @@ describe.each(['embedded', 'sqlite'])('prefetch on %s', (engine) => {
     expect(started).toEqual([0, 1, 4, 5, 6, 7]);
   });
 
-  it('holds one job of each key', async () => {
+  it('holds at most one job per key', async () => {
     const { world, started, counts } = await start({}, { keys: 3 });
     expect(await counts()).toMatchObject({ running: 3 });
     await world.run(6000);
     expect(started.filter((input) => input % 3 === 0)).toEqual([0, 3, 6]);
   });
 
-  it('gives the slots of stuck handlers to waiting jobs', async () => {
+  it('gives the slots of stuck handlers to prefetched jobs', async () => {
     const { world, worker } = await start({}, { keys: 8, hangs: true });
     await world.run(30_000);
     expect(worker.status().done).toBe(6);
   });
 
   const rate = { limit: 100, windowMs: 1000 };
-  it.each([{ rate }, { keyRate: rate }, { concurrency: 4 }])('claims nothing ahead under %j', async (limits) => {
+  it.each([{ rate }, { keyRate: rate }, { concurrency: 4 }])('does not prefetch with the limits %j', async (limits) => {
     expect(await (await start({}, { limits })).counts()).toMatchObject({ running: 2 });
   });
 });

@@ -2,8 +2,8 @@ import { describe, expect, it, vi } from 'vitest';
 import { z } from 'zod';
 import { range, World } from './world.js';
 
-describe('children', () => {
-  it('are checked with their parent, and may be 999', async () => {
+describe('child jobs', () => {
+  it('are validated with their parent, and limited to 999', async () => {
     const queue = new World().open().queue('q', { input: z.number() });
     const children = range(1000).map((n) => queue.child(n));
     const wrong = [queue.child(1, { children: [queue.child('x' as never)] })];
@@ -17,8 +17,8 @@ describe('children', () => {
   });
 });
 
-describe('result', () => {
-  it('does not ask for a crowd of callers again at each job that ends', async () => {
+describe('queue.result', () => {
+  it('does not poll for all waiting callers each time a job finishes', async () => {
     const world = new World();
     const states = vi.fn(world.model.states.bind(world.model));
     const queue = world.open({ states }).queue('q');

@@ -7,7 +7,7 @@ import { ModelEngine } from './model-engine.js';
 import { away, never, range, World } from './world.js';
 import { resolveQueueRules } from '../../../src/services/jobs/rules.js';
 
-it('runs a parent with the results of its children, after a retry of one', async () => {
+it("runs a parent with its children's results after one child is retried", async () => {
   const [clock, onError] = [new VirtualClock(), vi.fn()];
   const jobs = new Jobs(new ModelEngine(clock), { clock, onError });
   const [sums, squares] = [jobs.queue<null, number>('sums'), jobs.queue<number, number>('squares')];
@@ -21,8 +21,8 @@ it('runs a parent with the results of its children, after a retry of one', async
   await jobs.close();
 });
 
-describe('children', () => {
-  it('that are dead or were removed reach their parent as rejected', async () => {
+describe('child jobs', () => {
+  it('appear as rejected to their parent if they are dead or removed', async () => {
     const world = new World();
     const jobs = world.open();
     const [parents, parts] = [jobs.queue('parents'), jobs.queue<string>('parts', { maxAttempts: 1 })];
@@ -42,7 +42,7 @@ describe('children', () => {
     ]);
   });
 
-  it('give large results in pages, and one draft serves several times', async () => {
+  it('can reuse one draft, and return results that span several pages', async () => {
     const queue = new World().open().queue<boolean>('q');
     const child = queue.child(false);
     await queue.add(true, { id: 'p', children: range(5).map(() => child) });
@@ -60,7 +60,7 @@ describe('children', () => {
     expect(await queue.result('p')).toEqual(range(5).map((value) => ({ status: 'fulfilled', value })));
   });
 
-  it('get new ids and groups at any depth, each time that their draft is used', async () => {
+  it('get new ids and groups at every depth each time their draft is reused', async () => {
     const sent: NewJob[] = [];
     const queue = new World().open({ add: async (jobs) => jobs.map((job) => sent.push(job) > 0) }).queue('q');
     const child = queue.child(1, { children: [queue.child(2)] });
@@ -71,8 +71,8 @@ describe('children', () => {
   });
 });
 
-describe('result', () => {
-  it('comes from another process without delay, and also afterwards', async () => {
+describe('queue.result', () => {
+  it('resolves as soon as another process completes the job, or if it is already done', async () => {
     const world = new World();
     const queue = world.open().queue('q');
     await queue.addMany([
@@ -89,7 +89,7 @@ describe('result', () => {
     expect(await queue.result('a')).toBe(1);
   });
 
-  it('rejects for a job that is unknown or removed, and at its time limit', async () => {
+  it('rejects for an unknown or removed job, and after `timeoutMs`', async () => {
     const world = new World();
     const queue = world.open().queue('q');
     await expect(queue.result('a')).rejects.toMatchObject({ code: 'not-found' });
@@ -100,7 +100,7 @@ describe('result', () => {
     });
   });
 
-  it('is that of its own queue and job, for callers that wait together', async () => {
+  it('gives each concurrent caller the result for its own queue and job', async () => {
     const world = new World();
     const jobs = world.open();
     const queues = ['x', 'y', 'z'].map((name) => jobs.queue(name));
@@ -111,7 +111,7 @@ describe('result', () => {
     expect((await world.end(results)).join(' ')).toBe('xa xb xc ya yb yc za zb zc');
   });
 
-  it('goes on waiting for a dead job that was retried before it was read', async () => {
+  it('keeps waiting if a dead job is retried before it can be read', async () => {
     const world = new World();
     const queue = world.open({ states: async () => ['dead'] }).queue('q');
     await queue.add(1, { id: 'a', delayMs: 500 });
@@ -119,7 +119,7 @@ describe('result', () => {
     expect(await world.end(queue.result('a'))).toBe(7);
   });
 
-  it('outlasts an outage, and names it at its time limit', async () => {
+  it('survives an outage, and reports the outage as the cause if it times out', async () => {
     const world = new World();
     const changes: Partial<JobEngine> = { states: () => Promise.reject(away()) };
     const queue = world.open(changes).queue('q');
@@ -134,7 +134,7 @@ describe('result', () => {
     expect(await world.end(patient)).toBe(7);
   });
 
-  it('reads a few jobs at a time, so that large results leave room for other calls', async () => {
+  it('reads at most 16 jobs at a time, so that large results do not starve other calls', async () => {
     const world = new World();
     const get = vi.fn(never).mockImplementationOnce(world.model.get.bind(world.model) as never);
     const queue = world.open({ get }).queue('q');
@@ -146,7 +146,7 @@ describe('result', () => {
     expect(get).toHaveBeenCalledTimes(1 + 16);
   });
 
-  it('has one watch for all callers, also if each asks for the queue anew', async () => {
+  it('shares one watch among callers, even across separate `jobs.queue()` calls', async () => {
     const [world, watch] = [new World(), vi.fn(() => () => {})];
     const jobs = world.open({ watch });
     await Promise.allSettled(range(3).map(() => jobs.queue('q').result('a')));
@@ -156,7 +156,7 @@ describe('result', () => {
   it.each([
     ['too-large', 'x'.repeat(1024 ** 2)],
     ['not-encodable', 1n],
-  ])('that is %s is reported, and its job does not run again', async (code, result) => {
+  ])('rejects if the result is %s, and the job is not run again', async (code, result) => {
     const world = new World();
     const queue = world.open().queue('q');
     await queue.add(1, { id: 'a' });
@@ -168,7 +168,7 @@ describe('result', () => {
   });
 });
 
-describe('operating', () => {
+describe('queue administration', () => {
   it('pauses and resumes all workers', async () => {
     const [world, handler] = [new World(), vi.fn()];
     world.open().queue('q').work(handler);
@@ -198,7 +198,7 @@ describe('operating', () => {
     expect(seen).toEqual(range(5));
   });
 
-  it('changes none of several jobs if one is missing or not dead', async () => {
+  it('changes no jobs if any given id is missing or in the wrong state', async () => {
     const queue = new World().open().queue('q');
     await queue.addMany(['a', 'b', 'c'].map((id) => ({ id, input: 1 })));
     await expect(changeJobs(queue, 'remove', ['a', 'b', 'typo'])).rejects.toThrow('has no job typo');
@@ -206,7 +206,7 @@ describe('operating', () => {
     expect(await changeJobs(queue, 'remove', ['a', 'b'])).toEqual({ removed: 2 });
   });
 
-  it('counts each of many queues once', async () => {
+  it('`examineQueues` reports the counts of each queue once', async () => {
     const jobs = new World().open();
     for (const n of range(9)) await jobs.queue(`q${n}`).addMany(range(n + 1).map((input) => ({ input })));
     expect(await examineQueues(jobs.engine, new AbortController().signal)).toMatchObject(
@@ -214,7 +214,7 @@ describe('operating', () => {
     );
   });
 
-  it('lists in pages, and removes any number of jobs', async () => {
+  it('lists jobs in pages, and removes more than 1,000 jobs in batches', async () => {
     const world = new World();
     const remove = vi.fn<JobEngine['remove']>((queue, ids) => world.model.remove(queue, ids));
     const queue = world.open({ remove }).queue('q');
@@ -228,7 +228,7 @@ describe('operating', () => {
 });
 
 describe('finished jobs', () => {
-  it('go by count and by age, and the loss of dead ones is reported', async () => {
+  it('are removed by count and age, and the removal of dead jobs is reported', async () => {
     const world = new World();
     const keep = { done: { maxCount: 2, maxAgeMs: 10_000 }, dead: { maxAgeMs: 20_000 } };
     const queue = world.open().queue<number>('q', { keep, maxAttempts: 1 });
@@ -244,7 +244,7 @@ describe('finished jobs', () => {
     expect((await queue.add(1, { id: '5' })).isNew).toBe(true);
   });
 
-  it('are swept until none is left over, also after a failure', async () => {
+  it('are swept repeatedly until none remain, even after a sweep fails', async () => {
     const world = new World();
     const sweep = vi.fn<JobEngine['sweep']>().mockResolvedValue(0).mockRejectedValueOnce(away());
     sweep.mockResolvedValueOnce(1000).mockResolvedValueOnce(1000);
@@ -267,7 +267,7 @@ describe('finished jobs', () => {
   it.each([
     [{}, 1],
     [{ maxCount: 9 }, 3],
-  ])('that are dead, with the limits %j, are swept %i times in three busy seconds', async (dead, times) => {
+  ])('with `keep.dead` set to %j, dead jobs are swept %i times in three busy seconds', async (dead, times) => {
     const world = new World();
     const sweep = vi.fn<JobEngine['sweep']>().mockResolvedValue(0);
     const queue = world.open({ sweep }).queue('q', { keep: { dead } });
@@ -292,8 +292,8 @@ it.each([
   expect(resolveQueueRules('q', { keep: { [state]: { [limit]: 7 } } }).keep).toEqual(expected);
 });
 
-describe('a parent', () => {
-  it.each([{ delayMs: 1 }, { runAt: 1 }])('cannot have %j', (delay) => {
+describe('a parent job', () => {
+  it.each([{ delayMs: 1 }, { runAt: 1 }])('cannot be delayed with %j', (delay) => {
     const queue = new World().open().queue('q');
     expect(() => queue.child(0, { ...delay, children: [queue.child(1)] })).toThrow(/delay the children/);
   });
@@ -306,7 +306,7 @@ describe('a parent', () => {
   });
 
   it.each([
-    ['is removed while it reads', [], { error: { code: 'lease-lost' } }],
+    ['is removed while reading them', [], { error: { code: 'lease-lost' } }],
     [
       'gets over 128 MiB of results',
       new Array<string>(129).fill('1'.padEnd(2 ** 20)),
@@ -317,7 +317,7 @@ describe('a parent', () => {
       ['{"error":{"message":"no room"}}'],
       { result: [{ status: 'rejected' }] },
     ],
-  ])('learns that it %s', async (_, outcomes, end) => {
+  ])("sees an error for its children's results if it %s", async (_, outcomes, end) => {
     const world = new World();
     const childOutcomes = vi
       .fn<JobEngine['childOutcomes']>()
@@ -330,13 +330,13 @@ describe('a parent', () => {
   });
 });
 
-it('finds a queue by its jobs when the list of queues is cut', async () => {
+it('`requireQueue` finds a queue by its jobs when the queue list is truncated', async () => {
   const jobs = new World().open({ queues: async () => range(1000).map(String) });
   await jobs.queue('late').add(1);
   expect((await requireQueue(jobs, 'late')).name).toBe('late');
   await expect(requireQueue(jobs, 'misspelt')).rejects.toMatchObject({ code: 'not-found' });
 });
 
-it('does not cut a long backoffMs by the default of maxBackoffMs', () => {
+it('raises the default `maxBackoffMs` to match a longer `backoffMs`', () => {
   expect(resolveQueueRules('q', { backoffMs: 900_000 }).maxBackoffMs).toBe(900_000);
 });

@@ -7,14 +7,14 @@ import { away, never, range, World } from './world.js';
 
 type Exchange = NonNullable<JobEngine['exchange']>;
 
-/** A world on the embedded engine, which has all optional methods. */
+/** A `World` that uses the embedded engine, which implements all optional methods. */
 class FullWorld extends World {
   override readonly engine = memoryJobs({ clock: this.clock }).engine as Required<JobEngine>;
 }
 
 const OF_ONE_KEY = ['a', 'b', 'c'].map((id) => ({ id, input: 1, key: 'k' }));
 
-it('puts a job off without an attempt or a report, and keeps its key in order', async () => {
+it('`RetryLaterError` delays a job without using an attempt, reporting or reordering its key', async () => {
   const world = new FullWorld();
   const starts: string[] = [];
   const queue = world.open().queue('q', { maxAttempts: 1 });
@@ -27,11 +27,11 @@ it('puts a job off without an attempt or a report, and keeps its key in order', 
   expect(world.reports).toEqual([]);
 });
 
-it('refuses to put a job off by a point in time', () => {
+it('`RetryLaterError` rejects a timestamp as `delayMs`', () => {
   expect(() => new RetryLaterError({ delayMs: Date.UTC(2027, 0) })).toThrow('subtract');
 });
 
-it('gives a fence jobs that it orders along their key', async () => {
+it('jobs with the same key carry increasing tokens that a `Fence` can check', async () => {
   const world = new FullWorld();
   const seen: Job[] = [];
   const queue = world.open().queue('q');
@@ -44,7 +44,7 @@ it('gives a fence jobs that it orders along their key', async () => {
   expect(() => fence.check({ ...seen[2]!, queue: 'other' })).toThrow('cannot be compared');
 });
 
-it('gives copies and wrappers of a job its signal', async () => {
+it('copies and proxies of a job share its abort signal', async () => {
   const world = new FullWorld();
   const seen: Job[] = [];
   const queue = world.open().queue('q');
@@ -55,12 +55,12 @@ it('gives copies and wrappers of a job its signal', async () => {
   expect(signals.map((signal) => signals.indexOf(signal))).toEqual([0, 0, 0, 0, 4, 4, 4, 4, 8, 8, 8, 8]);
 });
 
-describe('a lease that has run out', () => {
+describe('an expired lease', () => {
   it.each([
-    ['never takes its signal', () => {}, () => {}, 'done'],
-    ['takes its signal after the next renewal', () => {}, (job: Job) => job.signal, 'done'],
-    ['has its signal', (job: Job) => job.signal, () => {}, 'dead'],
-  ])('with a handler that %s', async (_, before, after, state) => {
+    ['never reads its signal', () => {}, () => {}, 'done'],
+    ['reads its signal only after the next renewal', () => {}, (job: Job) => job.signal, 'done'],
+    ['reads its signal at the start', (job: Job) => job.signal, () => {}, 'dead'],
+  ])('fails the job only if the handler already has its signal (the handler %s)', async (_, before, after, state) => {
     const world = new FullWorld();
     const exchange: Exchange = (...all) =>
       world.clock.now() < 2500 ? Promise.reject(away()) : world.engine.exchange(all[0], all[1], all[2]);
@@ -71,7 +71,7 @@ describe('a lease that has run out', () => {
     expect(await queue.get('a')).toMatchObject({ state });
   });
 
-  it('in a blocked event loop is renewed, and not aborted or claimed again', async () => {
+  it('is renewed after an event loop stall, without aborting or reclaiming the job', async () => {
     const world = new FullWorld();
     const clock = freezable(world.clock);
     const exchange: Exchange = (queue, all, claim) =>
@@ -86,7 +86,7 @@ describe('a lease that has run out', () => {
   });
 });
 
-it('lets a handler that lost its job clean up before the next job of its key starts here', async () => {
+it("a worker lets a lost job's handler clean up before starting the next job with that key", async () => {
   const world = new FullWorld();
   const queue = world.open().queue('q');
   await queue.addMany(OF_ONE_KEY);
@@ -104,7 +104,7 @@ it('lets a handler that lost its job clean up before the next job of its key sta
 });
 
 describe('a stuck handler', () => {
-  it('no longer raises the concurrency once it has ended', async () => {
+  it('stops adding an extra concurrency slot once it returns', async () => {
     const world = new FullWorld();
     const queue = world.open().queue('q', { timeoutMs: 100, maxAttempts: 1 });
     await queue.add(1, { key: 'k' });
@@ -115,7 +115,7 @@ describe('a stuck handler', () => {
     expect(worker.status()).toMatchObject({ dead: 1, running: 1 });
   });
 
-  it('keeps its key for one lease after its worker has closed', async () => {
+  it('blocks its key for one lease period after its worker closes', async () => {
     const world = new FullWorld();
     const queue = world.open().queue('q');
     await queue.addMany([...OF_ONE_KEY, { id: 'free', input: 1 }]);
@@ -125,7 +125,7 @@ describe('a stuck handler', () => {
     expect((await queue.get('a'))!.runAt! - (await queue.get('free'))!.runAt!).toBe(15_000);
   });
 
-  it('with a key gives its place under the limit of the queue to other keys after one lease', async () => {
+  it('with a key, frees its queue concurrency slot for other keys after one lease period', async () => {
     const world = new FullWorld();
     const starts: string[] = [];
     const queue = world.open().queue('q', { timeoutMs: 200, limits: { concurrency: 1 } });
@@ -138,11 +138,11 @@ describe('a stuck handler', () => {
     expect(starts).toEqual(['a 0', 'x 3200', 'y 3300', 'z 3400']);
   });
 
-  it('with a key does not raise the limit of the queue once it has lost its job', async () => {
+  it("with a key, stops raising the queue's concurrency limit once it loses its job", async () => {
     const world = new FullWorld();
     const clock = freezable(world.clock);
     const starts: string[] = [];
-    // Without notices, it learns of the loss only from the renewal just before its claim.
+    // Without notifications, the worker learns of the loss only from the renewal just before its next claim.
     const queue = world
       .open({ watchControl: () => () => {} }, { clock })
       .queue('q', { timeoutMs: 200, limits: { concurrency: 1 } });
@@ -157,7 +157,7 @@ describe('a stuck handler', () => {
     expect(starts).toEqual(['a', 'x']);
   });
 
-  it('without a key counts toward the limit of the queue for one lease', async () => {
+  it("without a key, counts toward the queue's concurrency limit for one lease period", async () => {
     const world = new FullWorld();
     const queue = world.open().queue('q', { timeoutMs: 100, maxAttempts: 1, limits: { concurrency: 1 } });
     await queue.addMany(['a', 'b'].map((id) => ({ id, input: 1 })));
@@ -171,23 +171,26 @@ describe('a cancelled job', () => {
   it.each([
     ['dead', 'cancelled', { dead: 1, lost: 0 }],
     ['removed', 'lease-lost', { dead: 0, lost: 1 }],
-  ] as const)('is aborted at once, and keeps its key until its handler ends: %s', async (mode, code, counts) => {
-    const world = new FullWorld();
-    const seen: Job[] = [];
-    const queue = world.open().queue('q');
-    await queue.addMany(OF_ONE_KEY);
-    const worker = queue.work((job) => seen.push(job) === 1 && world.sleep(3000), { concurrency: 3, ttlMs: 1000 });
-    await world.run();
-    await world.engine.cancel('q', ['a'], mode);
-    await world.run();
-    await expect(seen[0]!.checkpoint(1)).rejects.toMatchObject({ code });
-    await world.run(2900);
-    expect(seen).toHaveLength(1);
-    await world.run(200);
-    expect(worker.status()).toMatchObject({ done: 2, ...counts });
-  });
+  ] as const)(
+    'is aborted immediately, but blocks its key until its handler returns: %s',
+    async (mode, code, counts) => {
+      const world = new FullWorld();
+      const seen: Job[] = [];
+      const queue = world.open().queue('q');
+      await queue.addMany(OF_ONE_KEY);
+      const worker = queue.work((job) => seen.push(job) === 1 && world.sleep(3000), { concurrency: 3, ttlMs: 1000 });
+      await world.run();
+      await world.engine.cancel('q', ['a'], mode);
+      await world.run();
+      await expect(seen[0]!.checkpoint(1)).rejects.toMatchObject({ code });
+      await world.run(2900);
+      expect(seen).toHaveLength(1);
+      await world.run(200);
+      expect(worker.status()).toMatchObject({ done: 2, ...counts });
+    },
+  );
 
-  it('is heard of without a renewal, each time', async () => {
+  it('notifies its worker without waiting for a lease renewal', async () => {
     const world = new FullWorld();
     const queue = world.open().queue('q');
     await queue.addMany(OF_ONE_KEY);
@@ -211,7 +214,7 @@ describe('a cancelled job', () => {
   });
 });
 
-describe('the end of a job', () => {
+describe('settling a job', () => {
   async function work(fails: boolean) {
     const world = new FullWorld();
     const claim = vi.fn<JobEngine['claim']>((queue, claim) => world.engine.claim(queue, claim));
@@ -236,7 +239,7 @@ describe('the end of a job', () => {
     expect(exchanges.map(([, all, claim]) => `${all.length} ${claim?.maxJobs}`)).toEqual(['3 3', '3 3', '2 3']);
   });
 
-  it('and that claim are repeated apart after a lost answer', async () => {
+  it('retries the piggybacked claim separately after a lost response', async () => {
     const { claims, exchanges } = await work(true);
     expect(claims[1]![1]).toEqual({ ...exchanges[0]![2], isRepeat: true });
   });

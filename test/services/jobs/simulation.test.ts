@@ -11,7 +11,7 @@ import { ModelEngine, overlay } from './model-engine.js';
 import { never, range } from './world.js';
 
 const [TTL_MS, SLOT_MS, STORM_MS] = [900, 1000, budget(8000, 15_000)];
-/** After a freeze, a worker asks the engine for so long before it aborts its handlers. */
+/** After a freeze, a worker tries to renew its leases for this long before it aborts its handlers. */
 const REPRIEVE_MS = 500;
 const EPOCH = 1.8e12;
 const RATE = { limit: 5, windowMs: 250 };
@@ -30,16 +30,16 @@ interface Process {
   readonly jobs: Jobs;
 }
 
-/** A call of a handler. */
+/** One invocation of a handler. */
 interface Start {
   readonly job: Job<number>;
   readonly process: Process;
   readonly at: number;
-  /** Whether it was the owner of its job until it returned; unset while it runs. */
+  /** Whether the handler still owned its job when it returned; unset while it runs. */
   wasOwner?: boolean;
 }
 
-/** Two producers and three workers, each a process of its own, under faults. */
+/** Simulates two producers and three workers, each in a separate process, under random faults. */
 class Storm {
   readonly clock = new VirtualClock(0, EPOCH);
   readonly server: JobEngine;
@@ -47,7 +47,10 @@ class Storm {
   readonly acknowledged = new Set<string>();
   /** The tokens that callers got as results. */
   readonly results = new Map<string, unknown>();
-  /** Each slot as often as it was added: its id hides a second time only while the first job is kept. */
+  /**
+   * Every added slot, including duplicates. Deduplication by id would hide a duplicate only while the first job is
+   * retained.
+   */
   readonly slots: number[] = [];
   readonly violations: string[] = [];
   readonly reported = new Set<unknown>();
@@ -78,7 +81,7 @@ class Storm {
     const all = [...this.#producers, ...this.#workers];
     for (const { link } of all) link.chance = 0;
     await drive(this.clock, Promise.all(this.#calls), 500);
-    await this.clock.run(12_000); // for requests that hang
+    await this.clock.run(12_000); // lets hung requests time out
     const isBusy = async () => (({ waiting, running }) => waiting + running > 0)(await this.server.counts('q'));
     while ((await isBusy()) && this.clock.now() < 120_000) await this.clock.run(1000);
     await drive(this.clock, Promise.all(all.map(({ jobs }) => jobs.close())), 500);
@@ -106,7 +109,7 @@ class Storm {
     process.jobs.queue<number>('q', RULES).work((job) => this.#handle(job, process), options);
     const ticks = process.jobs.queue('ticks');
     const definition = { everyMs: SLOT_MS, missed: 'all', overlap: 'allow' } as const;
-    ticks.schedule('tick', definition).catch(() => {}); // the others carry on
+    ticks.schedule('tick', definition).catch(() => {}); // the other workers keep the schedule running
     return process;
   }
 
@@ -215,7 +218,7 @@ describe.each(ENGINES.slice(0, budget(1, 2)))('under all faults, on %s', (_, ope
   const reported = new Set<unknown>();
 
   it.each(seedsFor(1, 60))(
-    'no job is lost, keys keep their order, and no former worker wins: seed %i',
+    "no job is lost, keys keep their order, and no stale worker's result is kept (seed %i)",
     async (seed) => {
       const storm = new Storm(open, seed);
       await storm.run();
@@ -226,6 +229,6 @@ describe.each(ENGINES.slice(0, budget(1, 2)))('under all faults, on %s', (_, ope
     },
   );
 
-  it('the faults were felt', () =>
+  it('the injected faults caused lost leases, timeouts and outages', () =>
     expect([...reported]).toEqual(expect.arrayContaining(['lease-lost', 'timeout', 'unavailable'])));
 });

@@ -17,7 +17,7 @@ import { range, World } from './world.js';
 
 const NOW = Date.UTC(2027, 6, 1);
 
-/** A queue in memory, with the means to play its workers by hand. */
+/** Creates an in-memory queue, with helpers to claim and settle jobs manually. */
 function open(options: QueueOptions = {}) {
   const clock = new VirtualClock(0, NOW);
   const { engine } = memoryJobs({ clock });
@@ -39,7 +39,7 @@ describe('ifWaiting', () => {
   it.each([
     ['replace', 2, 1200],
     ['keep', 0, 1000],
-  ] as const)('%s leaves one job, and names it to each caller', async (ifWaiting, input, dueMs) => {
+  ] as const)('%s leaves a single job, and returns its id to every caller', async (ifWaiting, input, dueMs) => {
     const { queue, clock } = open();
     const added = [];
     for (const version of range(3)) {
@@ -51,7 +51,7 @@ describe('ifWaiting', () => {
     expect(added).toEqual([true, false, false].map((isNew) => ({ id: jobs[0]!.id, isNew })));
   });
 
-  it('leaves a job with its own id alone', async () => {
+  it('does not replace a job that has an explicit id', async () => {
     const { queue, add, inputs } = open();
     await add('a', 'k');
     for (const input of 'bc') await queue.add(input, { key: 'k', ifWaiting: 'replace' });
@@ -67,13 +67,13 @@ describe('ifWaiting', () => {
     }
   });
 
-  it('keeps its order with plain adds of the same key', async () => {
+  it('preserves call order with plain adds of the same key', async () => {
     const { queue, inputs } = open();
     await Promise.all(range(6).map((n) => queue.add(n, { key: 'k', ifWaiting: n % 2 ? 'replace' : undefined })));
     expect(await inputs()).toEqual([1, 3, 5]);
   });
 
-  it('takes one request for each queue, between plain adds of other keys', async () => {
+  it('sends one upsert per queue, even when interleaved with unrelated plain adds', async () => {
     const { jobs, engine } = open();
     const upsert = vi.spyOn(engine, 'upsert');
     await Promise.all(
@@ -82,14 +82,14 @@ describe('ifWaiting', () => {
     expect(upsert.mock.calls.map(([queue, { length }]) => `${queue}: ${length}`)).toEqual(['q1: 3', 'q2: 3']);
   });
 
-  it('replaces in a full queue that refuses the add before it', async () => {
+  it('replaces a job in a full queue, even if the preceding add is rejected', async () => {
     const { queue } = open({ maxJobs: 1 });
     const { id } = await queue.add('a', { key: 'k' });
     const ends = await Promise.allSettled([queue.add(1), queue.add(2, { key: 'k', ifWaiting: 'replace' })]);
     expect(ends).toMatchObject([{ reason: { code: 'queue-full' } }, { value: { id } }]);
   });
 
-  it('is refused where it cannot hold', async () => {
+  it('is rejected if invalid, without a key, or combined with `id`, `children` or `query`', async () => {
     const { queue } = open();
     for (const wrong of [
       { key: undefined },
@@ -105,7 +105,7 @@ describe('ifWaiting', () => {
   });
 });
 
-it('refuses the calls whose method an engine lacks', async () => {
+it('throws `not-supported` when the engine lacks the optional method that a call needs', async () => {
   const queue = new World().open().queue('q');
   for (const call of [
     () => queue.cancel('a'),
@@ -126,7 +126,7 @@ it('retry waits for a cancelled handler to stop, and then undoes the cancel', as
 
 describe('cancel and remove', () => {
   it.each(['cancel', 'remove'] as const)(
-    '%s aborts a handler at once, and its key waits for its cleanup',
+    '%s aborts the handler immediately, but blocks the key until its cleanup finishes',
     async (call) => {
       const { queue, clock, add, log } = open();
       const starts: number[] = [];
@@ -151,7 +151,7 @@ describe('cancel and remove', () => {
     },
   );
 
-  it('remove waits only a second for its own caller', async () => {
+  it('`remove` waits only one second when a handler removes its own job', async () => {
     const { queue, clock, add, inputs } = open();
     await add('ab', 'k');
     queue.work(async ({ id }) => (await queue.get(id))?.id === 'a' && queue.remove(id));
@@ -159,7 +159,7 @@ describe('cancel and remove', () => {
     expect([await queue.get('a'), await inputs('done')]).toEqual([null, ['b']]);
   });
 
-  it('remove waits for the handler if another caller in its process asks', async () => {
+  it('`remove` waits for the handler when called from elsewhere in the same process', async () => {
     const { queue, clock, add } = open();
     await add('a', 'k');
     queue.work(() => pauseInBackground(clock, 5000));
@@ -169,7 +169,7 @@ describe('cancel and remove', () => {
     expect(await removedAt).toBeGreaterThanOrEqual(5000);
   });
 
-  it('remove frees the key of a silent worker after 15 s, and warns', async () => {
+  it('`remove` frees the key and warns if the worker does not respond within 15 s', async () => {
     const { queue, clock, add, start, inputs, log } = open();
     await add('a', 'k');
     await start();
@@ -181,7 +181,7 @@ describe('cancel and remove', () => {
     expect(String(log.mock.calls)).toContain('did not stop');
   });
 
-  it('remove spares a new job that took the id meanwhile', async () => {
+  it('`remove` does not delete a new job that reused the id meanwhile', async () => {
     const { queue, clock, add, start, end, inputs, changes } = open();
     changes.watch = () => () => {};
     await add('a', 'k');
@@ -194,7 +194,7 @@ describe('cancel and remove', () => {
     expect(await inputs()).toEqual(['a']);
   });
 
-  it('remove works on a server that is too old to cancel', async () => {
+  it('`remove` works on an older server that does not support `cancel`', async () => {
     const { queue, add, changes } = open();
     await add('a');
     changes.cancel = () => Promise.reject(new QuorateError('unauthorized', 'no'));
@@ -203,7 +203,7 @@ describe('cancel and remove', () => {
     expect(await queue.remove('a')).toBe(1);
   });
 
-  it('clear reads all pages, and spares a job that starts meanwhile', async () => {
+  it('`clear` removes all pages of jobs, except a job that starts meanwhile', async () => {
     const { queue, engine, add, start, changes, inputs } = open();
     await add('abcde');
     changes.list = (name, page) => engine.list(name, { ...page, limit: 2 });
@@ -212,11 +212,11 @@ describe('cancel and remove', () => {
   });
 });
 
-describe('more jobs of a key than fit into a batch', () => {
+describe('same-key jobs that span several batches', () => {
   const ids = Array.from({ length: 1003 }, (_, at) => String(1000 + at));
   const backlog = ids.map((id, at) => ({ id, input: id, key: 'k', delayMs: at === 0 ? 9000 : 0 }));
 
-  it.each(['remove', 'clear'])('stay blocked between the steps of %s', async (method) => {
+  it.each(['remove', 'clear'])('stay blocked between the batches of %s', async (method) => {
     const { queue, engine, changes, start, inputs } = open();
     await queue.addMany(backlog);
     changes.cancel = async (...request) => {
@@ -228,7 +228,7 @@ describe('more jobs of a key than fit into a batch', () => {
     expect(await (method === 'clear' ? queue.clear() : queue.remove(ids))).toBe(ids.length);
   });
 
-  it('are cancelled in their order, which a retry of all dead jobs follows', async () => {
+  it('are cancelled in order, so that retrying all dead jobs preserves that order', async () => {
     const { queue, inputs } = open();
     await queue.addMany(backlog);
     await queue.cancel(ids);
@@ -236,11 +236,11 @@ describe('more jobs of a key than fit into a batch', () => {
   });
 });
 
-it('gives readers of JobOptions no string as runAt', () => {
+it('the type of `JobOptions.runAt` does not include string', () => {
   expectTypeOf<JobOptions['runAt']>().toEqualTypeOf<Date | number | undefined>();
 });
 
-it('lists a key in pages, and scans the backlog only while the key waits for a retry', async () => {
+it("paginates a key's jobs without scanning the backlog, and includes a job awaiting retry", async () => {
   const { queue, engine, add, start, end } = open();
   const list = vi.spyOn(engine, 'list');
   const pages = async (state: JobState, after: string | null = null): Promise<string> => {
@@ -256,8 +256,8 @@ it('lists a key in pages, and scans the backlog only while the key waits for a r
   expect(await pages('waiting')).toBe('ed cb a');
 });
 
-describe('waits', () => {
-  it('each have their reason', async () => {
+describe('diagnosing waiting jobs', () => {
+  it('`whyWaiting` returns the reason for each job', async () => {
     const { queue, add, start, end } = open();
     const why = async (ids: string) =>
       queue.whyWaiting(await Promise.all([...ids].map(async (id) => (await queue.get(id))!)));
@@ -274,7 +274,7 @@ describe('waits', () => {
     expect(await why('abf')).toEqual(['paused', 'key', 'paused']);
   });
 
-  it('are blamed on a missing worker, a key, or an expired lease', async () => {
+  it('`health` attributes delays to a missing worker, a blocked key or an expired lease', async () => {
     const { queue, clock, add, start, end } = open();
     const after = (ms: number) => clock.run(ms).then(() => queue.health());
     await add('abc', 'k');
@@ -291,7 +291,7 @@ describe('waits', () => {
     expect(await after(5)).toMatchObject({ unattendedMs: 0 });
   });
 
-  it('are not blamed on their key if they were put off and are first', async () => {
+  it('`whyWaiting` does not blame the key for a postponed job that is first in its key', async () => {
     const { queue, clock, add } = open();
     await add('abc', 'k');
     queue.work(() => queue.pause().then(() => Promise.reject(new RetryLaterError({ delayMs: 10 }))));
@@ -305,7 +305,7 @@ describe('waits', () => {
     ['key', { key: 'reminded' }, 20_000],
     [undefined, { key: 'reminded', delayMs: 30_000 }, 0],
     [undefined, { key: 'k', delayMs: 5000, ifWaiting: 'replace', maxDelayMs: 60_000 }, 0],
-  ] as const)('are starved by %s with %j', async (reason, options, waitMs) => {
+  ] as const)('`health` reports the starvation reason %s for jobs added with %j', async (reason, options, waitMs) => {
     const { queue, clock } = open();
     await queue.add(0, { key: 'reminded', delayMs: 1e9 });
     queue.work(() => Promise.reject(new RetryLaterError({ delayMs: 5000 })));
@@ -313,7 +313,7 @@ describe('waits', () => {
     expect((await queue.health()).starved).toEqual(reason && { id: expect.any(String), reason, waitMs });
   });
 
-  it('for the rate are not blamed on workers', async () => {
+  it('`health` does not count rate-limited jobs as unattended', async () => {
     const { queue, clock, add, start, end } = open({ limits: { rate: { limit: 1, windowMs: 9000 } } });
     await add('ab');
     await start();
@@ -324,7 +324,7 @@ describe('waits', () => {
   });
 });
 
-describe('times', () => {
+describe('job times and delays', () => {
   it('a handler sees when its job was added', async () => {
     const { queue, clock } = open();
     queue.work((job) => job.addedAt);
@@ -335,7 +335,7 @@ describe('times', () => {
   it.each([
     [NOW, 1],
     [365 * 86_400_000, 0],
-  ])('a delayMs of %i gets %i warnings', async (delayMs, count) => {
+  ])('a `delayMs` of %i logs %i warnings', async (delayMs, count) => {
     const { queue, log } = open();
     await queue.add(0, { delayMs });
     expect(log).toHaveBeenCalledTimes(count);
@@ -346,7 +346,7 @@ describe('times', () => {
     [{ runAt: '2027-07-01T00:00:01.5Z' }, 1500],
     [{ runAt: NOW / 1000 }, 0],
     [{ runAt: 1e10 }, 0],
-  ])('%j is due in %i ms', async (options, ms) => {
+  ])('a job added with %j is due in %i ms', async (options, ms) => {
     const { queue } = open();
     expect(await queue.get((await queue.add(0, options)).id)).toMatchObject({ runAt: NOW + ms });
   });
@@ -361,7 +361,7 @@ describe('times', () => {
     { startAfter: '1 hour' },
     { startAfter: '2028-01-01T00:00Z' },
     { run_at: new Date(NOW + 1) },
-  ])('%j is refused', async (options) => {
+  ])('`add` rejects the options %j', async (options) => {
     const warning = vi.spyOn(process, 'emitWarning').mockReturnValue();
     onTestFinished(() => warning.mockRestore());
     await expect(open().queue.add(0, options as never)).rejects.toThrow(Object.keys(options)[0]);
@@ -373,7 +373,7 @@ it.each([
   [{ maxAgeMs: 0 }, 0, true],
   [{ maxAgeMs: 50 }, 50, false],
   [{ maxAgeMs: 50 }, 51, true],
-])('with keep.done %j, an id is free %i ms after its job: %s', async (done, ms, isNew) => {
+])('with `keep.done` %j, an id is reusable %i ms after its job completes: %s', async (done, ms, isNew) => {
   const { clock, add, start, end } = open({ keep: { done } });
   await add('a');
   await start();
@@ -382,7 +382,7 @@ it.each([
   expect(await add('a')).toEqual([{ id: 'a', isNew }]);
 });
 
-it('names the descendants of a new parent', async () => {
+it('`add` returns the ids of all descendants only if the parent is new', async () => {
   const { jobs, queue } = open();
   const options = { id: 'p', children: [queue.child(1, { children: [jobs.queue('r').child(2)] }), queue.child(3)] };
   const { children, ...rest } = await queue.add(0, options);
@@ -391,7 +391,7 @@ it('names the descendants of a new parent', async () => {
   expect((await queue.add(0, options)).children).toBeUndefined();
 });
 
-it('warns once for each queue whose worker lacks an option that was given elsewhere', () => {
+it("warns once per queue when a worker's options differ from another handle's options", () => {
   const { jobs, log } = open({ maxAttempts: 1 });
   jobs.queue('r', { timeoutMs: 7 }).work(() => {});
   jobs.queue('r', { maxAttempts: 5, maxJobs: 3 });
@@ -405,7 +405,7 @@ it('warns once for each queue whose worker lacks an option that was given elsewh
 });
 
 it.each([0, undefined, null, -5, '0', NOW, new Date(5), '2020-01-01T00:00Z'])(
-  'accepts the foreign delay %j, which is over',
+  "accepts another library's `startAfter: %j` when it implies no delay",
   async (startAfter) => {
     using _ = vi.spyOn(process, 'emitWarning').mockReturnValue();
     expect(await open().queue.add(0, { startAfter } as never)).toMatchObject({ isNew: true });

@@ -6,7 +6,7 @@ import type { Job } from '../../../src/entries/jobs.js';
 import { memoryJobs } from '../../../src/entries/jobs/embedded.js';
 import { temporaryDirectory } from '../../io/storage/temporary-place.js';
 
-/** Writes the files of the guide into a folder. Returns a function that gives the URL of a file in that folder. */
+/** Extracts the guide's code files into a temporary folder. Returns a function that maps a file name to its URL. */
 async function copyRecipe(): Promise<(name: string) => URL> {
   const folder = await temporaryDirectory();
   const guide = await readFile('docs/guide/engines/jobs-threads.md', 'utf8');
@@ -16,7 +16,7 @@ async function copyRecipe(): Promise<(name: string) => URL> {
   return (name) => pathToFileURL(join(folder, name));
 }
 
-/** A queue whose worker runs the guide's computation in a thread, or this code instead. */
+/** Starts a queue whose worker runs the guide's computation in a thread, or `code` if given. */
 async function startQueue(code?: string) {
   const urlOf = await copyRecipe();
   if (code !== undefined) await writeFile(urlOf('primes.mjs'), code);
@@ -28,13 +28,13 @@ async function startQueue(code?: string) {
   return queue;
 }
 
-it('the program of the guide prints its result', async () => {
+it("the guide's worker-thread program prints its result", async () => {
   using log = vi.spyOn(console, 'log').mockReturnValue();
   await import((await copyRecipe())('main.mjs').href);
   expect(log).toHaveBeenCalledExactlyOnceWith(9592);
 });
 
-it('an endless computation reports progress, and a cancel frees its key', async () => {
+it('an endless computation reports progress, and cancelling it unblocks its key', async () => {
   const queue = await startQueue();
   const endless = await queue.add({ below: 1e15 }, { key: 'k' });
   const next = await queue.add({ below: 10 }, { key: 'k' });

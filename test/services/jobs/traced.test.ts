@@ -2,7 +2,7 @@ import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { expect, it, onTestFinished } from 'vitest';
 import { World } from './world.js';
 
-/** Collects the events of a channel, after a subscriber has added fields to them. */
+/** Collects the events of a tracing channel, adding `fields` to each as a tracer would. */
 function listen(name: string, fields: object = {}): object[] {
   const events: object[] = [];
   const take = (event: unknown) => void events.push(Object.assign(event as object, fields));
@@ -11,7 +11,7 @@ function listen(name: string, fields: object = {}): object[] {
   return events;
 }
 
-it('carries the trace of an add to the runs of the job and of all its descendants', async () => {
+it('propagates the trace context from `add` to the runs of the job and all its descendants', async () => {
   const adds = listen('job-add:start', { traceparent: 'trace' });
   const runs = listen('job-run:start');
   const queue = new World().open().queue('q');
@@ -22,7 +22,7 @@ it('carries the trace of an add to the runs of the job and of all its descendant
   expect(runs).toMatchObject([3, 2, 1].map((result) => ({ attempt: 1, traceparent: 'trace', result })));
 });
 
-it('shows an aborted attempt as failed, though its handler returns', async () => {
+it('traces an aborted attempt as failed, even if its handler returns', async () => {
   const failures = listen('job-run:error');
   const world = new World();
   const queue = world.open().queue('q', { timeoutMs: 10, maxAttempts: 1 });

@@ -4,7 +4,8 @@ import type { JobEngine, JobLimits, NewJob, StoredJob } from '../../../src/entri
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { ModelEngine } from './model-engine.js';
 
-// Each time is over at once or never, and each claim takes all that it can. So the clocks do not matter.
+// Every delay is either zero or longer than the test, and every claim takes all available jobs, so results do not
+// depend on the clocks.
 const HOUR = 3_600_000;
 const ms = fc.constantFrom(0, 0, 0, HOUR);
 const step = fc.record({
@@ -24,7 +25,10 @@ const timeless = (jobs: readonly StoredJob[]) =>
     .map((job) => ({ ...job, token: Math.sign(job.token) }))
     .sort((a, b) => a.id.localeCompare(b.id));
 
-/** The most started jobs of any key. Under a lower limit, the clock decides which of them restarts. */
+/**
+ * The highest number of started jobs for any key. With a lower `keyConcurrency`, timing would decide which job
+ * restarts.
+ */
 async function mostStarted(engine: JobEngine, queue: string): Promise<number> {
   const list = async (state: 'waiting' | 'running') =>
     (await engine.list(queue, { state, after: null, limit: 1000 })).jobs;
@@ -32,7 +36,7 @@ async function mostStarted(engine: JobEngine, queue: string): Promise<number> {
   return Math.max(0, ...started.map(({ key }) => started.filter((job) => job.key === key).length));
 }
 
-/** What an engine answers to the steps, and what it has in the end. */
+/** Runs the steps on an engine, and returns its responses followed by its final contents. */
 async function play(engine: JobEngine, queue: string, steps: readonly Step[], hasRate: boolean): Promise<unknown[]> {
   const [ids, held]: [string[], { id: string; claim: string }[]] = [['none'], [{ id: 'none', claim: '' }]];
   const answerTo = async ({ type, pick, key, priority, children, ms, keyConcurrency }: Step, name: string) => {
@@ -79,7 +83,7 @@ async function play(engine: JobEngine, queue: string, steps: readonly Step[], ha
   return answers;
 }
 
-/** Makes the same random calls of an engine and of the model, and compares their answers. */
+/** Runs the same random calls on `engine` and on the model, and compares the responses. */
 export async function compareWithModel(engine: JobEngine, numRuns: number): Promise<void> {
   let queues = 0;
   const steps = fc.array(step, { maxLength: 100, size: 'max' });

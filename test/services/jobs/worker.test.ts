@@ -6,14 +6,14 @@ import { away, never, range, World } from './world.js';
 
 const reasonOf = ({ signal }: Job) => signal.reason as { code: string; message: string } | undefined;
 
-/** A handler that keeps its jobs, and works for a time or until it is aborted. */
+/** Creates a handler that records its jobs, and runs for `ms` or until it is aborted. */
 function working(world: World, ms = Infinity) {
   const seen: Job[] = [];
   return { seen, handler: (job: Job) => (seen.push(job), world.sleep(ms, job.signal)) };
 }
 
-describe('starting', () => {
-  it('needs no polling: a job starts when it is added or due', async () => {
+describe('a worker claiming jobs', () => {
+  it('starts a job as soon as it is added or due, without polling', async () => {
     const [world, starts] = [new World(), [] as unknown[]];
     const claim = vi.fn<JobEngine['claim']>((queue, claim) => world.model.claim(queue, claim));
     world
@@ -41,7 +41,7 @@ describe('starting', () => {
     ]);
   });
 
-  it('polls an engine that cannot wake it', async () => {
+  it('polls if the engine does not support wake-ups', async () => {
     const [world, handler] = [new World(), vi.fn()];
     const queue = world.open({ watch: () => () => {}, caps: { ...world.model.caps, wakes: false } }).queue('q');
     queue.work(handler);
@@ -51,7 +51,7 @@ describe('starting', () => {
     expect(handler).toHaveBeenCalledOnce();
   });
 
-  it('pauses between claims that give nothing', async () => {
+  it('backs off between empty claims', async () => {
     const world = new World();
     const claim = vi.fn(async () => ({ jobs: [], nextInMs: claim.mock.calls.length < 1000 ? 0 : null }));
     world
@@ -62,7 +62,7 @@ describe('starting', () => {
     expect(claim.mock.calls.length).toBeLessThan(20);
   });
 
-  it('claims only as many jobs as can run, also when many fall due together', async () => {
+  it('claims only as many jobs as it can run, even when many become due together', async () => {
     const world = new World();
     const [queue, { seen, handler }] = [world.open().queue('q'), working(world, 1000)];
     await queue.addMany(range(300).map((input) => ({ input, delayMs: 100 })));
@@ -73,7 +73,7 @@ describe('starting', () => {
     expect(seen.map(({ input }) => input)).toEqual(range(6));
   });
 
-  it('claims at most 1,000 at once, and stops while its ends are not stored', async () => {
+  it('claims at most 1,000 jobs at a time, and stops claiming while results are unsaved', async () => {
     const world = new World();
     const claim = vi.fn<JobEngine['claim']>((queue, claim) => world.model.claim(queue, claim));
     world
@@ -88,7 +88,7 @@ describe('starting', () => {
     expect(await queue.counts()).toMatchObject({ running: 4 });
   });
 
-  it('keeps each key in order across workers and retries, and a hot key starves nobody', async () => {
+  it('keeps per-key order across workers and retries, without a hot key starving others', async () => {
     const [world, starts] = [new World(), [] as unknown[]];
     const queue = world.open().queue('q', { backoffMs: 10 });
     await queue.addMany([...range(20).map((input) => ({ input, key: 'hot' })), { input: 'cold', key: 'cold' }]);
@@ -111,7 +111,7 @@ describe('starting', () => {
     [{ rate: { limit: 2, windowMs: 60_000 } }, 2],
     [{ keyConcurrency: 2 }, 4],
     [{ keyConcurrency: 9, keyRate: { limit: 3, windowMs: 60_000 } }, 6],
-  ])('holds %j across workers', async (limits, count) => {
+  ])('enforces the limits %j across workers', async (limits, count) => {
     const world = new World();
     const { seen, handler } = working(world);
     await world
@@ -128,8 +128,8 @@ describe('starting', () => {
   });
 });
 
-describe('failures', () => {
-  it('are retried with growing pauses, and end as a dead letter that can be retried', async () => {
+describe('worker failure handling', () => {
+  it('retries with exponential backoff, then dead-letters the job for a manual retry', async () => {
     const [world, starts] = [new World(), [] as number[]];
     const queue = world.open({}, { random: () => 0 }).queue('q', { maxAttempts: 4, maxBackoffMs: 3000 });
     await queue.add({ to: 'ann' }, { id: 'a' });
@@ -157,7 +157,7 @@ describe('failures', () => {
     expect(await queue.get('a')).not.toHaveProperty('error');
   });
 
-  it('are not retried after a FinalError, and wait as long as an error asks', async () => {
+  it("does not retry after a `FinalError`, and honors an error's `retryAfterMs`", async () => {
     const world = new World();
     const queue = world.open().queue<number>('q');
     await queue.addMany([0, 60_000, Number.MAX_SAFE_INTEGER].map((input, at) => ({ input, id: String(at) })));
@@ -175,11 +175,14 @@ describe('failures', () => {
   it.each([
     ['undefined', undefined],
     ['an object without a prototype', Object.create(null) as unknown],
-    ['a huge message', new Error('\0'.repeat(2e6))],
-    ['an odd stack', Object.assign(new Error('odd'), { stack: 1n })],
-    ['a name that is no text', Object.assign(new Error('odd'), { name: Object.create(null) as unknown })],
-    ['a getter that throws', Object.defineProperty(new Error('odd'), 'stack', { get: () => JSON.parse('') as never })],
-  ])('are stored and reported for %s', async (_, thrown) => {
+    ['an error with a huge message', new Error('\0'.repeat(2e6))],
+    ['an error with a non-string stack', Object.assign(new Error('odd'), { stack: 1n })],
+    ['an error with a non-string name', Object.assign(new Error('odd'), { name: Object.create(null) as unknown })],
+    [
+      'an error with a throwing getter',
+      Object.defineProperty(new Error('odd'), 'stack', { get: () => JSON.parse('') as never }),
+    ],
+  ])('stores and reports the failure when a handler throws %s', async (_, thrown) => {
     const world = new World();
     const queue = world.open().queue('q', { maxAttempts: 1 });
     await queue.add(1, { id: 'a' });
@@ -189,7 +192,7 @@ describe('failures', () => {
     expect(world.reports).toMatchObject([{ id: 'a', isDead: true }]);
   });
 
-  it('keep the words of a plain object that stands for an error', async () => {
+  it('keeps the message and code of a thrown plain object', async () => {
     const world = new World();
     const error: unknown = { message: 'no such row', code: 'P116' };
     const queue = world.open().queue('q', { maxAttempts: 1 });
@@ -199,7 +202,7 @@ describe('failures', () => {
     expect(await queue.get('a')).toMatchObject({ error });
   });
 
-  it('include a handler that passes its time limit, whatever it returns, and one that never returns', async () => {
+  it('fails a handler that exceeds `timeoutMs`, whether or not it returns', async () => {
     const world = new World();
     const [queue, { seen, handler }] = [world.open().queue('q', { timeoutMs: 500, maxAttempts: 2 }), working(world)];
     await queue.add(1, { id: 'a' });
@@ -210,7 +213,7 @@ describe('failures', () => {
     expect(worker.status().running).toBe(0);
   });
 
-  it('start no handler whose time ran out during the check of its input', async () => {
+  it('does not start the handler if input validation exceeds `timeoutMs`', async () => {
     const [world, handler] = [new World(), vi.fn()];
     await world.open().queue('q').add(1);
     const validate = (value: unknown) => world.sleep(5000).then(() => ({ value }));
@@ -220,27 +223,30 @@ describe('failures', () => {
     expect(handler).not.toHaveBeenCalled();
   });
 
-  it.each([false, true])('include a job that kills its process, also if answers are lost: %s', async (isLossy) => {
-    const [world, handler] = [new World(), vi.fn()];
-    const claim: JobEngine['claim'] = async (queue, claim) => {
-      const answer = await world.model.claim(queue, claim);
-      if (isLossy && !claim.isRepeat) throw away();
-      return answer;
-    };
-    const queue = world.open({ claim }).queue('q', { maxAttempts: 2 });
-    await queue.add(1, { id: 'a' });
-    for (const id of ['first', 'second']) {
-      await world.model.claim('q', { id, isRepeat: false, maxJobs: 1, ttlMs: 100, limits: {} });
-      await world.run(100);
-    }
-    queue.work(handler);
-    await world.run(200);
-    expect(await queue.get('a')).toMatchObject({ state: 'dead', attempts: 2, error: { code: 'lease-lost' } });
-    expect(world.reports).toContainEqual(expect.objectContaining({ id: 'a', attempt: 2, isDead: true }));
-    expect(handler).not.toHaveBeenCalled();
-  });
+  it.each([false, true])(
+    'dead-letters a job that loses its lease on every attempt (lost responses: %s)',
+    async (isLossy) => {
+      const [world, handler] = [new World(), vi.fn()];
+      const claim: JobEngine['claim'] = async (queue, claim) => {
+        const answer = await world.model.claim(queue, claim);
+        if (isLossy && !claim.isRepeat) throw away();
+        return answer;
+      };
+      const queue = world.open({ claim }).queue('q', { maxAttempts: 2 });
+      await queue.add(1, { id: 'a' });
+      for (const id of ['first', 'second']) {
+        await world.model.claim('q', { id, isRepeat: false, maxJobs: 1, ttlMs: 100, limits: {} });
+        await world.run(100);
+      }
+      queue.work(handler);
+      await world.run(200);
+      expect(await queue.get('a')).toMatchObject({ state: 'dead', attempts: 2, error: { code: 'lease-lost' } });
+      expect(world.reports).toContainEqual(expect.objectContaining({ id: 'a', attempt: 2, isDead: true }));
+      expect(handler).not.toHaveBeenCalled();
+    },
+  );
 
-  it('of the engine are reported and outlasted, to the onError of the worker if it has one', async () => {
+  it("reports engine errors to the worker's `onError`, and keeps working", async () => {
     const [world, onError] = [new World(), vi.fn()];
     const changes: Partial<JobEngine> = { claim: () => Promise.reject(new Error('no such table')) };
     const queue = world.open(changes).queue('q');
@@ -253,7 +259,7 @@ describe('failures', () => {
     expect(world.reports).toEqual([]);
   });
 
-  it('end a worker whose engine was closed under it', async () => {
+  it('closes the worker when its engine has been closed', async () => {
     const world = new World();
     const worker = world
       .open({ claim: () => Promise.reject(new ClosedError('the pool')) })
@@ -266,7 +272,7 @@ describe('failures', () => {
 });
 
 describe('a lease', () => {
-  it('is renewed for as long as the handler runs, also when a renewal gets no answer', async () => {
+  it('is renewed while the handler runs, even if one renewal hangs', async () => {
     const world = new World();
     const settle = vi
       .fn<JobEngine['settle']>((queue, all) => world.model.settle(queue, all))
@@ -279,7 +285,7 @@ describe('a lease', () => {
     expect(seen[0]!.signal.aborted).toBe(false);
   });
 
-  it('that cannot be renewed aborts the handler in time, with the cause; the next worker goes on from the checkpoint', async () => {
+  it('aborts the handler if renewals fail, and the next worker resumes from the checkpoint', async () => {
     const world = new World();
     const changes: Partial<JobEngine> = {};
     const [queue, { seen, handler }] = [world.open(changes).queue('q'), working(world)];
@@ -301,7 +307,7 @@ describe('a lease', () => {
     expect(former.status()).toMatchObject({ lost: 1, done: 0 });
   });
 
-  it('is asked for with the same length and limits at each claim and renewal', async () => {
+  it('is requested with the same TTL and limits on retried claims and renewals', async () => {
     const world = new World();
     const claim = vi.fn(world.model.claim.bind(world.model)).mockRejectedValueOnce(away());
     const settle = vi.fn(world.model.settle.bind(world.model));
@@ -318,7 +324,7 @@ describe('a lease', () => {
     expect(settle.mock.calls.slice(0, 3).map(([, sent]) => sent)).toEqual([renewals, renewals, renewals]);
   });
 
-  it('ends only for the job whose renewal was refused', async () => {
+  it('is lost only by the job whose renewal was rejected', async () => {
     const world = new World();
     const queue = world.open().queue('q');
     const { seen, handler } = working(world);
@@ -330,7 +336,7 @@ describe('a lease', () => {
     expect(seen.map(({ signal }) => signal.aborted)).toEqual([false, true, false]);
   });
 
-  it('sends a checkpoint again whose request failed', async () => {
+  it('resends a checkpoint after its request fails', async () => {
     const world = new World();
     const settle = vi.fn(world.model.settle.bind(world.model)).mockRejectedValueOnce(away());
     const queue = world.open({ settle }).queue('q');
@@ -340,7 +346,7 @@ describe('a lease', () => {
     expect(await queue.get('a')).toMatchObject({ attempts: 2 });
   });
 
-  it('counts from before its renewal was sent', async () => {
+  it('counts its TTL from when the renewal was sent', async () => {
     const world = new World();
     const settle = vi.fn<JobEngine['settle']>(never);
     settle.mockImplementationOnce((queue, all) => world.model.settle(queue, all).finally(() => world.sleep(900)));
@@ -353,30 +359,33 @@ describe('a lease', () => {
     expect(seen[0]!.signal.aborted).toBe(true);
   });
 
-  it.each(['waits', 'renews', 'returns'])('names a blocked event loop while the worker %s', async (what) => {
-    const world = new World();
-    const clock = freezable(world.clock);
-    const settle: JobEngine['settle'] = async (queue, all) => {
-      if (what === 'renews' && clock.now() < 2000) await world.sleep(9000);
-      return world.model.settle(queue, all);
-    };
-    const queue = world.open({ settle }, { clock }).queue('q');
-    await queue.add(1, { id: 'a' });
-    queue.work(({ signal }) => world.sleep(what === 'returns' ? 6000 : Infinity, signal).then(() => 'former'), {
-      ttlMs: 3000,
-    });
-    await world.run(1100);
-    clock.freeze(5000);
-    world
-      .open()
-      .queue('q')
-      .work(() => 'next');
-    await world.run(12_000);
-    expect(await queue.result('a')).toBe('next');
-    expect(world.reports.map(({ message }) => message).join()).toMatch(/event loop was blocked .* for \d{4} ms/);
-  });
+  it.each(['waits', 'renews', 'returns'])(
+    'reports a blocked event loop as the cause if it is lost while the worker %s',
+    async (what) => {
+      const world = new World();
+      const clock = freezable(world.clock);
+      const settle: JobEngine['settle'] = async (queue, all) => {
+        if (what === 'renews' && clock.now() < 2000) await world.sleep(9000);
+        return world.model.settle(queue, all);
+      };
+      const queue = world.open({ settle }, { clock }).queue('q');
+      await queue.add(1, { id: 'a' });
+      queue.work(({ signal }) => world.sleep(what === 'returns' ? 6000 : Infinity, signal).then(() => 'former'), {
+        ttlMs: 3000,
+      });
+      await world.run(1100);
+      clock.freeze(5000);
+      world
+        .open()
+        .queue('q')
+        .work(() => 'next');
+      await world.run(12_000);
+      expect(await queue.result('a')).toBe('next');
+      expect(world.reports.map(({ message }) => message).join()).toMatch(/event loop was blocked .* for \d{4} ms/);
+    },
+  );
 
-  it('of a removed job ends, also when the worker gets a new job with its id', async () => {
+  it('is lost when its job is removed, even if the worker claims a new job with the same id', async () => {
     const world = new World();
     const [queue, { seen, handler }] = [world.open().queue('q'), working(world)];
     await queue.addMany(['a', 'b'].map((id) => ({ id, input: 1 })));
@@ -389,7 +398,7 @@ describe('a lease', () => {
     expect(await queue.get('a')).toMatchObject({ state: 'running', attempts: 1 });
   });
 
-  it('that is over when the claim is answered is handed back, and reported', async () => {
+  it('is released and reported if it expires before the claim response arrives', async () => {
     const [world, attempts] = [new World(), [] as number[]];
     const claim = vi.fn<JobEngine['claim']>((queue, claim) => world.model.claim(queue, claim));
     claim.mockImplementationOnce((queue, claim) => world.model.claim(queue, claim).finally(() => world.sleep(500)));
@@ -401,24 +410,27 @@ describe('a lease', () => {
     expect(world.reports).toMatchObject([{ code: 'lease-lost', message: expect.stringContaining('ttlMs') }]);
   });
 
-  it.each(['claim', 'settle'] as const)('survives a lost answer to %s: the job runs and counts once', async (call) => {
-    const [world, handler] = [new World(), vi.fn()];
-    const send = (queue: string, what: never): Promise<unknown> => world.model[call](queue, what);
-    const lossy = vi
-      .fn(send)
-      .mockImplementationOnce((queue, what) => send(queue, what).then(() => Promise.reject(away())));
-    const queue = world.open({ [call]: lossy }).queue('q');
-    await queue.add(1, { id: 'a' });
-    const worker = queue.work(handler);
-    await world.run(100);
-    expect(await queue.get('a')).toMatchObject({ state: 'done', attempts: 1 });
-    expect(handler).toHaveBeenCalledOnce();
-    expect(worker.status()).toMatchObject({ done: 1, lost: 0 });
-  });
+  it.each(['claim', 'settle'] as const)(
+    'survives a lost response to %s, so the job runs and counts once',
+    async (call) => {
+      const [world, handler] = [new World(), vi.fn()];
+      const send = (queue: string, what: never): Promise<unknown> => world.model[call](queue, what);
+      const lossy = vi
+        .fn(send)
+        .mockImplementationOnce((queue, what) => send(queue, what).then(() => Promise.reject(away())));
+      const queue = world.open({ [call]: lossy }).queue('q');
+      await queue.add(1, { id: 'a' });
+      const worker = queue.work(handler);
+      await world.run(100);
+      expect(await queue.get('a')).toMatchObject({ state: 'done', attempts: 1 });
+      expect(handler).toHaveBeenCalledOnce();
+      expect(worker.status()).toMatchObject({ done: 1, lost: 0 });
+    },
+  );
 });
 
-describe('progress', () => {
-  it('is stored in the background, the last of many in one request, up to 4 KiB', async () => {
+describe('job.progress', () => {
+  it('coalesces updates into one background request, and limits them to 4 KiB', async () => {
     const world = new World();
     const settle = vi.fn<JobEngine['settle']>((queue, all) => world.model.settle(queue, all));
     const [queue, { seen, handler }] = [world.open({ settle }).queue('q'), working(world, 1000)];
@@ -435,7 +447,7 @@ describe('progress', () => {
     expect(settle).toHaveBeenCalledTimes(2);
   });
 
-  it('just before large results loses no job, and each request has at most 4 MiB', async () => {
+  it('loses no job when large results follow it, and requests stay within 4 MiB', async () => {
     const world = new World();
     const settle = vi.fn<JobEngine['settle']>((queue, all) => world.model.settle(queue, all));
     const queue = world
@@ -449,8 +461,8 @@ describe('progress', () => {
   });
 });
 
-describe('close', () => {
-  it('takes no more jobs, and renews until those that run are done', async () => {
+describe('closing a worker', () => {
+  it('stops claiming jobs, and renews leases until running jobs finish', async () => {
     const world = new World();
     const jobs = world.open();
     const [queue, { seen, handler }] = [world.open().queue('q'), working(world, 7000)];
@@ -466,7 +478,7 @@ describe('close', () => {
     expect(world.reports).toEqual([]);
   });
 
-  it('aborts the rest after drainMs, and hands them back at no cost', async () => {
+  it('aborts remaining jobs after `drainMs`, and requeues them without using an attempt', async () => {
     const world = new World();
     const [queue, { seen, handler }] = [world.open().queue('q', { maxAttempts: 1 }), working(world)];
     await queue.addMany(['hears', 'deaf'].map((id) => ({ id, input: 1 })));
@@ -477,7 +489,7 @@ describe('close', () => {
     expect((await queue.list('waiting')).jobs).toMatchObject([{ attempts: 0 }, { attempts: 0 }]);
   });
 
-  it('hands back jobs whose claim was on its way', async () => {
+  it('requeues jobs from a claim that was in flight', async () => {
     const [world, handler] = [new World(), vi.fn()];
     const queue = world
       .open({ claim: (queue, claim) => world.model.claim(queue, claim).finally(() => world.sleep(50)) })
@@ -490,7 +502,7 @@ describe('close', () => {
     expect(handler).not.toHaveBeenCalled();
   });
 
-  it('ends although the engine is away, and reports the result that it could not store', async () => {
+  it('completes even if the engine is unavailable, and reports the unsaved result', async () => {
     const world = new World();
     const queue = world.open({ settle: never }).queue('q');
     await queue.add(1, { id: 'a' });
@@ -502,7 +514,10 @@ describe('close', () => {
 });
 
 describe('a job that crashes its process', () => {
-  /** Starts one process after another on a queue with that job and two others. */
+  /**
+   * Starts successive processes on a queue in which the job `poison` crashes them. Returns the dead jobs with their
+   * attempt counts.
+   */
   async function crashing(maxAttempts: number | undefined, ids: readonly string[]) {
     const world = new World();
     const queue = world.open().queue('q');
@@ -522,23 +537,26 @@ describe('a job that crashes its process', () => {
     return (await queue.list('dead')).jobs.map(({ id, attempts }) => `${id} ${attempts}`);
   }
 
-  it.each(['poison a b', 'a poison b', 'a b poison'])('takes no other with it: %s', async (ids) => {
-    expect(await crashing(3, ids.split(' '))).toEqual(['poison 3']);
-  });
+  it.each(['poison a b', 'a poison b', 'a b poison'])(
+    'is dead-lettered without the jobs that ran beside it: %s',
+    async (ids) => {
+      expect(await crashing(3, ids.split(' '))).toEqual(['poison 3']);
+    },
+  );
 
   it.each([
     [undefined, 5],
     [7, 7],
-  ])('with maxAttempts %s is dead after %i crashes', async (maxAttempts, crashes) => {
+  ])('with `maxAttempts: %s`, is dead-lettered after %i crashes', async (maxAttempts, crashes) => {
     expect(await crashing(maxAttempts, ['a', 'poison', 'b'])).toEqual([`poison ${crashes}`]);
   });
 
-  it('is not looked for after a single crash, which would make all jobs of the process take turns', async () => {
+  it("is not isolated after a single crash, since that would serialize all the process's jobs", async () => {
     expect(await crashing(2, ['poison', 'a', 'b'])).toHaveLength(3);
   });
 });
 
-it('hands a job back uncounted whose handler throws because its worker is disposed of', async () => {
+it('requeues a job without using an attempt if its handler throws on worker disposal', async () => {
   const world = new World();
   const queue = world.open().queue('q', { maxAttempts: 1 });
   await queue.add(1, { id: 'a' });
@@ -550,7 +568,7 @@ it('hands a job back uncounted whose handler throws because its worker is dispos
   expect(await queue.get('a')).toMatchObject({ state: 'waiting', attempts: 0 });
 });
 
-it('measures in seconds how long jobs waited since they were due, and how long they ran', async () => {
+it('`durations` reports wait time since a job was due, and run time, in seconds', async () => {
   const world = new World();
   const queue = world.open().queue('q');
   await queue.add(1, { delayMs: 1000 });

@@ -11,15 +11,15 @@ export const away = (outcome: 'failed' | 'unknown' = 'unknown') =>
   new QuorateError('unavailable', 'no route', { outcome });
 export const range = (length: number): number[] => Array.from({ length }, (_, at) => at);
 
-/** A model, and processes that use it. */
+/** A model engine on a virtual clock, shared by simulated processes. */
 export class World {
   readonly clock = new VirtualClock(0, 1.8e12);
   readonly model = new ModelEngine(this.clock);
   readonly engine: JobEngine = this.model;
-  /** What all processes have reported. */
+  /** The errors that all processes have passed to `onError`. */
   readonly reports: (Partial<FailedJob> & { code?: string; message: string })[] = [];
 
-  /** A process, with some members of its engine replaced. They may be changed later. */
+  /** Opens `Jobs` for a new process. `overrides` replaces engine members, and may be mutated later. */
   open(changes: Partial<JobEngine> = {}, options: JobsOptions = {}): Jobs {
     const onError = (error: unknown, job?: FailedJob) => {
       const { code, message } = Object(error) as QuorateError;
@@ -35,14 +35,14 @@ export class World {
     return pauseInBackground(this.clock, ms, signal);
   }
 
-  /** Lets time pass. With 0, everything happens that needs no time. */
+  /** Advances the clock by `ms`. With 0, only runs work that is already pending. */
   async run(ms = 0, stepMs = Math.max(10, ms / 50)): Promise<void> {
     const until = this.clock.now() + ms;
     for (await this.#turn(); this.clock.now() < until; await this.#turn())
       await this.clock.run(Math.min(stepMs, until - this.clock.now()));
   }
 
-  /** Lets time pass until the work ends. */
+  /** Advances the clock until `work` settles. */
   end<Value>(work: Promise<Value>, stepMs = 100): Promise<Value> {
     return drive(this.clock, work, stepMs);
   }

@@ -3,7 +3,10 @@ import { createServer, type AddressInfo, type Socket } from 'node:net';
 import { expect, it } from 'vitest';
 import { connectZooKeeper, type ZooKeeperOptions } from '../../../../src/entries/coordination/zookeeper.js';
 
-/** What a program gets when a server answers each packet so; without an answer it ends the connection. */
+/**
+ * Returns the error from `connectZooKeeper` when the server replies to each packet with `answer`. If that returns
+ * `undefined`, the server closes the connection.
+ */
 async function errorOf(answer: (count: number) => Buffer | undefined): Promise<unknown> {
   const sockets = new Set<Socket>();
   const server = createServer((socket) => {
@@ -25,7 +28,7 @@ async function errorOf(answer: (count: number) => Buffer | undefined): Promise<u
   return error;
 }
 
-it('a server that is not ZooKeeper is named', async () => {
+it('connecting to a non-ZooKeeper server fails with `wrong-server`', async () => {
   const error = await errorOf(() => Buffer.from('HTTP/1.1 400 Bad Request\r\n\r\n'));
   expect(error).toMatchObject({ code: 'wrong-server', outcome: 'failed' });
 });
@@ -37,11 +40,11 @@ it.each([
   [-125, 'store-full', 'failed', 'QuotaExceeded'],
   [-127, 'unavailable', 'failed', 'Throttled'],
   [-999, 'unavailable', 'unknown', '-999'],
-])('the error %i of ZooKeeper is %s with outcome %s', async (number, code, outcome, words) => {
+])('ZooKeeper error %i maps to %s with outcome %s', async (number, code, outcome, words) => {
   const welcome = Buffer.alloc(40);
   welcome.writeInt32BE(36, 0);
-  welcome.writeInt32BE(10_000, 8); // the timeout of the session
-  welcome.writeInt32BE(16, 20); // the length of its password
+  welcome.writeInt32BE(10_000, 8); // session timeout
+  welcome.writeInt32BE(16, 20); // session password length
   const reply = Buffer.alloc(20);
   reply.writeInt32BE(16, 0);
   reply.writeInt32BE(number, 16);
@@ -57,7 +60,7 @@ it.each([
   ['username', { password: 'secret' }],
   ['callTimeoutMs', { callTimeoutMs: 0 }],
   ['clock', { clock: {} }],
-])('the option %s of connectZooKeeper is checked', async (option, options) => {
+])('`connectZooKeeper` rejects an invalid %s option', async (option, options) => {
   const connected = connectZooKeeper(options as ZooKeeperOptions);
   await expect(connected).rejects.toMatchObject({ code: 'invalid-option', option });
 });

@@ -8,7 +8,7 @@ import { Connection } from '../../../../src/services/coordination/zookeeper/conn
 const { signal } = new AbortController();
 const State = { SYNC_CONNECTED: {}, EXPIRED: {}, AUTH_FAILED: {} };
 
-/** A connection on a mock of the driver. */
+/** Creates a `Connection` on a mock driver. */
 function open(state = State.SYNC_CONNECTED, id = 1) {
   const destroy = vi.fn();
   const read = vi.fn<(data: Buffer) => void>();
@@ -40,11 +40,11 @@ function open(state = State.SYNC_CONNECTED, id = 1) {
   return { connection, client, manager, destroy, read, report };
 }
 
-describe('a connection', () => {
+describe('a ZooKeeper connection', () => {
   it.each([
-    ['leaves a server that is silent until a timeout', new TimeoutError('it', 1), false, 1],
-    ['stays with a server that has answered', new TimeoutError('it', 1), true, 0],
-    ['stays when a caller gives up', new Error('given up'), false, 0],
+    ['drops its socket when a call times out without any response', new TimeoutError('it', 1), false, 1],
+    ['keeps its socket after a timeout if the server has responded', new TimeoutError('it', 1), true, 0],
+    ['keeps its socket when the caller aborts', new Error('given up'), false, 0],
   ])('%s', async (_, reason, answers, times) => {
     const { connection, destroy } = open();
     const call = new AbortController();
@@ -67,7 +67,7 @@ describe('a connection', () => {
     await expect(asking).rejects.toThrow('late');
   });
 
-  it('ends for good when its login is refused', async () => {
+  it('closes permanently when authentication fails', async () => {
     const { connection, client, destroy } = open({});
     const waiting = connection.connected(signal);
     client.emit('state', State.AUTH_FAILED);
@@ -75,7 +75,7 @@ describe('a connection', () => {
     await expect(waiting).rejects.toMatchObject({ code: 'unauthorized' });
   });
 
-  it('is abandoned only if it has a session and no server', () => {
+  it('ends on `abandon` only if it has a session but is disconnected', () => {
     const connections = [open(), open({}, 0), open({})].map(({ connection }) => connection);
     for (const connection of connections) connection.abandon();
     expect(connections.map(({ ended: over }) => over.aborted)).toEqual([false, false, true]);
@@ -91,13 +91,13 @@ describe('a connection', () => {
     expect(destroy).toHaveBeenCalledOnce();
   });
 
-  it('does not take the middle of an answer for its length', () => {
+  it('does not parse a continuation chunk as a length prefix', () => {
     const { manager, read } = open();
     manager.onSocketData(Buffer.from('HTTP'));
     expect(read).toHaveBeenCalledOnce();
   });
 
-  it('fails only the oldest request at an unknown error code, and reads on', () => {
+  it('fails only the oldest request on an unknown error code, and keeps reading', () => {
     const { manager, read } = open();
     read.mockImplementationOnce(() => {
       throw new Error('Unknown code: -125');
@@ -107,7 +107,7 @@ describe('a connection', () => {
     expect(read).toHaveBeenCalledTimes(2);
   });
 
-  it('reports an answer that it cannot read, and drops the socket', () => {
+  it('reports an unreadable response, and drops the socket', () => {
     const { manager, read, report, destroy } = open();
     read.mockImplementationOnce(() => {
       throw new Error('out of order');

@@ -3,7 +3,7 @@ import { createServer, type AddressInfo, type Socket } from 'node:net';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { adaptDriver } from '../../../../src/services/coordination/zookeeper/driver.js';
 
-/** A mock of the driver, connected to a server that says nothing. */
+/** Creates a mock driver that is connected to a server that never responds. */
 async function open(hasSession: boolean) {
   const server = createServer((peer) => peer.on('error', () => {}).resume()).listen(0, '127.0.0.1');
   await once(server, 'listening');
@@ -34,7 +34,7 @@ async function open(hasSession: boolean) {
   return { manager, socket };
 }
 
-it('fails all unsent requests when the connection ends, and keeps none for the next', async () => {
+it('fails and discards all unsent requests when the connection closes', async () => {
   const { manager, socket } = await open(true);
   const unsent = [...manager.packetQueue];
   await once(socket.destroy(), 'close');
@@ -42,13 +42,13 @@ it('fails all unsent requests when the connection ends, and keeps none for the n
   expect(manager.packetQueue).toEqual([]);
 });
 
-it.each([true, false])('keeps a silent connection only with a session: %s', async (hasSession) => {
+it.each([true, false])('keeps the socket after an idle timeout only if it has a session: %s', async (hasSession) => {
   const { socket } = await open(hasSession);
   socket.emit('timeout');
   expect(socket.destroyed).toBe(!hasSession);
 });
 
-it('goes on sending when the socket has room again', async () => {
+it('resumes sending when the socket drains', async () => {
   const { manager, socket } = await open(true);
   socket.emit('drain');
   expect(manager.onPacketQueueReadable).toHaveBeenCalledOnce();

@@ -38,7 +38,7 @@ describe.each<[string, (store: CoordinationStore) => Promise<unknown>]>([
   });
 });
 
-it('a write does not end with a session that took its key just before the commit', async () => {
+it('a plain write outlives a session that claimed the key just before the commit', async () => {
   const { server, store, other } = await open();
   await store.put('a', '');
   const session = await other.openSession();
@@ -54,13 +54,13 @@ it.each<[string, (store: CoordinationStore, revision: bigint) => Promise<unknown
   ['previous', async (store, revision) => (await store.previous('', revision + 1n)) !== null],
   ['delete', (store) => store.delete('a')],
   ['put', async (store, ifRevision) => (await store.put('a', '', { ifRevision })) > ifRevision],
-])('%s sees a key that its follower did not have yet', async (_, sees) => {
+])('%s sees a new key even when connected to a lagging follower', async (_, sees) => {
   const { server, store, other } = await open();
   server.clients[0]!.lag();
   expect(await sees(store, await other.put('a', ''))).toBe(true);
 });
 
-it('a key is not gone because a follower lacks it, or because it is written again', async () => {
+it('`untilGone` does not resolve for a lagging follower or a rewritten key', async () => {
   const { time, server, store, other } = await open();
   server.clients[0]!.lag();
   await other.put('a', '');
@@ -73,7 +73,7 @@ it('a key is not gone because a follower lacks it, or because it is written agai
 });
 
 describe('a session', () => {
-  it('counts on no more time than the server grants, and is renewed within it', async () => {
+  it('uses the shorter TTL that the server grants, and renews within that TTL', async () => {
     const { time, server, store } = await open();
     server.maxSessionTimeoutMs = 2000;
     const session = await store.openSession({ ttlMs: 60_000 });
@@ -96,7 +96,7 @@ describe('a session', () => {
     expect(await keysOf(other)).toEqual([]);
   });
 
-  it('is lost at its next renewal when the root was replaced, which is another cluster', async () => {
+  it('is lost at the next renewal after the root node is replaced, which changes the cluster id', async () => {
     const { time, server, store } = await open();
     const { signal } = await store.openSession({ ttlMs: 3000 });
     const { cluster } = store;
@@ -109,7 +109,7 @@ describe('a session', () => {
   });
 });
 
-it('a store connects again each time that its own session has expired', async () => {
+it('a store reconnects each time its own ZooKeeper session expires', async () => {
   const { server, other } = await open();
   for (const key of ['a', 'b', 'c']) {
     server.clients.at(-1)!.expire();
@@ -118,7 +118,7 @@ it('a store connects again each time that its own session has expired', async ()
   expect(await keysOf(other)).toEqual(['a', 'b', 'c']);
 });
 
-it('a user logs in on each connection, and all nodes are for that user alone', async () => {
+it('authenticates every connection, and restricts all nodes to that user', async () => {
   const server = new FakeZooKeeper(new VirtualClock());
   const store = await onFakeZooKeeper(server, { user: { name: 'ann', password: 'swordfish' } });
   await store.put('a b/c?', '', { session: await store.openSession() });
@@ -134,13 +134,13 @@ it('a user logs in on each connection, and all nodes are for that user alone', a
 });
 
 describe('an empty folder', () => {
-  it('of a lock goes with its release', async () => {
+  it('is deleted when the lock that used it is released', async () => {
     const { server, store } = await open();
     await new Mutex(store, 'job').run(() => {});
     expect(server.tree.children('/apps/shop/+locks')).toEqual([]);
   });
 
-  it('of other keys goes an hour after a listing has found it', async () => {
+  it('is deleted an hour after a listing finds it, if it held ordinary keys', async () => {
     const { time, server, store } = await open();
     await store.put('a/b', '');
     await store.delete('a/b');
@@ -154,7 +154,7 @@ describe('an empty folder', () => {
   });
 });
 
-describe('the engine itself', () => {
+describe('ZooKeeperEngine', () => {
   function openEngine() {
     const clock = new VirtualClock();
     const settings = { callTimeoutMs: 1000, tls: null, user: null, servers: 'mock', report() {} };
@@ -168,7 +168,7 @@ describe('the engine itself', () => {
     return { clock, engine, signal: new AbortController().signal };
   }
 
-  it('writes no lasting key for a session that has ended', async () => {
+  it('rejects a put for an ended session instead of creating a persistent key', async () => {
     const { engine } = openEngine();
     const { id, end } = await engine.openSession(5000);
     await end();
@@ -186,7 +186,7 @@ describe('the engine itself', () => {
     expect(woken).toHaveBeenCalled();
   });
 
-  it('wakes all watches of a folder, and no other', async () => {
+  it('wakes all watches on the changed folder, and no others', async () => {
     const { clock, engine, signal } = openEngine();
     const woken: string[] = [];
     for (const prefix of ['a/', 'b/', 'a/'])
@@ -197,7 +197,7 @@ describe('the engine itself', () => {
     expect(woken).toEqual(['a/', 'a/']);
   });
 
-  it('finds a new predecessor of a revision that was still to come', async () => {
+  it('returns the newest key from `previous` for a future revision, after each write', async () => {
     const { engine } = openEngine();
     for (const key of ['q/a', 'q/b', 'q/c']) {
       await engine.put(key, '', {});

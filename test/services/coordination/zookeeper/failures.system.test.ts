@@ -24,13 +24,13 @@ describe.runIf(isInstalled('zookeeper'))('a store on ZooKeeper', () => {
     relay = await Relay.open(server.port);
   });
   afterAll(async () => {
-    relay.cut(); // what is silent would be waited for
+    relay.cut(); // otherwise `close` would wait on stalled connections
     await Promise.all(stores.map((store) => store.close()));
     await relay.close();
     await server.stop();
   });
 
-  /** Two clients of the same keys: one behind the relay, the other beside it. */
+  /** Connects two clients under one root: `store` through the relay, and `other` directly. */
   async function connect(options: ZooKeeperOptions = {}) {
     const root = `/place-${++places}`;
     const common = { root, callTimeoutMs: 30_000 }; // a busy machine starts Java slowly
@@ -55,7 +55,7 @@ describe.runIf(isInstalled('zookeeper'))('a store on ZooKeeper', () => {
     await silent.close();
   }
 
-  it('goes on with watches and sessions after a cut', async () => {
+  it('keeps watches and sessions after the connection is cut', async () => {
     const { store, other } = await connect();
     const session = await store.openSession({ ttlMs: 2000 });
     await store.put('mine', '1', { session });
@@ -68,7 +68,7 @@ describe.runIf(isInstalled('zookeeper'))('a store on ZooKeeper', () => {
     expect((await store.get('mine'))?.text).toBe('1');
   });
 
-  it('connects anew when ZooKeeper has forgotten it meanwhile', async () => {
+  it('reconnects after its ZooKeeper session expired during a network stall', async () => {
     const { store, other, root } = await connect();
     const follower = await follow(store);
     relay.stall();
@@ -79,8 +79,8 @@ describe.runIf(isInstalled('zookeeper'))('a store on ZooKeeper', () => {
     expect((await store.get('b'))?.text).toBe('2');
   });
 
-  it('gives up a connection that is silent', async () => {
-    // Its sessions outlast a time limit that leaves a busy machine room to connect.
+  it('replaces a connection that stops responding', async () => {
+    // Sessions on this server outlast the call timeout, which must be long enough for a busy machine to connect.
     const patient = await startZooKeeper({ maxSessionTimeout: 60_000 });
     onTestFinished(() => patient.stop());
     const line = await Relay.open(patient.port);
@@ -95,13 +95,13 @@ describe.runIf(isInstalled('zookeeper'))('a store on ZooKeeper', () => {
     await store.put('a', '2');
   });
 
-  it('writes nothing over a key that was deleted and created again after it looked', async () => {
+  it('rejects a conditional put if the key is deleted and recreated just before the commit', async () => {
     const { other, root } = await connect();
     const old = await other.put('a', 'old');
     let meddle = async (): Promise<void> => {
       meddle = async () => {};
       await other.delete('a');
-      await other.put('a', 'new'); // has the same version as the old one
+      await other.put('a', 'new'); // the new node has the same version as the old node
     };
     const library = meddling(await loadZooKeeper(), () => meddle());
     const servers = `127.0.0.1:${server.port}`;
@@ -119,7 +119,7 @@ describe.runIf(isInstalled('zookeeper'))('a store on ZooKeeper', () => {
     expect((await store.get('a'))?.text).toBe('new');
   });
 
-  it('keeps what it stores for its user', async () => {
+  it('denies other users access to its data', async () => {
     const options = { servers: `127.0.0.1:${server.port}`, root: '/private' };
     const store = await connectZooKeeper({ ...options, username: 'app', password: 'secret' });
     stores.push(store);
@@ -130,7 +130,7 @@ describe.runIf(isInstalled('zookeeper'))('a store on ZooKeeper', () => {
     }
   });
 
-  it('goes on when the server starts again, though that takes longer than a session lives', async () => {
+  it('recovers from a server restart that takes longer than the session timeout', async () => {
     const { store, other } = await connect();
     await other.put('a', '1');
     const follower = await follow(store);
@@ -140,7 +140,7 @@ describe.runIf(isInstalled('zookeeper'))('a store on ZooKeeper', () => {
     expect((await store.list('')).entries.map(({ key }) => key)).toEqual(['a', 'b']);
   });
 
-  it('goes on when the server has lost its data, and refuses sessions that have seen more', async () => {
+  it('recovers and reports `went-back` after the server loses its data', async () => {
     const servers = `127.0.0.1:${server.port}`;
     const errors: unknown[] = [];
     const onError = (error: unknown): void => void errors.push(error);
@@ -155,7 +155,7 @@ describe.runIf(isInstalled('zookeeper'))('a store on ZooKeeper', () => {
   });
 });
 
-/** The package, with something that happens before each transaction. */
+/** Wraps the driver so that `beforeCommit` runs before each transaction commits. */
 function meddling(library: ZooKeeperPackage, meddle: () => Promise<void>): ZooKeeperPackage {
   return {
     ...library,

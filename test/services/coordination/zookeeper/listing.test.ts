@@ -4,7 +4,10 @@ import { Paths } from '../../../../src/services/coordination/zookeeper/paths.js'
 
 const statAt = (revision: number) => ({ mzxid: Buffer.of(0, 0, 0, 0, 0, 0, 0, revision) }) as never;
 
-/** Watched nodes at revision 5, which give these answers about children in turn. Each key has revision 9 and no data. */
+/**
+ * Mocks watched nodes at revision 5. Successive `children` calls return `answers`. Every key has revision 9 and no
+ * data.
+ */
 function open(...answers: unknown[]) {
   const nodes = {
     children: async () => answers.shift(),
@@ -17,15 +20,15 @@ function open(...answers: unknown[]) {
   return { nodes, list: (prefix: string, limit = Infinity) => listEntries(reader, prefix, limit, statAt(5)) };
 }
 
-it('has the key and revision of a folder that is created while it looks', async () => {
+it('a listing includes the key and revision from a folder that is created concurrently', async () => {
   expect(await open(null, [['=a']]).list('f/')).toMatchObject({ entries: [{ key: 'f/a', text: '' }], revision: 9n });
 });
 
-it('leaves out the nodes of other programs', async () => {
+it('a listing ignores nodes created by other applications', async () => {
   expect((await open([['=%', 'other', '=a']]).list('')).entries).toMatchObject([{ key: 'a' }]);
 });
 
-it('keeps to its limit after empty folders', async () => {
+it('a listing fills its limit exactly after skipping empty folders', async () => {
   const { list } = open([['+a', '+b', '=c', '=d', '=e']], [[]], [[]]);
   expect((await list('', 2)).entries).toMatchObject([{ key: 'c' }, { key: 'd' }]);
 });
@@ -33,7 +36,7 @@ it('keeps to its limit after empty folders', async () => {
 it.each([
   ['locks', 3],
   ['unused', 0],
-])('removes an empty folder in %s at once, if it still has version %i', async (name, version) => {
+])('a listing immediately removes an empty folder under %s, conditional on version %i', async (name, version) => {
   const { list, nodes } = open([['+a']], [[], { numChildren: 0, dataLength: 0, version }]);
   await list(`${name}/`);
   expect(nodes.remove.mock.calls).toEqual([[`/r/+${name}/+a`, version]]);

@@ -41,23 +41,26 @@ describe.runIf(isInstalled('zookeeper'))('a store on ZooKeeper', () => {
     expect(next.signal.aborted).toBe(false);
   });
 
-  it.each(['', 'writers/'])('sees that no rival in "%s" is left at the same cost in a longer queue', async (rivals) => {
-    await using store = await connectZooKeeper(at(`/queues-${rivals.length}`));
-    const ask = vi.spyOn(Connection.prototype, 'ask');
-    onTestFinished(() => ask.mockRestore());
-    async function requests(prefix: string, waiters: number): Promise<number> {
-      await store.put(`${prefix}owner`, '');
-      const { revision } = await store.enqueue(prefix, 'next', '');
-      for (let n = 0; n < waiters; n++) await store.put(`${prefix}writers/${n}`, '');
-      await store.delete(`${prefix}owner`);
-      ask.mockClear();
-      expect(await store.previous(prefix + rivals, revision)).toBeNull();
-      return ask.mock.calls.length;
-    }
-    expect(await requests('long/', 20)).toBe(await requests('short/', 2));
-  });
+  it.each(['', 'writers/'])(
+    '`previous` in subfolder "%s" needs no more requests when the queue is longer',
+    async (rivals) => {
+      await using store = await connectZooKeeper(at(`/queues-${rivals.length}`));
+      const ask = vi.spyOn(Connection.prototype, 'ask');
+      onTestFinished(() => ask.mockRestore());
+      async function requests(prefix: string, waiters: number): Promise<number> {
+        await store.put(`${prefix}owner`, '');
+        const { revision } = await store.enqueue(prefix, 'next', '');
+        for (let n = 0; n < waiters; n++) await store.put(`${prefix}writers/${n}`, '');
+        await store.delete(`${prefix}owner`);
+        ask.mockClear();
+        expect(await store.previous(prefix + rivals, revision)).toBeNull();
+        return ask.mock.calls.length;
+      }
+      expect(await requests('long/', 20)).toBe(await requests('short/', 2));
+    },
+  );
 
-  it('finds the previous entry after keys were written again, and for a revision in the future', async () => {
+  it('finds the previous entry after keys are rewritten, and for a future revision', async () => {
     await using store = await connectZooKeeper(at('/previous'));
     for (const key of ['q/b', 'q/a']) await store.put(key, '');
     const revision = await store.put('q/c', '');

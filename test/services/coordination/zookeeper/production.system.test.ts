@@ -19,7 +19,7 @@ const addressOf = (...servers: readonly ZooKeeper[]): string => servers.map(({ p
 
 let places = 0;
 
-/** Connects clients to the same new keys. */
+/** Returns a function that connects clients under one shared root, which is new by default. */
 function opener(options: ZooKeeperOptions, root = `/place-${++places}`) {
   const common = { root, callTimeoutMs: 10_000, onError: () => {}, ...options };
   return (clock?: Clock, more?: ZooKeeperOptions) => connectZooKeeper({ ...common, ...(clock && { clock }), ...more });
@@ -27,7 +27,7 @@ function opener(options: ZooKeeperOptions, root = `/place-${++places}`) {
 
 describe.runIf(isInstalled('zookeeper'))('ZooKeeper', { timeout: hasClusters ? 1_800_000 : 120_000 }, () => {
   let cluster: ZooKeeperCluster;
-  /** Has a port for TLS, and grants no TTL below 5 s. */
+  /** A standalone server with a TLS port and a minimum session timeout of 5 s. */
   let single: ZooKeeper;
   let admin: Client;
   let secure: string;
@@ -98,7 +98,7 @@ describe.runIf(isInstalled('zookeeper'))('ZooKeeper', { timeout: hasClusters ? 1
   const load = (): CountedPlace => ({ open: opener({ servers: addressOf(single) }), requests });
 
   if (hasClusters)
-    it('ends a lock in time when its follower is cut off right after a renewal', async () => {
+    it('expires a lock locally before the server does, when the follower is cut off after a renewal', async () => {
       const place = cutFollower();
       await using exposed = await place.openExposed!();
       await using other = await place.open();
@@ -126,7 +126,7 @@ describe.runIf(isInstalled('zookeeper'))('ZooKeeper', { timeout: hasClusters ? 1
     }),
   );
 
-  it('takes no more requests for a write when many others write the same key', async () => {
+  it('needs fewer than four requests per write under contention on one key', async () => {
     await using store = await opener({ servers: addressOf(single) })();
     await store.put('hot', '');
     const before = await requests();
@@ -134,13 +134,13 @@ describe.runIf(isInstalled('zookeeper'))('ZooKeeper', { timeout: hasClusters ? 1
     expect((await requests()) - before).toBeLessThan(50 * 4);
   });
 
-  it('leaves no folder of a lock that is released', async () => {
+  it("deletes a lock's folder when the lock is released", async () => {
     await using store = await opener({ servers: addressOf(single) }, '/released')();
     await new Mutex(store, 'job').run(() => {});
     expect(await call('getChildren', '/released/+locks')).toEqual([]);
   });
 
-  it('lists past empty folders of a timetable, and removes them', async () => {
+  it('skips and removes empty due-time folders of a task queue when listing', async () => {
     const due = '/left/+tasks/+mails/+due';
     for (let time = 10; time < 40; time++) {
       await call('mkdirp', `${due}/+${time}`);
@@ -154,7 +154,7 @@ describe.runIf(isInstalled('zookeeper'))('ZooKeeper', { timeout: hasClusters ? 1
     expect(await call('getChildren', due)).toEqual(['+50']);
   });
 
-  it('keeps a folder that has just had keys of a program, since writes may depend on its version', async () => {
+  it('keeps a recently emptied folder of user keys, since writes may depend on its version', async () => {
     await using store = await opener({ servers: addressOf(single) }, '/kept')();
     await store.put('a/b', '');
     await store.delete('a/b');
@@ -162,7 +162,7 @@ describe.runIf(isInstalled('zookeeper'))('ZooKeeper', { timeout: hasClusters ? 1
     expect(await call('getChildren', '/kept')).toContain('+a');
   });
 
-  it('lists the first keys in their order, across folders', async () => {
+  it('returns limited listings in key order across folders', async () => {
     await using store = await opener({ servers: addressOf(single) })();
     const keys = ['a', 'a-', 'a/', 'a//b', 'a/b', 'a/b/c', 'a/c', 'a0', 'b/a/a', 'c'];
     for (const key of keys) await store.put(key, '');
@@ -170,7 +170,7 @@ describe.runIf(isInstalled('zookeeper'))('ZooKeeper', { timeout: hasClusters ? 1
       expect((await store.list('', { limit })).entries.map(({ key }) => key)).toEqual(keys.slice(0, limit));
   });
 
-  it('names a certificate that it does not trust', async () => {
+  it('explains why the server certificate is not trusted', async () => {
     const connected = connectZooKeeper({ servers: secure, tls: { ...tls, servername: 'other' }, callTimeoutMs: 3000 });
     await expect(connected).rejects.toThrow(/altnames/);
   });

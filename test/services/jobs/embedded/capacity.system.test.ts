@@ -3,7 +3,7 @@ import { claimOf, newJob, newJobs } from './drafts.js';
 import { open } from './open.js';
 
 describe('the embedded engine', () => {
-  it('puts off 1,000 jobs in one claim whose keys have used their rate, and comes back for the rest', async () => {
+  it('defers at most 1,000 rate-limited jobs per claim, and continues in the next claim', async () => {
     const { engine } = open();
     const limits = { keyRate: { limit: 1, windowMs: 1000 }, keyConcurrency: 2 };
     await engine.add(newJobs(1000, (at) => ({ key: `k${at}` })));
@@ -14,7 +14,7 @@ describe('the embedded engine', () => {
     expect(await engine.claim('q', claimOf('d', { limits }))).toMatchObject({ jobs: [{ id: 'free' }], nextInMs: 1000 });
   });
 
-  it('lists a waiting job behind more finished ones than a query looks at', async () => {
+  it('lists a waiting job that follows more non-matching jobs than one query scans', async () => {
     const { engine } = open();
     const jobs = newJobs(10_001);
     await engine.add([...jobs, newJob('z', { delayMs: 1 })]);

@@ -11,7 +11,7 @@ import { jobsState } from '../../../../src/services/jobs/embedded/state.js';
 import { drive } from '../drive.js';
 import { claimOf, newJob, newJobs } from './drafts.js';
 
-it.each(['log', 'snapshot'])('goes on with leases, keys and delays after a restart from its %s', async (source) => {
+it.each(['log', 'snapshot'])('keeps leases, key order and delays after a restart from the %s', async (source) => {
   await using before = await openTestState(jobsState());
   await before.state.add([...newJobs(2, () => ({ key: 'k' })), newJob('later', { delayMs: 3_600_000 })]);
   await before.state.claim('q', claimOf('c'));
@@ -24,7 +24,7 @@ it.each(['log', 'snapshot'])('goes on with leases, keys and delays after a resta
   expect((await engine.claim('q', claimOf('e'))).jobs).toMatchObject([{ id: 'j1' }]);
 });
 
-it('answers upserts and exchanges that do not fit into the result of a command', async () => {
+it('returns upsert and exchange results that exceed the size limit for command results', async () => {
   await using member = await openTestState(jobsState());
   const engine = new EmbeddedEngine(member, member.clock);
   const id = 'x'.repeat(255);
@@ -38,7 +38,7 @@ it('answers upserts and exchanges that do not fit into the result of a command',
   expect((await engine.exchange('q', late, claimOf('c'))).claimed!.jobs).toMatchObject([{ id }]);
 });
 
-it('shows watchers no uncommitted change, and keeps that change for the next command', async () => {
+it('hides uncommitted changes from watchers, while later commands build on them', async () => {
   const clock = new VirtualClock();
   const network = new MemoryNetwork({ clock });
   const options = { members: { a: null, b: null }, state: jobsState(), clock };
@@ -74,7 +74,7 @@ it.each([
   ['session-expired', 'unknown', 'unavailable'],
   ['timeout', 'unknown', 'timeout'],
   ['version-differs', 'failed', 'version-differs'],
-] as const)('passes on %s with the outcome %s as %s', async (given, outcome, code) => {
+] as const)('maps the error %s with outcome %s to %s', async (given, outcome, code) => {
   const fail = (): never => {
     throw new QuorateError(given, 'as it happens', { outcome });
   };
@@ -82,7 +82,7 @@ it.each([
   await expect(engine.add([])).rejects.toMatchObject({ code, outcome });
 });
 
-it('keeps the jobs whose leases ended in an outage for their workers, for 2.5 s', async () => {
+it('gives workers 2.5 s to renew leases that expired during an outage', async () => {
   const clock = new VirtualClock();
   const network = new MemoryNetwork({ clock });
   const members = { a: null, b: null };

@@ -8,6 +8,5 @@ import { casesInMemory, isLarge } from './conformance-fixtures.js';
 describe('memoryJobs', () => {
   runCases(casesInMemory().filter((one) => !isLarge(one)));
 
-  it('answers random calls with changing limits as the model does', () =>
-    compareWithModel(open().engine, budget(8, 300)));
+  it('matches the model for random calls with changing limits', () => compareWithModel(open().engine, budget(8, 300)));
 });

@@ -9,7 +9,7 @@ import { jobsState } from '../../../../src/services/jobs/embedded/state.js';
 import { away } from '../world.js';
 import { claimOf, newJobs } from './drafts.js';
 
-/** An engine with three jobs that are too large for the result of a command. */
+/** Creates an engine with three jobs that together exceed the size limit for command results. */
 async function open() {
   const clock = new VirtualClock(0, 1.8e12);
   const access = new MemoryAccess(jobsState(), clock);
@@ -18,7 +18,7 @@ async function open() {
   return { clock, access, engine, calls: access.with({}) };
 }
 
-it('reads large jobs after their claim, without those that were removed or taken over meanwhile', async () => {
+it('fetches large jobs after claiming them, omitting jobs removed or reclaimed meanwhile', async () => {
   const { clock, engine, calls } = await open();
   const { claimed } = calls;
   vi.spyOn(calls, 'claimed').mockImplementationOnce(async (...args) => {
@@ -30,16 +30,16 @@ it('reads large jobs after their claim, without those that were removed or taken
   expect((await engine.claim('q', claimOf('ours', { maxJobs: 3 }))).jobs).toMatchObject([{ id: 'j1' }]);
 });
 
-it('says unknown when the jobs of a claim cannot be read', async () => {
+it('reports outcome `unknown` when claimed jobs cannot be fetched', async () => {
   const { engine, calls } = await open();
   vi.spyOn(calls, 'claimed').mockRejectedValue(away('failed'));
   await expect(engine.claim('q', claimOf('c', { maxJobs: 3 }))).rejects.toMatchObject({ outcome: 'unknown' });
 });
 
 it.each([
-  ['wakes nobody if it starts as many jobs as it ends', 2, 2, false],
-  ['wakes workers if it leaves room for a waiting job', 2, 1, true],
-  ['wakes nobody if it leaves no job waiting', 4, 1, false],
+  ['wakes no workers if it claims as many jobs as it settles', 2, 2, false],
+  ['wakes workers if it frees capacity for a waiting job', 2, 1, true],
+  ['wakes no workers if no job is left waiting', 4, 1, false],
 ])('an exchange %s', async (_, ends, starts, wakes) => {
   const { engine, calls } = await open();
   await engine.add(newJobs(5));
@@ -50,19 +50,19 @@ it.each([
   expect((await calls.news('q', 'ready')) !== before).toBe(wakes);
 });
 
-it('lists on after an empty page that is not the last', async () => {
+it('continues listing past an empty page that has a cursor', async () => {
   const { engine, calls } = await open();
   vi.spyOn(calls, 'page').mockResolvedValueOnce({ jobs: [], next: 'j1' });
   expect((await engine.list('q', { state: 'waiting', after: null, limit: 9 })).jobs).toMatchObject([{ id: 'j2' }]);
 });
 
-it('rejects with the very reason of a signal', async () => {
+it("rejects with the signal's abort reason unchanged", async () => {
   const { engine } = await open();
   const reason = new QuorateError('session-expired', 'of the caller');
   await expect(engine.queues({ signal: AbortSignal.abort(reason) })).rejects.toBe(reason);
 });
 
-it('ends all watches when it is closed, and begins no other', async () => {
+it('aborts all watches on close, and starts no new watches', async () => {
   const { engine, access } = await open();
   const watch = vi.spyOn(access, 'watch');
   for (const queue of ['a', 'b', 'c']) engine.watch(queue, 'ready', () => {});
@@ -71,7 +71,7 @@ it('ends all watches when it is closed, and begins no other', async () => {
   expect(watch.mock.calls.map(([, , { signal }]) => signal?.aborted)).toEqual([true, true, true]);
 });
 
-it('watches again after growing pauses, and after a short one once it has had an answer', async () => {
+it('retries a watch with exponential backoff, which resets after a response', async () => {
   const { access, clock } = await open();
   const times: number[] = [];
   vi.spyOn(access, 'watch').mockImplementation(async function* () {
@@ -84,7 +84,7 @@ it('watches again after growing pauses, and after a short one once it has had an
   expect(times.slice(0, 5).map((time) => time / times[1]!)).toEqual([0, 1, 3, 7, 8]);
 });
 
-it('keeps its time when the clock goes back', async () => {
+it("keeps the engine's time monotonic when the wall clock jumps back", async () => {
   const { engine, clock } = await open();
   vi.spyOn(clock, 'wall').mockReturnValue(1.7e12);
   expect((await engine.schedules('q', null)).now).toBe(1.8e12);
@@ -93,28 +93,31 @@ it('keeps its time when the clock goes back', async () => {
 it.each([
   [1, 1],
   [13_000, 2],
-])('a page for a message of %i bytes has %i jobs, and the next page skips none', async (roomBytes, count) => {
-  const { calls } = await open();
-  const { jobs, next } = await calls.page('q', 'waiting', null, 9, roomBytes);
-  expect(jobs).toHaveLength(count);
-  expect((await calls.page('q', 'waiting', next, 9)).jobs).toHaveLength(3 - count);
-});
+])(
+  'with a message budget of %i bytes, a page holds %i jobs and the next page has the rest',
+  async (roomBytes, count) => {
+    const { calls } = await open();
+    const { jobs, next } = await calls.page('q', 'waiting', null, 9, roomBytes);
+    expect(jobs).toHaveLength(count);
+    expect((await calls.page('q', 'waiting', next, 9)).jobs).toHaveLength(3 - count);
+  },
+);
 
-it('a page has the outcomes of children that fit into a message, and one at least', () => {
+it('a page holds as many child outcomes as fit in a message, but at least one', () => {
   const children = [...'abc'].map((letter) => ({ outcome: letter.repeat(96) }));
   const state = { numbers: { get: () => 1 }, children: { values: () => children } };
   const pages = [1, 231, 232, undefined].map((roomBytes) => outcomesOf(state as never, 'q', 'j', 0, roomBytes));
   expect(pages.map(({ length }) => length)).toEqual([1, 1, 2, 3]);
 });
 
-it('a page has the schedules that fit into a message, and one at least', async () => {
+it('a page holds as many schedules as fit in a message, but at least one', async () => {
   const { engine, calls } = await open();
   for (const name of 'abc') await engine.changeSchedule('q', { name, expected: null, text: 'x'.repeat(78), jobs: [] });
   const pages = await Promise.all([1, 199, 200, undefined].map((bytes) => calls.listSchedules('q', null, 9, bytes)));
   expect(pages.map(({ schedules }) => schedules.length)).toEqual([1, 1, 2, 3]);
 });
 
-it('settles and claims apart while the leader is too old to exchange, and asks it again after a second', async () => {
+it('falls back to `settle` and `claim` for one second when the leader lacks `exchange`', async () => {
   const { engine, calls, clock } = await open();
   const exchange = vi.spyOn(calls, 'exchange').mockRejectedValueOnce(unknownFunction('exchange'));
   const end = (at: number) =>
@@ -129,7 +132,7 @@ it('settles and claims apart while the leader is too old to exchange, and asks i
   await expect(end(2)).rejects.toMatchObject({ outcome: 'unknown' });
 });
 
-it('refuses only a schedule with a due time while the leader is too old to index it', async () => {
+it("rejects only schedules with `dueAt` when the leader's version cannot index them", async () => {
   const { engine, calls } = await open();
   vi.spyOn(calls, 'changeDueSchedule').mockRejectedValue(unknownFunction('changeDueSchedule'));
   const change = { name: 's', expected: null, text: 't', jobs: [] };

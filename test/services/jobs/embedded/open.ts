@@ -3,7 +3,7 @@ import { EmbeddedEngine } from '../../../../src/services/jobs/embedded/engine.js
 import { MemoryAccess } from '../../../../src/services/jobs/embedded/memory.js';
 import { jobsState } from '../../../../src/services/jobs/embedded/state.js';
 
-/** An engine in memory, with its state and its clock. */
+/** Creates an in-memory engine, and returns it with its state and clock. */
 export function open(maxBytes = 2 ** 30) {
   const clock = new VirtualClock(0, 1.8e12);
   const access = new MemoryAccess(jobsState({ maxBytes }), clock);

@@ -5,10 +5,10 @@ import { open } from './open.js';
 
 it.each([
   ['ready', () => ({})],
-  ['behind one key', () => ({ key: 'hot' })],
-  ['due together', () => ({ delayMs: 10 })],
+  ['queued under one key', () => ({ key: 'hot' })],
+  ['due at the same time', () => ({ delayMs: 10 })],
   ['delayed with a higher priority', (at: number) => ({ delayMs: 1000 + at, priority: 1 })],
-])('reads as many rows for a claim whatever the number of jobs that are %s', async (_, more) => {
+])('a claim reads the same number of rows with 10 or 900 jobs that are %s', async (_, more) => {
   const readsWith = async (count: number): Promise<number> => {
     const { engine, clock, store } = open();
     await engine.add([...newJobs(count, more), newJob('last')]);

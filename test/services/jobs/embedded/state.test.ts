@@ -11,7 +11,7 @@ import { ModelEngine } from '../model-engine.js';
 import { claimOf, newJob, newJobs } from './drafts.js';
 import { open } from './open.js';
 
-it('runs a delayed job of memoryJobs on a virtual clock', async () => {
+it('`memoryJobs` runs a delayed job on a virtual clock', async () => {
   const [clock, handler] = [new VirtualClock(), vi.fn()];
   await using jobs = memoryJobs({ clock });
   jobs.queue('mail').work(handler);
@@ -23,7 +23,7 @@ it('runs a delayed job of memoryJobs on a virtual clock', async () => {
   await Promise.all([jobs.close(), clock.run(0)]);
 });
 
-it('gives higher tokens after a restore than the old cluster gave since the backup', async () => {
+it('tokens issued after a restore exceed those the old cluster issued since the backup', async () => {
   const { engine, store, clock } = open();
   await engine.add([newJob('a')]);
   const index = indexAfterRestore(1, clock.wall());
@@ -32,7 +32,7 @@ it('gives higher tokens after a restore than the old cluster gave since the back
   expect(await engine.get('q', 'a')).toMatchObject({ token: index, attempts: 1 });
 });
 
-it('gives a key higher tokens after a restore, each job its own', async () => {
+it('jobs with the same key get distinct, higher tokens after a restore', async () => {
   const { engine, store, clock } = open();
   await engine.add(newJobs(2, () => ({ key: 'k' })));
   const index = indexAfterRestore(1, clock.wall());
@@ -53,7 +53,7 @@ describe('maxBytes', () => {
 
   const full = { code: 'queue-full', outcome: 'failed', message: expect.stringContaining('maxBytes') };
 
-  it('takes jobs up to the limit, and none of a call that passes it', async () => {
+  it('accepts jobs up to the limit, and rejects a whole batch that would exceed it', async () => {
     const { engine } = open(1000);
     await expect(engine.add([newJob('a'), newJob('b', { input: 'x'.repeat(399) })])).rejects.toMatchObject(full);
     expect(await engine.add([newJob('a'), newJob('b', { input: 'x'.repeat(398) })])).toEqual([true, true]);
@@ -61,7 +61,7 @@ describe('maxBytes', () => {
     await expect(engine.changeSchedule('q', change)).rejects.toMatchObject(full);
   });
 
-  it('removes as few done jobs as it must, the oldest of all queues first, and none for a refused call', async () => {
+  it('evicts as few done jobs as needed, oldest first across queues, and none for a rejected add', async () => {
     const { engine } = open(5 * 301);
     await finish(engine, 'p', 'x', 'dead');
     for (const [queue, id] of ['ra', 'pb', 'rc', 'pd']) await finish(engine, queue!, id!);
@@ -73,12 +73,12 @@ describe('maxBytes', () => {
     expect(await states()).toEqual([null, null, null, 'done', 'dead']);
   });
 
-  it.each(KEPT_WHEN_FULL)('spares the done jobs that keep %j covers', async (keep, count) => {
+  it.each(KEPT_WHEN_FULL)('does not evict done jobs that `keep: %j` protects', async (keep, count) => {
     await using jobs = memoryJobs({ maxBytes: 3000 });
     expect(await keptWhenFull(jobs, { keep })).toBe(count);
   });
 
-  it('evicts a cancelled job behind many failed ones', async () => {
+  it('evicts a cancelled job even if over 1,000 failed jobs precede it', async () => {
     const { engine } = open(1003 * 304);
     for (let id = 1000; id < 2002; id++) await finish(engine, 'q', `${id}`, 'dead');
     await engine.add([newJob('a')]);
@@ -116,7 +116,7 @@ describe('maxBytes', () => {
     await expect(engine.add([newJob('b')])).rejects.toMatchObject(full);
   });
 
-  it('keeps a reserve for small queues, which the full one cannot take over', async () => {
+  it('reserves space for small queues that a full queue cannot use', async () => {
     const { engine } = open(32_000);
     await engine.add([newJob('a', { input: 'x'.repeat(31_600) })]);
     for (let id = 0; id < 50; id++) {
@@ -126,7 +126,7 @@ describe('maxBytes', () => {
     await expect(engine.add([newJob('b')])).rejects.toMatchObject(full);
   });
 
-  it('follows a change of keep in an idle queue', async () => {
+  it('applies a changed `keep` setting in an idle queue', async () => {
     const { engine } = open(301);
     await finish(engine, 'q', 'a');
     await engine.claim('q', claimOf('d', { keepDone: { maxAgeMs: 1000, maxCount: 1 } }));
@@ -135,7 +135,7 @@ describe('maxBytes', () => {
     expect(await engine.add([newJob('b')])).toEqual([true]);
   });
 
-  it('frees only the room of the new jobs when results have passed it', async () => {
+  it('frees only the space that new jobs need when results have exceeded the limit', async () => {
     const { engine } = open(602);
     await finish(engine, 'q', 'a');
     await finish(engine, 'q', 'b', 'done', 'x'.repeat(999));
@@ -143,14 +143,14 @@ describe('maxBytes', () => {
     expect(await engine.states('q', [...'abc'])).toEqual([null, 'done', 'waiting']);
   });
 
-  it('removes one done job for each 16 queues at once', async () => {
+  it('evicts in batches of one done job per 16 queues', async () => {
     const { engine } = open(48 * 301);
     for (let at = 0; at < 48; at++) await finish(engine, `q${at}`, 'a');
     await engine.add([newJob('a')]);
     expect(await engine.queues()).toHaveLength(48 - 3 + 1);
   });
 
-  it('counts by how much a replaced input grows', async () => {
+  it('counts only the size increase when an input is replaced', async () => {
     const { engine } = open(400);
     const put = (length: number) =>
       engine.upsert('q', [{ ...newJob(`${length}`, { key: 'k', input: 'x'.repeat(length) }), ifWaiting: 'replace' }]);
@@ -159,7 +159,7 @@ describe('maxBytes', () => {
     await expect(put(97)).rejects.toMatchObject(full);
   });
 
-  it('lets workers go on beyond it, drops repeats, and has room again after a removal', async () => {
+  it('allows settlements and duplicate adds above the limit, and new jobs after a removal', async () => {
     const { engine } = open(400);
     await engine.add([newJob('a')]);
     await engine.claim('q', claimOf('c'));
@@ -169,7 +169,7 @@ describe('maxBytes', () => {
     expect(await engine.add([newJob('b')])).toEqual([true]);
   });
 
-  it('ends jobs without their large results far beyond it', async () => {
+  it('completes jobs but drops their large results when far above the limit', async () => {
     const { engine } = open(10_000);
     const ids = ['a', 'b', 'c', 'd', 'e', 'f'];
     await engine.add(ids.map((id) => newJob(id)));
@@ -181,7 +181,7 @@ describe('maxBytes', () => {
     expect((await engine.get('q', 'f'))!.outcome).toHaveLength(1024);
   });
 
-  it('counts the buckets of rates until they are full', async () => {
+  it('counts rate limit buckets toward the limit until they refill', async () => {
     const { engine, clock } = open(400);
     await engine.add([newJob('a', { key: 'k' })]);
     await engine.claim('q', claimOf('c', { limits: { keyRate: { limit: 1, windowMs: 5000 } } }));
@@ -191,12 +191,12 @@ describe('maxBytes', () => {
     expect(await engine.add([newJob('b')])).toEqual([true]);
   });
 
-  it.each([0, 2 * 1024 ** 3 + 1])('is not %d', (maxBytes) => {
+  it.each([0, 2 * 1024 ** 3 + 1])('rejects the value %d', (maxBytes) => {
     expect(() => memoryJobs({ maxBytes })).toThrow(/maxBytes/);
   });
 });
 
-it.each([1, 2, 99])('lists waiting jobs once and in the order of their key, in pages of %i', async (limit) => {
+it.each([1, 2, 99])('lists each waiting job once and in per-key order, with a page size of %i', async (limit) => {
   const { engine } = open();
   await engine.add([...'zyx'].map((id) => newJob(id, { key: 'k' })));
   await engine.claim('q', claimOf('c'));
@@ -213,7 +213,7 @@ it.each([1, 2, 99])('lists waiting jobs once and in the order of their key, in p
   expect(ids).toEqual(['z', '~', '~1~z', '~~', ...'yxcba']);
 });
 
-it('keeps a cancelled parent dead when its children end, and lets a retried one wait for them', async () => {
+it('a cancelled parent stays dead when its children finish, and waits for them if retried', async () => {
   const { engine } = open();
   await engine.add([newJob('parent', { key: 'k', children: { group: 'g', jobs: newJobs(2) } })]);
   await engine.cancel('q', ['parent', 'j0'], 'dead');
@@ -225,7 +225,7 @@ it('keeps a cancelled parent dead when its children end, and lets a retried one 
   expect((await engine.claim('q', claimOf('c'))).jobs).toMatchObject([{ id: 'parent' }]);
 });
 
-it('skips a due schedule that version 0.2 has deleted, and keeps nothing of deleted schedules', async () => {
+it('skips a due schedule that version 0.2 deleted, and removes deleted schedules from the index', async () => {
   const { engine, store } = open();
   for (const name of 'abc') await engine.changeSchedule('q', { name, expected: null, text: 't', jobs: [], dueAt: 1 });
   store.collection('schedules', 'orderedMap').redo!('q\0a', undefined);
@@ -234,7 +234,7 @@ it('skips a due schedule that version 0.2 has deleted, and keeps nothing of dele
   for (const name of ['due', 'dueTimes']) expect([...store.collection(name, 'orderedMap').records()]).toHaveLength(1);
 });
 
-it('reports a queue as rate limited until its bucket is full', async () => {
+it('reports a queue as rate limited until its token bucket has refilled', async () => {
   const { engine, clock } = open();
   await engine.add(newJobs(3));
   await engine.claim('q', claimOf('c', { limits: { rate: { limit: 2, windowMs: 100 } } }));
@@ -244,7 +244,7 @@ it('reports a queue as rate limited until its bucket is full', async () => {
   expect((await engine.stalls('q')).isRateLimited).toBe(false);
 });
 
-it('runs no command for the claims and sweeps of an idle worker', async () => {
+it("writes no commands for an idle worker's claims and sweeps", async () => {
   const { engine, store } = open();
   await engine.add([newJob('later', { delayMs: 500 })]);
   const run = vi.spyOn(store, 'run');
@@ -261,7 +261,7 @@ function withoutKeyTokens(answer: unknown): unknown {
 }
 
 it.each(seedsFor(1, 30))(
-  'answers random calls as the model does, and keeps nothing afterwards: seed %d',
+  'matches the model for random calls, and leaves no state after removing all jobs (seed %d)',
   async (seed) => {
     const { engine, clock, store } = open();
     const model = new ModelEngine(clock);

@@ -17,7 +17,7 @@ async function addresses(...ids: string[]): Promise<Record<string, string>> {
   return Object.fromEntries(ids.map((id, at) => [id, `127.0.0.1:${ports[at]!}`]));
 }
 
-describe('three members', () => {
+describe('a three-member jobs cluster over TCP', () => {
   let members: Record<string, string>;
   let opened: MemberJobs[];
   beforeAll(async () => {
@@ -34,7 +34,7 @@ describe('three members', () => {
   const open = async () => (await connectJobs({ members })).engine;
   runCases(sampleOf(jobEngineCases({ place: () => ({ open }) })));
 
-  it('run a job on a member that a client has added, and serve operators', async () => {
+  it("runs a client's job on a member, and serves status and backup requests", async () => {
     await using client = await connectJobs({ members });
     await using _ = opened[1]!.queue<number>('squares').work(({ input }) => input ** 2);
     const squares = client.queue<number, number>('squares');
@@ -45,7 +45,7 @@ describe('three members', () => {
   });
 });
 
-it('drains workers before its member stops, and has their results after a restart', async () => {
+it('drains workers before the member stops, and keeps their results across a restart', async () => {
   const options = { id: 'lone', members: await addresses('lone'), directory: join(folder, 'lone') };
   const listeners = process.listenerCount('SIGTERM');
   const jobs = await openJobs({ ...options, stopOnSignals: true });

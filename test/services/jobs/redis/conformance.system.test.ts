@@ -27,7 +27,7 @@ const servers = [
 ] as const;
 
 describe.runIf(isInstalled('redis')).each(servers.slice(0, budget(1, 2)))(
-  'jobs on %s, with the least rights of the guide',
+  "jobs on %s, with the guide's least-privilege ACL",
   (_, start) => {
     let server: Awaited<ReturnType<typeof start>>;
     beforeAll(async () => void (server = await start()));

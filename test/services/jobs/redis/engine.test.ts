@@ -28,14 +28,14 @@ it.each([
     { concurrency: 2, rate: { limit: 3, windowMs: 4 }, keyConcurrency: 5, keyRate: { limit: 6, windowMs: 7 } },
     '2,3,4,5,6,7',
   ],
-])('claims with the limits %j', async (limits, text) => {
+])('encodes the limits %j in a claim', async (limits, text) => {
   const { run, engine, sent } = open();
   run.mockResolvedValue([[], null]);
   await engine.claim('q', { id: 'c', isRepeat: false, maxJobs: 8, ttlMs: 9, limits });
   expect(sent()).toBe(`exchange,q,0,c,8,9,${text}`);
 });
 
-it('reads each field of claimed jobs', async () => {
+it('parses every field of claimed jobs', async () => {
   const { run, engine } = open();
   run.mockResolvedValue([
     [],
@@ -49,7 +49,7 @@ it('reads each field of claimed jobs', async () => {
   });
 });
 
-it('sends each settlement with its own time and texts', async () => {
+it('encodes each settlement with its own duration, progress, checkpoint and outcome', async () => {
   const { run, engine, sent } = open();
   run.mockResolvedValue([[1, 'dead', null], null]);
   const answers = await engine.settle('q', [
@@ -61,7 +61,7 @@ it('sends each settlement with its own time and texts', async () => {
   expect(sent()).toBe('exchange,q,3,a,x,renew,30,0,p,,,b,y,retry,7,1,,c,,c,z,done,0,0,,,o');
 });
 
-it.each([0, 1])('reads the counts, with the pause flag %i', async (paused) => {
+it.each([0, 1])('parses queue counts with the pause flag %i', async (paused) => {
   const { run, engine } = open();
   run.mockResolvedValue([2, 3, 4, 5, 6, 7, paused]);
   expect(await engine.counts('q')).toEqual({
@@ -75,13 +75,13 @@ it.each([0, 1])('reads the counts, with the pause flag %i', async (paused) => {
   });
 });
 
-it('sweeps by age and count', async () => {
+it('sends `maxAgeMs` and `maxCount` with a sweep', async () => {
   const { engine, sent } = open();
   await engine.sweep('q', { state: 'dead', maxAgeMs: 70, maxCount: 3 });
   expect(sent()).toBe('sweep,q,dead,70,3');
 });
 
-it.each([1, null])('says whether a schedule was changed, for the answer %s', async (answer) => {
+it.each([1, null])('`changeSchedule` converts the reply %s to a boolean', async (answer) => {
   const { run, engine, sent } = open();
   run.mockResolvedValue(answer);
   expect(await engine.changeSchedule('q', { name: 'n', expected: 'old', text: 'new', dueAt: 5, jobs: [] })).toBe(
@@ -108,13 +108,13 @@ it.each([
   ['OOM command', 'queue-full'],
   ['KEYSLOST k', 'wrong-server'],
   ['OTHERFORMAT k', 'wrong-server'],
-])('reads the refusal %s as %s', async (words, code) => {
+])('maps the script error %s to %s', async (words, code) => {
   const { run, engine } = open();
   run.mockRejectedValueOnce(new Error(words));
   await expect(engine.add([])).rejects.toMatchObject({ code });
 });
 
-it('removes more and more done jobs while Redis is full', async () => {
+it('evicts done jobs in growing batches while Redis is out of memory', async () => {
   const { run, engine } = open();
   for (let round = 0; round < 7; round++) run.mockRejectedValueOnce(new Error('OOM command')).mockResolvedValueOnce(1);
   await engine.add([]);
@@ -129,7 +129,7 @@ it('removes no done jobs for a queue that has reached maxJobs', async () => {
   expect(run).toHaveBeenCalledOnce();
 });
 
-it('wakes a worker for the cancellations of its queue', () => {
+it('wakes a cancellation watcher only for `cancelled` messages', () => {
   const { publish, engine } = open();
   const wake = vi.fn();
   engine.watchControl('q', 'cancelled', wake);
@@ -211,7 +211,7 @@ it.each<[string, (engine: RedisJobEngine, options: { signal: AbortSignal }) => P
     [9, [['n', 't']]],
     { now: 9, schedules: [{ name: 'n', text: 't' }] },
   ],
-])('sends %s with its signal, and reads the reply', async (text, call, reply, result) => {
+])("sends the command %s with the caller's signal, and parses the reply", async (text, call, reply, result) => {
   const { run, engine, sent, options } = open();
   run.mockResolvedValue(reply);
   expect(await call(engine, options)).toEqual(result);

@@ -1,4 +1,4 @@
-// Adds a job, waits for its result, and ends without closing the connections.
+// Adds a job, waits for its result, and exits without closing the connections.
 import { connectRedisJobs } from '../../../../src/entries/jobs/redis.js';
 
 const jobs = await connectRedisJobs({ url: process.argv[2]! });

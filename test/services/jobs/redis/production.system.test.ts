@@ -15,7 +15,7 @@ import { KEPT_WHEN_FULL, keptWhenFull } from '../full-engine.js';
 const HOUR = 3_600_000;
 const program = bundledForTests(['test/services/jobs/redis/one-job.ts']);
 
-/** Its workers do not poll. */
+/** Connects with a one-hour poll interval, so that workers depend on notifications. */
 async function open(url: string, more: Partial<RedisJobsOptions> = {}): Promise<Jobs> {
   const jobs = await connectRedisJobs({ url, pollMs: HOUR, log: () => {}, ...more });
   onTestFinished(() => jobs.close());
@@ -42,7 +42,7 @@ async function claim({ engine }: Jobs, given: Partial<Claim> = {}) {
   return { ids: jobs.map(({ id }) => id), finish: () => engine.settle('q', done) };
 }
 
-/** Resolves when a worker has done a new job. */
+/** Adds a job and waits until a worker completes it. */
 async function roundTrip(jobs: Jobs): Promise<void> {
   const queue = jobs.queue('q');
   await queue.result((await queue.add('job')).id);
@@ -50,24 +50,24 @@ async function roundTrip(jobs: Jobs): Promise<void> {
 
 const many = <Job>(length: number, job: (at: number) => Job): Job[] => Array.from({ length }, (_, at) => job(at));
 
-describe.runIf(isInstalled('redis'))('jobs on Redis', () => {
+describe.runIf(isInstalled('redis'))('the Redis job engine', () => {
   it.each([
     [['appendonly yes', 'maxmemory 100mb', 'maxmemory-policy allkeys-lru'], [/allkeys-lru/]],
     [['appendonly yes', 'maxmemory 100mb', 'maxmemory-policy volatile-lru'], []],
     [['rename-command CONFIG ""'], [/appendonly no/]],
-  ])('with %j warn of %s', async (config, patterns) => {
+  ])('with the server settings %j, logs warnings that match %s', async (config, patterns) => {
     const { url } = await start(...config);
     const warnings: string[] = [];
     await open(url, { log: (_level, message) => void warnings.push(message) });
     expect(warnings).toEqual(patterns.map((pattern): unknown => expect.stringMatching(pattern)));
   });
 
-  it('open without the right to ask for settings', async () => {
+  it('connects without permission to run INFO or CONFIG', async () => {
     const { url } = await start('user app on >secret ~* &* +@all -info -config');
     await (await open(url, { username: 'app', password: 'secret' })).queue('q').add(1);
   });
 
-  it('refuse to go on when a key was evicted, or has another format', async () => {
+  it('fails when one of its keys was evicted or has an unknown format', async () => {
     const { server, queue } = await start();
     await queue.add(1);
     await server.call('HSET', 'quorate:jobs:values', 'format', '2');
@@ -77,7 +77,7 @@ describe.runIf(isInstalled('redis'))('jobs on Redis', () => {
     await expect(queue.add(2)).rejects.toThrow(/evicted/);
   });
 
-  it('are refused by a full server, which still lets workers empty it', async () => {
+  it('rejects new jobs at `maxmemory`, but still lets workers drain the queue', async () => {
     const { server, jobs, queue } = await start();
     await queue.addMany(['a', 'b', 'c'].map((id) => ({ id, key: id, input: id })));
     await server.call('CONFIG', 'SET', 'maxmemory', '1');
@@ -97,7 +97,7 @@ describe.runIf(isInstalled('redis'))('jobs on Redis', () => {
     expect(await queue.counts()).toMatchObject({ waiting: 1, running: 0, done: 0, dead: 0 });
   });
 
-  it('that are done give way on a full server, oldest first, and dead ones stay', async () => {
+  it('evicts done jobs oldest first at `maxmemory`, and keeps dead jobs', async () => {
     const { server, jobs, queue } = await start();
     const ids = many(60, (at) => `${at}`);
     await queue.add(0, { id: 'dead' });
@@ -117,7 +117,7 @@ describe.runIf(isInstalled('redis'))('jobs on Redis', () => {
     [null, 1],
     [{}, 0],
     [{ keepsDead: true }, 1],
-  ] as const)('that are cancelled give way on a full server, if a claim permits it: %j', async (keep, dead) => {
+  ] as const)('evicts cancelled jobs at `maxmemory` only if a claim permits it: %j', async (keep, dead) => {
     const { server, jobs, queue } = await start();
     await queue.cancel((await queue.add(0)).id);
     if (keep) await jobs.engine.claim('q', { id: 'c', isRepeat: false, maxJobs: 1, ttlMs: 1000, limits: {}, ...keep });
@@ -127,7 +127,7 @@ describe.runIf(isInstalled('redis'))('jobs on Redis', () => {
     expect(await jobs.engine.sweep('q', { state: 'dead', maxAgeMs: 0, maxCount: 0 }, { onCancelled })).toBe(dead);
   });
 
-  it('that are cancelled give way before recent results, even behind many failed ones', async () => {
+  it('evicts cancelled jobs before recent results, even if 1,000 failed jobs precede them', async () => {
     const { server, jobs, queue } = await start();
     const end = async (count: number, type: 'dead' | 'done') => {
       await queue.addMany(Array.from({ length: count }, () => ({ input: 0 })));
@@ -153,12 +153,12 @@ describe.runIf(isInstalled('redis'))('jobs on Redis', () => {
     expect(await queue.counts()).toMatchObject({ done: 1, waiting: 1 });
   });
 
-  it.each(KEPT_WHEN_FULL)('that keep %j covers stay on a full server', async (keep, count) => {
+  it.each(KEPT_WHEN_FULL)('does not evict done jobs that `keep: %j` protects', async (keep, count) => {
     const { server, jobs } = await start();
     expect(await keptWhenFull(jobs, { keep }, () => server.call('CONFIG', 'SET', 'maxmemory', '1'))).toBe(count);
   });
 
-  it('forget the due time of a schedule that version 0.2 has deleted', async () => {
+  it('drops the due-time index entry of a schedule that version 0.2 deleted', async () => {
     const { server, jobs } = await start();
     for (const [dueAt, name] of ['a', 'b', 'c'].entries())
       await jobs.engine.changeSchedule('q', { name, expected: null, text: name, dueAt, jobs: [] });
@@ -167,14 +167,17 @@ describe.runIf(isInstalled('redis'))('jobs on Redis', () => {
     expect(await jobs.engine.dueSchedules!('q', 1)).toMatchObject({ schedules: [{ name: 'b' }], nextAt: 2 });
   });
 
-  it.each(['zadd', 'zrem', 'hdel', 'publish'])('write nothing for a user without %s', async (command) => {
-    const { url, sizes } = await start(`user app on >secret ~* &* +@all -${command}`);
-    const jobs = await open(url, { username: 'app', password: 'secret' });
-    await expect(jobs.queue('q').add(1)).rejects.toMatchObject({ code: 'unauthorized', outcome: 'failed' });
-    expect(await sizes()).toEqual([0, 0, 0, 0, 0]);
-  });
+  it.each(['zadd', 'zrem', 'hdel', 'publish'])(
+    'writes nothing if the user lacks permission for %s',
+    async (command) => {
+      const { url, sizes } = await start(`user app on >secret ~* &* +@all -${command}`);
+      const jobs = await open(url, { username: 'app', password: 'secret' });
+      await expect(jobs.queue('q').add(1)).rejects.toMatchObject({ code: 'unauthorized', outcome: 'failed' });
+      expect(await sizes()).toEqual([0, 0, 0, 0, 0]);
+    },
+  );
 
-  it('take certificates, and keep prefixes apart', async () => {
+  it('connects over TLS, and isolates different prefixes', async () => {
     await using files = await writeTlsFiles();
     const { tls, paths } = files;
     const [port] = await freePorts(1);
@@ -185,7 +188,7 @@ describe.runIf(isInstalled('redis'))('jobs on Redis', () => {
     expect([await jobs.queues(), await other.queues()]).toEqual([[], ['q']]);
   });
 
-  it('outlive a crash and the loss of the script, and wake a worker afterwards', async () => {
+  it('keeps jobs and wakes workers after a server crash and a SCRIPT FLUSH', async () => {
     const { server, jobs, queue } = await start('appendonly yes', 'appendfsync always');
     await queue.add('later', { id: 'kept', delayMs: HOUR });
     queue.work(() => {});
@@ -197,7 +200,7 @@ describe.runIf(isInstalled('redis'))('jobs on Redis', () => {
     expect(await queue.get('kept')).toMatchObject({ input: 'later' });
   });
 
-  it('wake watchers when they listen again', async () => {
+  it('wakes watchers after the pub/sub connection is restored', async () => {
     const { server, jobs, queue } = await start();
     const seen = deferred();
     const look = async () => (await queue.counts()).waiting > 0 && seen.resolve();
@@ -208,26 +211,26 @@ describe.runIf(isInstalled('redis'))('jobs on Redis', () => {
     await seen.promise;
   });
 
-  it('say whether a call that failed may have had an effect', async () => {
+  it('distinguishes `unknown` from `failed` outcomes for failed calls', async () => {
     const { server, jobs } = await start();
     await server.call('CLIENT', 'PAUSE', HOUR, 'WRITE');
     const pausing = jobs.engine.setPaused('q', true).catch((error: unknown) => error);
     await until(async () => String(await server.call('INFO', 'clients')).includes('blocked_clients:1'));
     await server.restart();
     expect(await pausing).toMatchObject({ outcome: 'unknown' });
-    expect(await jobs.queue('q').counts()).toMatchObject({ isPaused: false }); // it was not sent again
+    expect(await jobs.queue('q').counts()).toMatchObject({ isPaused: false }); // the call was not resent
     await server.call('REPLICAOF', '127.0.0.1', (await freePorts(1))[0]!);
     await expect(claim(jobs)).rejects.toMatchObject({ code: 'unavailable', outcome: 'failed' });
   });
 
-  it('give no more jobs to a claim that arrives after its repeat', async () => {
+  it('claims no extra jobs when the original claim arrives after its retry', async () => {
     const { jobs, queue } = await start();
     await queue.addMany(['a', 'b'].map((id) => ({ id, input: id })));
     await claim(jobs, { id: 'late', maxJobs: 1, isRepeat: true });
     expect((await claim(jobs, { id: 'late', maxJobs: 1 })).ids).toEqual(['a']);
   });
 
-  it('cost a claim as many commands with a hot key and delayed jobs as without', async () => {
+  it('uses the same commands per claim regardless of hot-key and delayed backlogs', async () => {
     const { server, jobs, queue } = await start();
     const commandsWith = async (count: number): Promise<string[]> => {
       await queue.addMany(many(count, () => ({ input: 0, key: `hot${count}` })));
@@ -243,7 +246,7 @@ describe.runIf(isInstalled('redis'))('jobs on Redis', () => {
     expect(await commandsWith(2)).toEqual(await commandsWith(3000));
   });
 
-  it('are found behind delayed jobs of every priority', async () => {
+  it('finds ready jobs despite delayed jobs at every priority', async () => {
     const { jobs, queue } = await start();
     await queue.addMany(many(2001, (at) => ({ input: 0, priority: at - 1000, delayMs: HOUR })));
     await queue.addMany(many(1000, () => ({ input: 0, priority: -1000 })));
@@ -251,7 +254,7 @@ describe.runIf(isInstalled('redis'))('jobs on Redis', () => {
     expect(await queue.counts()).toMatchObject({ delayed: 2001 });
   });
 
-  it('leave nothing behind of long texts, keys, rates and children', async () => {
+  it('leaves no data after sweeping jobs with long inputs, keys, rate limits and children', async () => {
     const { jobs, queue, sizes } = await start();
     const limits: JobLimits = { rate: { limit: 1000, windowMs: 1 }, keyRate: { limit: 1, windowMs: 1 } };
     await queue.addMany(
@@ -260,18 +263,18 @@ describe.runIf(isInstalled('redis'))('jobs on Redis', () => {
     await until(async () => {
       await (await claim(jobs, { limits })).finish();
       await jobs.engine.sweep('q', { state: 'done', maxAgeMs: 0, maxCount: 0 });
-      return String(await sizes()) === '1,1,3,1,1'; // the marks, and the two counters
+      return String(await sizes()) === '1,1,3,1,1'; // only the marker entries and the two counters remain
     });
     expect(await jobs.queues()).toEqual([]);
   });
 
-  it('keep a process alive for an answer, and not for a connection', async () => {
+  it('keeps the process alive for pending requests, but not for idle connections', async () => {
     const { url } = await start();
     const { status, stdout } = spawnSync(process.execPath, [program('one-job'), url], { timeout: 30_000 });
     expect({ status, stdout: String(stdout) }).toEqual({ status: 0, stdout: '2\n' });
   });
 
-  it.runIf(isThorough)('follow a failover by sentinels', async () => {
+  it.runIf(isThorough)('follows a Sentinel failover', async () => {
     const { primary, replica, sentinels, hosts, stop } = await startSentinels();
     onTestFinished(stop);
     const jobs = await open(`redis+sentinel://${hosts}/main`);
@@ -284,7 +287,7 @@ describe.runIf(isInstalled('redis'))('jobs on Redis', () => {
     expect(await jobs.queue('q').counts()).toMatchObject({ done: 2 });
   });
 
-  it('go on at each step of the move of their slot', async () => {
+  it('keeps working at each step of a cluster slot migration', async () => {
     const { primary, second, stop } = await startRedisCluster();
     onTestFinished(stop);
     const jobs = await open(`redis+cluster://127.0.0.1:${second.port}`);

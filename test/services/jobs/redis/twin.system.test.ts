@@ -5,7 +5,7 @@ import { isInstalled } from '../../../support/servers/installed.js';
 import { startRedis } from '../../../support/servers/redis.js';
 import { compareWithModel } from '../twin.js';
 
-it.runIf(isInstalled('redis'))('Redis answers random calls as the model does', async () => {
+it.runIf(isInstalled('redis'))('the Redis engine matches the model for random calls', async () => {
   const server = await startRedis();
   onTestFinished(() => server.stop());
   await using jobs = await connectRedisJobs({ url: `redis://127.0.0.1:${server.port}`, log: () => {} });

@@ -8,7 +8,7 @@ const inMemory = (clock: Clock) => memoryJobs({ clock }).engine;
 const EACH_SECOND = { everyMs: SECOND, runBy: 'workers' } as const;
 const DAILY = { everyMs: DAY, runBy: 'workers' } as const;
 
-/** A world with so many daily schedules of the workers, from n1000 on, and one named s. */
+/** Creates a world with worker-run daily schedules: one named `s`, and `count` more from `n1000` upward. */
 async function crowded(count: number) {
   const made = world(inMemory);
   await made.replica().schedule('s', DAILY);
@@ -17,8 +17,8 @@ async function crowded(count: number) {
   return made;
 }
 
-describe('a schedule of the workers', () => {
-  it('runs once for each slot while any worker is left, with one write', async () => {
+describe('a worker-run schedule', () => {
+  it('runs each slot once, with one write, as long as any worker remains', async () => {
     const { clock, replica, slots, changes, errors, slowDown } = world(inMemory);
     const workers = [1, 2, 3].map(() => replica().work(() => {}));
     await clock.run(100);
@@ -34,7 +34,7 @@ describe('a schedule of the workers', () => {
     expect([slots, errors]).toEqual([seconds(1, 6), []]);
   });
 
-  it('costs a few reads, however many are due or waiting', async () => {
+  it('is dispatched with a few reads, even when 70 schedules are due', async () => {
     const { clock, replica, slots, engine, jump } = await crowded(69);
     const reads = vi.spyOn(engine, 'dueSchedules');
     await replica().pause();
@@ -70,7 +70,7 @@ describe('a schedule of the workers', () => {
     expect(slots).toEqual(seconds(1, 9));
   });
 
-  it('takes the last definition of any process, and rejects a lower version', async () => {
+  it('uses the latest definition from any process, and rejects a lower version', async () => {
     const { replica, info } = world(inMemory);
     for (const input of 'aba') await replica().schedule('s', { ...DAILY, input, version: 1 });
     await expect(replica().schedule('s', DAILY)).rejects.toMatchObject({ code: 'conflict' });
@@ -79,10 +79,10 @@ describe('a schedule of the workers', () => {
 
   it.each([
     ['damaged', '{', '', ['malformed']],
-    ['in an unknown zone', '"everyMs":1000', '"cron":"@daily","zone":"Mars/Olympus"', ['not-supported']],
-    ['no longer theirs', ',"runBy":"workers"', '', []],
+    ['in an unknown time zone', '"everyMs":1000', '"cron":"@daily","zone":"Mars/Olympus"', ['not-supported']],
+    ['no longer run by workers', ',"runBy":"workers"', '', []],
     ['not due yet', `${START + SECOND}`, `${START + DAY}`, []],
-  ])('is not held up by one that is %s', async (_, from, to, reported) => {
+  ])('is not blocked by another schedule that is %s', async (_, from, to, reported) => {
     const { clock, replica, slots, engine, text, errors, changes } = world(inMemory);
     await replica().schedule('s', { ...EACH_SECOND, overlap: 'skip' });
     const change = { name: 'a', expected: null, text: (await text()).replace(from, to), jobs: [] };
@@ -93,7 +93,7 @@ describe('a schedule of the workers', () => {
     expect(changes.mock.calls.filter(([, { name }]) => name === 'a')).toHaveLength(2 + reported.length);
   });
 
-  it('goes on after it has dropped out of the index', async () => {
+  it('keeps running after it is dropped from the due-time index', async () => {
     const { clock, replica, slots, engine, text } = world(inMemory);
     await replica().schedule('s', { ...DAILY, everyMs: MINUTE });
     await engine.changeSchedule('q', { name: 's', expected: await text(), text: await text(), jobs: [] });
@@ -106,7 +106,7 @@ describe('a schedule of the workers', () => {
     ['unavailable', []],
     ['not-supported', []],
     ['unauthorized', ['unauthorized']],
-  ])('goes on after the error %s', async (code, reported) => {
+  ])('keeps running after `dueSchedules` fails with %s', async (code, reported) => {
     const { clock, replica, slots, engine, codes } = world(inMemory);
     await replica().schedule('s', EACH_SECOND);
     vi.spyOn(engine, 'dueSchedules').mockRejectedValueOnce(new QuorateError(code, ''));
@@ -124,7 +124,7 @@ describe('a schedule of the workers', () => {
     expect(errors).toMatchObject([{ code: 'timeout' }]);
   });
 
-  it('does not spin on a clock that stands still', async () => {
+  it("does not busy-loop when the engine's clock is stalled", async () => {
     const { clock, replica, engine } = world(inMemory);
     const read = vi.spyOn(engine, 'dueSchedules').mockResolvedValue({ now: 0, schedules: [], nextAt: 1 });
     replica().work(() => {});
@@ -132,7 +132,7 @@ describe('a schedule of the workers', () => {
     expect(read.mock.calls.length).toBeLessThan(20);
   });
 
-  it('is refused as number 100,001, and by an engine without an index', async () => {
+  it('is rejected beyond 100,000 schedules, or if the engine lacks `dueSchedules`', async () => {
     const { replica, engine } = world(inMemory);
     const queue = replica();
     vi.spyOn(engine, 'listSchedules').mockImplementation(async () => {
@@ -146,7 +146,7 @@ describe('a schedule of the workers', () => {
   });
 });
 
-describe('a schedule whose definers have left', () => {
+describe('a schedule whose defining processes have all stopped', () => {
   it('is overdue after 30 seconds, and a worker reports that once', async () => {
     const { clock, replica, errors, info, changes } = world(inMemory);
     replica().work(() => {});
@@ -161,7 +161,7 @@ describe('a schedule whose definers have left', () => {
     expect(changes.mock.calls.filter(([, change]) => 'dueAt' in change)).toEqual([]);
   });
 
-  it('is found behind a thousand others', async () => {
+  it('is reported even if a thousand other schedules precede it', async () => {
     const { clock, replica, codes, jump } = await crowded(1000);
     await (await replica().schedule('z', { everyMs: HOUR })).close();
     jump(2 * HOUR);
@@ -172,10 +172,10 @@ describe('a schedule whose definers have left', () => {
 });
 
 it.each([
-  ['has pages', {}],
-  ['has none', { listSchedules: undefined }],
+  ['supports pagination', {}],
+  ['lacks pagination', { listSchedules: undefined }],
   ['has an old server', { listSchedules: () => Promise.reject(new QuorateError('not-supported', '')) }],
-])('lists schedules whole and in pages, if the engine %s', async (_, methods) => {
+])('`schedules()` lists all schedules or one page if the engine %s', async (_, methods) => {
   const { replica, engine } = await crowded(1002);
   Object.assign(engine, methods);
   expect(await replica().schedules()).toHaveLength(1003);

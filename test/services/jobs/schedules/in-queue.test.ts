@@ -7,8 +7,8 @@ import { budget, seedsFor } from '../../../support/budget.js';
 import { ModelEngine } from '../model-engine.js';
 import { DAY, HOUR, idOf, MINUTE, SECOND, seconds, START, world } from './world.js';
 
-describe('slots', () => {
-  it('gives each one job with its id, slot and input, in one of three replicas', async () => {
+describe('schedule slots', () => {
+  it('runs one job per slot across three replicas, with the right id, slot and input', async () => {
     const { clock, replica, errors, info } = world();
     const handler = vi.fn();
     for (const queue of [replica(), replica(), replica()]) {
@@ -33,7 +33,7 @@ describe('slots', () => {
     expect(errors).toEqual([]);
   });
 
-  it('lets one replica write, and the others take over', async () => {
+  it('writes once per slot, and fails over when a replica stops', async () => {
     const { clock, replica, changes, slots, slowDown } = world();
     const queues = Array.from({ length: 5 }, () => replica());
     for (const queue of queues) await queue.schedule('s', { everyMs: SECOND });
@@ -46,7 +46,7 @@ describe('slots', () => {
     expect(slots).toEqual(seconds(1, 10));
   });
 
-  it('adds nothing early or twice when timers fire early, jobs are swept and the own clock is wrong', async () => {
+  it('adds no job early or twice despite early timers, removed jobs and a wrong local clock', async () => {
     const { clock, replica, slots, engine } = world();
     const own: Partial<Clock> = { after: (ms, call) => clock.after(ms > 5 ? ms - 5 : ms, call), wall: () => 0 };
     await replica({}, own).schedule('s', { cron: '* * * * * *' });
@@ -59,7 +59,7 @@ describe('slots', () => {
     expect(slots).toEqual(seconds(1, 3));
   });
 
-  it('adds a slot once and reports what was missed, when the answer is lost', async () => {
+  it('adds a slot once and still reports missed slots when the response is lost', async () => {
     const { clock, replica, slots, changes, jump, codes } = world();
     await replica().schedule('s', { everyMs: SECOND });
     await clock.run(0);
@@ -73,7 +73,7 @@ describe('slots', () => {
     expect(codes()).toEqual(['timeout', 'slot-missed']);
   });
 
-  it('repeats no slot when the clock goes back, even with new times, and says why it waits', async () => {
+  it('repeats no slot when the clock jumps back, even if redefined, and reports `clock-offset`', async () => {
     const { clock, replica, slots, jump, errors } = world();
     await replica().schedule('s', { everyMs: 2 * SECOND });
     await clock.run(4500);
@@ -94,7 +94,7 @@ describe('slots', () => {
     expect(slots).toEqual([151 * DAY]);
   });
 
-  it('does not spin on a clock that stands still', async () => {
+  it("does not busy-loop when the engine's clock is stalled", async () => {
     const { clock, replica, engine } = world();
     await replica().schedule('s', { everyMs: SECOND });
     const { schedules } = await engine.schedules('q', 's');
@@ -103,7 +103,7 @@ describe('slots', () => {
     expect(read.mock.calls.length).toBeLessThan(25);
   });
 
-  it('does not depend on how the runs end', async () => {
+  it('keeps adding slots when every run fails', async () => {
     const { clock, replica, slots } = world();
     const queue = replica({ maxAttempts: 1 });
     await queue.schedule('s', { everyMs: SECOND, overlap: 'skip' });
@@ -112,7 +112,7 @@ describe('slots', () => {
     expect(slots).toEqual(seconds(1, 3));
   });
 
-  it('ends after the last slot of an expression, and can still be defined', async () => {
+  it("stops after a cron expression's last slot, and still accepts the same definition", async () => {
     const { clock, replica, slots, info } = world();
     await replica().schedule('s', { cron: '1 0 0 1 1 * 2027' });
     await clock.run(MINUTE);
@@ -127,22 +127,25 @@ describe('missed slots', () => {
     [{ missed: 'skip' }, [], 5],
     [{ missed: 'all' }, [0, 1, 2, 3, 4], 0],
     [{ missed: 'all', maxBacklog: 2 }, [3, 4], 3],
-  ] as const)('after five nights without a replica, with %j', async (rules, days, missed) => {
-    const { clock, replica, slots, jump, info, codes } = world();
-    const definition = { cron: '0 3 * * *', ...rules };
-    await (await replica().schedule('s', definition)).close();
-    jump(4 * DAY + 3 * HOUR + SECOND);
-    for (const queue of [replica(), replica()]) await queue.schedule('s', definition);
-    await clock.run(MINUTE);
-    expect(slots).toEqual(days.map((day) => day * DAY + 3 * HOUR));
-    expect(await info()).toMatchObject({ missed, next: START + 5 * DAY + 3 * HOUR });
-    expect(codes()).toEqual(missed > 0 ? ['slot-missed'] : []);
-  });
+  ] as const)(
+    'applies the policy %j after five daily slots pass with no replica running',
+    async (rules, days, missed) => {
+      const { clock, replica, slots, jump, info, codes } = world();
+      const definition = { cron: '0 3 * * *', ...rules };
+      await (await replica().schedule('s', definition)).close();
+      jump(4 * DAY + 3 * HOUR + SECOND);
+      for (const queue of [replica(), replica()]) await queue.schedule('s', definition);
+      await clock.run(MINUTE);
+      expect(slots).toEqual(days.map((day) => day * DAY + 3 * HOUR));
+      expect(await info()).toMatchObject({ missed, next: START + 5 * DAY + 3 * HOUR });
+      expect(codes()).toEqual(missed > 0 ? ['slot-missed'] : []);
+    },
+  );
 
   it.each([
     [30_000, seconds(1, 31)],
     [30_001, [31_000]],
-  ])('when a running replica is %d ms late', async (lateMs, expected) => {
+  ])('catches up only if a running replica is at most 30 s late (%d ms)', async (lateMs, expected) => {
     const { clock, replica, slots, jump } = world();
     await replica().schedule('s', { everyMs: SECOND, missed: 'skip' });
     await clock.run(0);
@@ -151,7 +154,7 @@ describe('missed slots', () => {
     expect(slots).toEqual(expected);
   });
 
-  it('misses none while the definition is being stored', async () => {
+  it('misses no slots while a slow write stores the definition', async () => {
     const { clock, replica, slots, jump, changes } = world();
     const change = changes.getMockImplementation()!;
     changes.mockImplementationOnce((...all) => (jump(2500), change(...all)));
@@ -160,7 +163,7 @@ describe('missed slots', () => {
     expect(slots).toEqual(seconds(1, 2));
   });
 
-  it.each(seedsFor(1, 30))('runs or counts each slot once under all faults, with seed %d', async (seed) => {
+  it.each(seedsFor(1, 30))('runs or counts each slot exactly once under random faults (seed %d)', async (seed) => {
     const { clock, replica, slots, jump, changes, info, engine } = world();
     const random = seededRandom(seed);
     const missed = (['skip', 'latest', 'all'] as const)[seed % 3]!;
@@ -192,7 +195,7 @@ describe('missed slots', () => {
     expect(slots.length + counts.missed + counts.skipped).toBe((counts.next! - START) / definition.everyMs - 1);
   });
 
-  it('leaves late slots to a replica that ran all the time', async () => {
+  it('a new replica leaves late slots for an already running replica to catch up', async () => {
     const { clock, replica, slots, jump } = world();
     await replica().schedule('s', { everyMs: SECOND });
     await clock.run(950);
@@ -202,7 +205,7 @@ describe('missed slots', () => {
     expect(slots).toEqual(seconds(1, 4));
   });
 
-  it('reports a full queue, and catches up in one that never has room for all', async () => {
+  it('reports `queue-full`, and catches up even if the queue cannot hold the whole backlog', async () => {
     const { clock, replica, slots, errors, info } = world();
     const queue = replica({ maxJobs: 1 });
     await queue.schedule('s', { everyMs: SECOND });
@@ -224,7 +227,7 @@ describe('overlap', () => {
     ['skip', [1000, 4000], 4],
     ['wait', [1000, 3500, 6000], 0],
     ['allow', seconds(1, 6), 0],
-  ] as const)('%s, with runs of 2.5 slots', async (overlap, expected, skipped) => {
+  ] as const)('applies `overlap: %s` when each run lasts 2.5 intervals', async (overlap, expected, skipped) => {
     const { clock, replica, info, codes } = world();
     const [queue, starts] = [replica(), [] as number[]];
     await queue.schedule('s', { everyMs: SECOND, overlap });
@@ -237,20 +240,23 @@ describe('overlap', () => {
     expect(codes()).toEqual(skipped > 0 ? ['slot-skipped'] : []);
   });
 
-  it.each([1, 3, 100])('lets %d runs wait, and goes on when they are done', async (maxBacklog) => {
-    const { clock, replica, slots, info } = world();
-    const queue = replica();
-    await queue.schedule('s', { everyMs: SECOND, maxBacklog });
-    await clock.run((maxBacklog + 2.5) * SECOND);
-    expect([slots.length, (await info()).skipped]).toEqual([maxBacklog, 2]);
-    await queue.remove((await queue.list('waiting')).jobs.map(({ id }) => id));
-    await clock.run(SECOND);
-    expect(slots.at(-1)).toBe((maxBacklog + 3) * SECOND);
-  });
+  it.each([1, 3, 100])(
+    'skips slots while %d runs are waiting, and resumes when the backlog clears',
+    async (maxBacklog) => {
+      const { clock, replica, slots, info } = world();
+      const queue = replica();
+      await queue.schedule('s', { everyMs: SECOND, maxBacklog });
+      await clock.run((maxBacklog + 2.5) * SECOND);
+      expect([slots.length, (await info()).skipped]).toEqual([maxBacklog, 2]);
+      await queue.remove((await queue.list('waiting')).jobs.map(({ id }) => id));
+      await clock.run(SECOND);
+      expect(slots.at(-1)).toBe((maxBacklog + 3) * SECOND);
+    },
+  );
 });
 
-describe('definitions', () => {
-  it('changes nothing for the same one, also when its defaults are spelled out', async () => {
+describe('schedule definitions', () => {
+  it('writes nothing for an identical definition, even with explicit defaults', async () => {
     const { replica, changes, jump, warnings } = world();
     await replica().schedule('s', { cron: '0 3 * * *' });
     jump(DAY);
@@ -259,7 +265,7 @@ describe('definitions', () => {
     expect(warnings).toEqual([]);
   });
 
-  it('lets running replicas follow the stored one', async () => {
+  it('running replicas adopt a changed stored definition', async () => {
     const { clock, replica, slots } = world();
     await replica().schedule('s', { cron: '@yearly' });
     await clock.run(0);
@@ -268,7 +274,7 @@ describe('definitions', () => {
     expect(slots).toEqual([20_000, 40_000]);
   });
 
-  it('keeps a slot that was due, and makes up none for the past', async () => {
+  it('redefining keeps an overdue slot, but does not backfill slots for the new times', async () => {
     const { clock, replica, slots, jump } = world();
     await (await replica().schedule('s', { cron: '0 3 * * *' })).close();
     jump(10 * HOUR);
@@ -277,7 +283,7 @@ describe('definitions', () => {
     expect(slots).toEqual([3 * HOUR]);
   });
 
-  it('keeps the last of several slots that were due, and tells of the others', async () => {
+  it('redefining keeps only the latest overdue slot, and warns about the rest', async () => {
     const { clock, replica, slots, jump, info, warnings } = world();
     await (await replica().schedule('s', { cron: '0 3 * * *' })).close();
     jump(4 * DAY + 10 * HOUR);
@@ -288,7 +294,7 @@ describe('definitions', () => {
     expect(warnings).toEqual([expect.stringContaining('missed 4 of its former slots')]);
   });
 
-  it('lets no replaced one come back within a day, but with a higher version', async () => {
+  it('a replaced definition cannot return within a day unless its version is higher', async () => {
     const { replica, info, jump, warnings } = world();
     const define = async (input: string, version = 0) => {
       await (await replica().schedule('s', { cron: '@yearly', input, version })).close();
@@ -305,7 +311,7 @@ describe('definitions', () => {
     expect(warnings.at(-1)).toContain('has the higher version 1');
   });
 
-  it('keeps following the change of a script that has exited', async () => {
+  it('running replicas do not revert a change made by a script that has exited', async () => {
     const { replica, info, clock } = world();
     for (const _ of 'ab') await replica().schedule('s', { cron: '@yearly', input: 'code' });
     await clock.run(1000);
@@ -314,7 +320,7 @@ describe('definitions', () => {
     expect((await info()).definition!.input).toBe('script');
   });
 
-  it('leaves a definition of 0.3.0, whose definers cannot defend it, for a day', async () => {
+  it('does not revert a definition for a day if it was written by 0.3.0, without `defended`', async () => {
     const { replica, info, jump, clock, engine, text } = world();
     await replica().schedule('s', { cron: '@yearly', input: 'a' });
     await (await replica().schedule('s', { cron: '@yearly', input: 'b' })).close();
@@ -337,7 +343,7 @@ describe('definitions', () => {
     expect(slots).toEqual([20_000, 40_000, 100_000, 120_000]);
   });
 
-  it('lets only a process that has defined the stored one go back', async () => {
+  it('only the process that set the current definition can immediately revert it', async () => {
     const { replica, info } = world();
     const old = replica();
     const current = replica();
@@ -369,14 +375,14 @@ describe('definitions', () => {
     [{ cron: '0 0 9 * * 5' }, 9, /^$/],
     [{ cron: '0 9 * * ?' }, 9, /^$/],
     [{ cron: '0 0/5 * * *' }, 5, /^$/],
-  ])('reads %j as hour %d', async (given, hour, warning) => {
+  ])('schedules the first run of %j at hour %d UTC', async (given, hour, warning) => {
     const { replica, info, warnings } = world();
     await replica().schedule('s', { cron: '0 9 * * *', ...given });
     expect((await info()).next).toBe(START + hour * HOUR);
     expect(warnings.join()).toMatch(warning);
   });
 
-  it('does not bring a removed schedule back, and follows one that is defined again', async () => {
+  it('a running replica does not recreate a removed schedule, but resumes if it is redefined', async () => {
     const { clock, replica, slots } = world();
     await replica().schedule('s', { everyMs: 20_000 });
     expect([await replica().unschedule('s'), await replica().unschedule('s')]).toEqual([true, false]);
@@ -387,7 +393,7 @@ describe('definitions', () => {
     expect(slots).toEqual([80_000]);
   });
 
-  it('says once for each time that its schedule is gone, as after a restart without data', async () => {
+  it('reports `not-found` once each time the stored schedule disappears', async () => {
     const { clock, replica, errors } = world();
     await replica().schedule('s', { everyMs: HOUR });
     for (const times of [1, 2]) {
@@ -399,7 +405,7 @@ describe('definitions', () => {
     }
   });
 
-  it('has one loop for a name, until its last handle closes or it is removed here', async () => {
+  it('runs one loop per name, until its last handle closes or `unschedule` is called locally', async () => {
     const { clock, replica, slots, engine } = world();
     const queue = replica();
     const handles = [await queue.schedule('s', { everyMs: HOUR }), await queue.schedule('s', { everyMs: SECOND })];
@@ -415,7 +421,7 @@ describe('definitions', () => {
   });
 });
 
-describe('bad input', () => {
+describe('schedule validation and limits', () => {
   it.each([
     [{ cron: '0 0 30 2 *' }, 'never fires'],
     [{ cron: '0 0 0 1 1 * 2020' }, 'never fires'],
@@ -440,7 +446,7 @@ describe('bad input', () => {
     [{ everyMs: SECOND, version: 1.5 }, 'version is 1.5'],
     [{ everyMs: SECOND, input: 5 }, 'the input of the job, read as JSON, fails the schema'],
     [{ everyMs: SECOND, input: 'é'.repeat(700) }, 'store the input elsewhere'],
-  ])('refuses case %#', async (definition, message) => {
+  ])('rejects an invalid definition and stores nothing (%#)', async (definition, message) => {
     const queue = world().replica({ input: z.string().optional() });
     await expect(queue.schedule('s', definition as ScheduleDefinition)).rejects.toThrow(message);
     expect(await queue.schedules()).toEqual([]);
@@ -463,7 +469,7 @@ describe('bad input', () => {
     expect((await text()).length).toBeLessThanOrEqual(2048);
   });
 
-  it('does not read all schedules again for each of many new ones', async () => {
+  it('lists all schedules only once when many new schedules are defined', async () => {
     const { replica, engine } = world();
     Object.assign(engine, { listSchedules: undefined });
     const [queue, schedules] = [replica(), vi.spyOn(engine, 'schedules')];
@@ -471,7 +477,7 @@ describe('bad input', () => {
     expect(schedules.mock.calls.filter(([, name]) => name === null)).toHaveLength(1);
   });
 
-  it('refuses schedule 1,001, also among calls at once', async () => {
+  it('rejects the 1,001st schedule, even among concurrent calls', async () => {
     const { replica, engine } = world();
     for (let at = 0; at < 999; at++)
       await engine.changeSchedule('q', { name: `n${at}`, expected: null, text: '', jobs: [] });
@@ -485,7 +491,7 @@ describe('bad input', () => {
   });
 });
 
-describe('the stored text', () => {
+describe('a stored schedule record', () => {
   const FIRST =
     '{"format":1,"definition":{"everyMs":1000,"missed":"latest","overlap":"wait","maxBacklog":100,"version":0},' +
     '"since":1798761600000,"next":1798761601000,"last":null,"missed":0,"skipped":0,"open":[],"replaced":[]}';
@@ -498,13 +504,13 @@ describe('the stored text', () => {
     return made;
   }
 
-  it('keeps fields that it does not know', async () => {
+  it('keeps unknown fields when it is rewritten', async () => {
     const { text } = await overwritten(FIRST.replace('{', '{"more":1,'));
     expect(JSON.parse(await text())).toMatchObject({ more: 1, last: START + MINUTE });
   });
 
   it.each(['', 'null', '{"format":1}', FIRST.slice(0, 50), FIRST.replace('1000', '0'), FIRST.replace('[]', '[1]')])(
-    'is reported once if damaged, and replaced by a definition: %#',
+    'is reported once if corrupt, and replaced by the next definition (%#)',
     async (text) => {
       const { replica, errors, info, warnings, clock, slots } = await overwritten(text);
       expect(errors).toMatchObject([{ code: 'malformed' }]);
@@ -515,7 +521,7 @@ describe('the stored text', () => {
     },
   );
 
-  it('is left alone if newer, and can be removed', async () => {
+  it('is not overwritten if it has a newer format, but can be removed', async () => {
     const { replica, text, codes, warnings } = await overwritten('{"format":2}');
     await replica().schedule('s', { everyMs: SECOND });
     expect([await text(), codes()]).toEqual(['{"format":2}', ['unknown-format']]);
@@ -524,7 +530,7 @@ describe('the stored text', () => {
   });
 });
 
-it('removes a schedule that another replica changes at the same time', async () => {
+it('`unschedule` succeeds even if another replica changes the schedule concurrently', async () => {
   const { replica, changes } = world();
   const queue = replica();
   await queue.schedule('s', { everyMs: HOUR });
@@ -533,7 +539,7 @@ it('removes a schedule that another replica changes at the same time', async () 
   expect(await queue.schedules()).toEqual([]);
 });
 
-it('only warns of a misread zone that is stored already, and refuses new times with it', async () => {
+it('an ambiguous time zone only warns if already stored, but is rejected with a new expression', async () => {
   const { replica, engine, text, warnings } = world();
   await replica().schedule('s', { cron: '@daily', zone: 'Asia/Dhaka' });
   const expected = await text();

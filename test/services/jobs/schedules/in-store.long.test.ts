@@ -19,26 +19,29 @@ const engines = [
 ] as const;
 
 describe.each(engines)('a schedule on %s', (engine, start, connect) => {
-  it.runIf(isInstalled(engine))('runs each slot once, and again the one that a closed replica gave up', async () => {
-    const server = await start();
-    onTestFinished(() => server.stop());
-    await using one = await connect(server.port);
-    await using other = await connect(server.port);
-    const [slots, onError] = [[] as number[], vi.fn()];
-    const definition = { everyMs: 200, missed: 'all', maxBacklog: 1000 } as const;
-    const options = { unsafe: engine === 'redis', ttlMs: 60_000, drainMs: 0, onError };
-    let hanging = -1;
-    const handlerOf = (replica: number) => async (run: SlotRun) => {
-      if (slots.push(run.slot) !== 3) return;
-      hanging = replica;
-      await new Promise((resolve) => run.signal.addEventListener('abort', resolve));
-    };
-    await using first = await openSchedule(one, 's', definition, handlerOf(0), options);
-    await using second = await openSchedule(other, 's', definition, handlerOf(1), options);
-    await until(async () => hanging >= 0);
-    await [first, second][hanging]!.close();
-    await until(async () => slots.length >= 7);
-    expect(slots.slice(0, 7).map((slot) => (slot - slots[0]!) / 200)).toEqual([0, 1, 2, 2, 3, 4, 5]);
-    expect(onError).not.toHaveBeenCalled();
-  });
+  it.runIf(isInstalled(engine))(
+    'runs each slot once, and reruns the slot that a closing replica abandoned',
+    async () => {
+      const server = await start();
+      onTestFinished(() => server.stop());
+      await using one = await connect(server.port);
+      await using other = await connect(server.port);
+      const [slots, onError] = [[] as number[], vi.fn()];
+      const definition = { everyMs: 200, missed: 'all', maxBacklog: 1000 } as const;
+      const options = { unsafe: engine === 'redis', ttlMs: 60_000, drainMs: 0, onError };
+      let hanging = -1;
+      const handlerOf = (replica: number) => async (run: SlotRun) => {
+        if (slots.push(run.slot) !== 3) return;
+        hanging = replica;
+        await new Promise((resolve) => run.signal.addEventListener('abort', resolve));
+      };
+      await using first = await openSchedule(one, 's', definition, handlerOf(0), options);
+      await using second = await openSchedule(other, 's', definition, handlerOf(1), options);
+      await until(async () => hanging >= 0);
+      await [first, second][hanging]!.close();
+      await until(async () => slots.length >= 7);
+      expect(slots.slice(0, 7).map((slot) => (slot - slots[0]!) / 200)).toEqual([0, 1, 2, 2, 3, 4, 5]);
+      expect(onError).not.toHaveBeenCalled();
+    },
+  );
 });

@@ -35,15 +35,15 @@ function world(definition: ScheduleDefinition, runMs = 0, guards = true) {
   return { owners, runs, ended, replica, codes, slots: () => runs.map(({ slot }) => slot) };
 }
 
-describe.each([true, false])('with guards: %s', (guards) => {
-  it('runs each slot in one of three replicas', async () => {
+describe.each([true, false])('a store-backed schedule with `guards: %s`', (guards) => {
+  it('runs each slot on exactly one of three replicas', async () => {
     const { owners, replica, slots, codes } = world({ cron: '* * * * * *' }, 400, guards);
     for (let at = 0; at < 3; at++) await replica();
     await owners.run(4900);
     expect([slots(), codes()]).toEqual([[1000, 2000, 3000, 4000], []]);
   });
 
-  it('runs a slot again whose replica froze, and does not count its late end', async () => {
+  it("reruns a slot when its replica freezes, and ignores that replica's late completion", async () => {
     const { owners, replica, runs, ended } = world({ everyMs: 10_000 }, 2000, guards);
     const [{ store }] = [await replica(), await replica()];
     await owners.run(10_500, 50);
@@ -61,7 +61,7 @@ describe.each([true, false])('with guards: %s', (guards) => {
     expect([runs.length, ended.length]).toEqual([2, 2]);
   });
 
-  it('runs each slot once though the answers to all writes and some reads are lost', async () => {
+  it('runs each slot once even if all write responses and some read responses are lost', async () => {
     const { owners, replica, runs } = world({ everyMs: 1000 }, 0, guards);
     for (const every of [7, 11]) {
       let calls = 0;
@@ -79,7 +79,7 @@ describe.each([true, false])('with guards: %s', (guards) => {
   });
 });
 
-it('counts a run that ended while the store was away for longer than the lock lasts', async () => {
+it("does not rerun a slot that finished during a store outage longer than the lock's TTL", async () => {
   const { owners, replica, runs } = world({ everyMs: 10_000 }, 100);
   let isAway = false;
   await replica({}, (call) => (isAway ? Promise.reject(unavailableError('memory', 'it is away')) : call()));
@@ -91,7 +91,7 @@ it('counts a run that ended while the store was away for longer than the lock la
   expect(runs).toHaveLength(1);
 });
 
-it('does not count such a run once another replica has begun the slot again', async () => {
+it('ignores a run that finished during an outage if another replica has restarted its slot', async () => {
   const { owners, replica, runs } = world({ everyMs: 10_000 }, 100);
   let isAway = false;
   const { store } = await replica({}, (call) =>
@@ -107,7 +107,7 @@ it('does not count such a run once another replica has begun the slot again', as
   expect(JSON.parse((await store.get('schedules/s'))!.text).open).toHaveLength(1);
 });
 
-it('gives a slot up that five replicas died in', async () => {
+it('abandons a slot after five replicas die while running it', async () => {
   const { owners, replica, runs, codes } = world({ everyMs: 20_000 }, 60_000);
   await replica();
   await owners.run(20_000, 500);
@@ -124,21 +124,21 @@ it.each([
   ['skip', [1000, 4000], ['slot-skipped']],
   ['wait', [1000, 2000, 3000], []],
   ['allow', [1000, 2000, 3000, 4000, 5000, 6000], []],
-] as const)('overlap: %s, with runs of 2.5 slots', async (overlap, expected, reported) => {
+] as const)('applies `overlap: %s` when each run lasts 2.5 intervals', async (overlap, expected, reported) => {
   const { owners, replica, slots, codes } = world({ everyMs: 1000, overlap }, 2500);
   for (let at = 0; at < 2; at++) await replica();
   await owners.run(6500);
   expect([slots(), codes()]).toEqual([expected, reported]);
 });
 
-it('runs no more than maxBacklog side by side', async () => {
+it('runs at most `maxBacklog` slots concurrently', async () => {
   const { owners, replica, slots, codes } = world({ everyMs: 100, overlap: 'allow', maxBacklog: 2 }, 9000);
   await replica();
   await owners.run(500);
   expect([slots(), codes()]).toEqual([[100, 200], ['slot-skipped']]);
 });
 
-it('finishes a run on close, and starts no other', async () => {
+it('finishes the current run on close, and starts no new run', async () => {
   const { owners, replica, runs, ended } = world({ everyMs: 1000 }, 1500);
   const { schedule } = await replica();
   await owners.run(2100);
@@ -147,7 +147,7 @@ it('finishes a run on close, and starts no other', async () => {
   expect([await closed, runs.length, runs[0]!.signal.aborted]).toEqual([[1000], 1, false]);
 });
 
-it('hands a run back after drainMs, which costs it no attempt', async () => {
+it('hands a run to another replica after `drainMs`, without using an attempt', async () => {
   const { owners, replica, runs } = world({ everyMs: 10_000 }, 60_000);
   const { schedule } = await replica({ drainMs: 100, ttlMs: 60_000 });
   await owners.run(10_100, 50);
@@ -159,7 +159,7 @@ it('hands a run back after drainMs, which costs it no attempt', async () => {
   expect(runs[1]).toMatchObject({ slot: 10_000, attempt: 1 });
 });
 
-it('aborts a run after timeoutMs, reports it, and goes on', async () => {
+it('aborts and reports a run that exceeds `timeoutMs`, then runs the next slot', async () => {
   const { owners, replica, runs, slots, codes } = world({ everyMs: 2000 }, 60_000);
   await replica({ timeoutMs: 100, maxStuckMs: 0 });
   await owners.run(4050);
@@ -195,8 +195,11 @@ it('refuses bad input before it stores anything', async () => {
   expect((await store.list('')).entries).toEqual([]);
 });
 
-describe('just before a write of the schedule', () => {
-  /** A schedule whose writes are: 1 its definition, 2 the first slot, 3 the start of the run, 4 its end. */
+describe('races with writes to the schedule record', () => {
+  /**
+   * Opens a schedule and calls `interfere` just before write number `write`: 1 stores the definition, 2 adds the first
+   * slot, 3 starts the run, and 4 completes it.
+   */
   async function open(write: number, interfere: (other: CoordinationStore) => Promise<unknown>) {
     const owners = new Owners();
     const handler = vi.fn();
@@ -217,7 +220,7 @@ describe('just before a write of the schedule', () => {
     return { schedule, handler, onError, finish };
   }
 
-  it.each([1, 2, 3, 4])('another write makes it repeat write %i, and the slot runs once', async (write) => {
+  it.each([1, 2, 3, 4])('retries write %i after a conflicting write, and runs the slot once', async (write) => {
     const { handler, onError, finish } = await open(write, async (other) =>
       other.put('schedules/s', (await other.get('schedules/s'))?.text ?? ''),
     );
@@ -226,20 +229,20 @@ describe('just before a write of the schedule', () => {
     expect(onError).not.toHaveBeenCalled();
   });
 
-  it.each([2, 3])('a removal is not undone by write %i, and nothing runs', async (write) => {
+  it.each([2, 3])('write %i does not undo a concurrent removal, and nothing runs', async (write) => {
     const { handler, finish } = await open(write, (other) => other.delete('schedules/s'));
     expect(await finish()).toBeNull();
     expect(handler).not.toHaveBeenCalled();
   });
 
-  it('a close keeps the run from starting, and costs it no attempt', async () => {
+  it('closing just before a run starts prevents the run, without using an attempt', async () => {
     const { schedule, handler, finish } = await open(3, async (): Promise<void> => void schedule.close());
     expect(await finish()).toMatchObject({ open: [[1000, 1, 0]] });
     expect(handler).not.toHaveBeenCalled();
   });
 });
 
-it('refuses to be run by workers', async () => {
+it('`openSchedule` rejects `runBy: "workers"`', async () => {
   await using store = memoryStore();
   await expect(openSchedule(store, 's', { everyMs: 10, runBy: 'workers' }, () => {})).rejects.toThrow('no workers');
 });

@@ -5,15 +5,15 @@ import { timingOf } from '../../../../src/services/jobs/schedules/timing.js';
 
 const stored = redefine('s', null, checkDefinition({ everyMs: 100 }), 0).record!;
 
-/** Gives a stored schedule other times, at the time 950. */
+/** Redefines the stored schedule with a new interval, at time 950. */
 const retime = (changes: object) =>
   redefine('s', JSON.stringify({ ...stored, ...changes }), checkDefinition({ everyMs: 400 }), 950);
 
 it.each([
-  ['was never due again', { next: null }, { next: 1200, missed: 0 }],
+  ['has no next slot', { next: null }, { next: 1200, missed: 0 }],
   ['still has a slot from before its last change', { since: 750 }, { next: 900, missed: 2 }],
   ['has an unknown zone', { definition: { cron: '* * * * *', zone: 'Mars/Base' } }, { next: 100, missed: 0 }],
-])('changes the times of a schedule that %s', (_, changes, record) => {
+])('`redefine` changes the interval of a schedule that %s', (_, changes, record) => {
   expect(retime(changes).record).toMatchObject(record);
 });
 
@@ -25,11 +25,11 @@ it.each([
   { open: [[-1, 1]] },
   { open: [[1]] },
   { replaced: [1] },
-])('replaces a schedule with %j as damaged', (damage) => {
+])('treats a schedule record with %j as corrupt and replaces it', (damage) => {
   expect(retime(damage)).toMatchObject({ record: { next: 1200 }, warning: { code: 'malformed' } });
 });
 
-it('plans no slot before the last change, when the clock has gone back', () => {
+it('plans no new slots before the last redefinition when the clock has jumped back', () => {
   const step = advance({ ...stored, since: 750 }, timingOf({ everyMs: 100 }), { now: 350, startedAt: 0, maxRuns: 9 });
   expect(step).toMatchObject({ slots: [100], record: { next: 800 } });
 });

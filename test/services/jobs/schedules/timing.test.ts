@@ -21,21 +21,21 @@ it.each([
   ['30 2,14 * * *', NEW_YORK, '2027-03-14T00:00', '2027-03-14T07:00 2027-03-14T18:30'],
   ['30 1,13 * * *', NEW_YORK, '2027-11-07T00:00', '2027-11-07T05:30 2027-11-07T18:30'],
   ['@daily', 'UTC', '2027-01-02T00:00', '2027-01-03T00:00'],
-])('%s in %s after %s', (cron, zone, from, expected) => {
+])('computes the next slots of %s in %s after %s', (cron, zone, from, expected) => {
   const timing = timingOf({ cron, zone });
   let time = at(from);
   for (const slot of expected.split(' ').map(at)) {
-    // The answer does not depend on when one asks. In this order, none comes from the cache.
+    // Any time before the slot gives the same result. Descending order avoids cache hits.
     for (const asked of [slot - 1, Math.floor((time + slot) / 2), time]) expect(timing.after(asked)).toBe(slot);
     time = slot;
   }
 });
 
-it('has no slot on 30 February', () => {
+it('a cron expression for 30 February has no slots', () => {
   expect(timingOf({ cron: '0 0 30 2 *', zone: 'UTC' }).after(0)).toBeNull();
 });
 
-it.each([0, -1000, NaN])('refuses an answer that is %d ms after the question', (ms) => {
+it.each([0, -1000, NaN])('throws if the cron library returns a next run only %d ms after the given time', (ms) => {
   const timing = cronTiming({ nextRun: (from) => new Date(Number(from) + ms), previousRuns: () => [] });
   expect(() => timing.after(5000)).toThrow('gives no later time');
 });
@@ -47,7 +47,7 @@ it('aligns intervals to the epoch', () => {
   expect(timing.between(7000, 700, 2)).toEqual({ count: 0, slots: [] });
 });
 
-it.each([999, 1000, 1001, 1002, 1004, 1e8])('finds the last of %d slots of an expression', (count) => {
+it.each([999, 1000, 1001, 1002, 1004, 1e8])('`between` returns the last three of %d cron slots', (count) => {
   const timing = timingOf({ cron: '* * * * * *', zone: 'UTC' });
   for (const to of [count * 1000, count * 1000 + 999]) {
     const slots = [count - 2, count - 1, count].map((second) => second * 1000);
@@ -55,7 +55,7 @@ it.each([999, 1000, 1001, 1002, 1004, 1e8])('finds the last of %d slots of an ex
   }
 });
 
-it('computes a slot once for all times before it', () => {
+it('caches the next slot for repeated queries within the same interval', () => {
   const nextRun = vi.fn((from: unknown) => new Date(Math.floor(Number(from) / 10) * 10 + 10));
   const timing = cronTiming({ nextRun, previousRuns: () => [] });
   expect([10, 10, 19, 20, 19].map((time) => timing.after(time))).toEqual([20, 20, 20, 30, 20]);

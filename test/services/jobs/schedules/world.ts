@@ -8,7 +8,7 @@ import { ModelEngine } from '../model-engine.js';
 export const [SECOND, MINUTE, HOUR, DAY] = [1000, 60_000, 3_600_000, 86_400_000];
 export const START = Date.parse('2027-01-01T00:00Z');
 
-/** One engine, whose clock can jump, and any number of replicas. */
+/** Sets up one engine, whose clock can jump, and a factory for replicas that share it. */
 export function world(engineOf = (clock: Clock): JobEngine => new ModelEngine(clock)) {
   const clock = new VirtualClock(0, START);
   const like = (more: Partial<Clock>): Clock => ({

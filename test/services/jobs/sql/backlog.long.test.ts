@@ -5,7 +5,7 @@ import { postgresDatabase, type Database } from '../../../../src/entries/sql.js'
 import { onEachServer } from '../../transaction/databases.js';
 import { benchOn } from './bench.js';
 
-/** PostgreSQL reads a small table whole if that is cheaper. */
+/** Large enough that PostgreSQL does not prefer a sequential scan. */
 const BACKLOGS = process.env['TEST_LOAD'] === 'full' ? [200_000, 200_000] : [12_000, 3000];
 
 const SHAPES: Readonly<Record<string, (at: number) => Partial<NewJob>>> = {
@@ -15,7 +15,7 @@ const SHAPES: Readonly<Record<string, (at: number) => Partial<NewJob>>> = {
   hot: () => ({ key: 'hot' }),
 };
 
-/** How many rows and entries of indexes the server has read. */
+/** The number of rows and index entries that the server has read. */
 function rowsRead(database: Database): Promise<number> {
   return database.connection(async (query) => {
     if (database.dialect === 'mysql')
@@ -31,7 +31,7 @@ function rowsRead(database: Database): Promise<number> {
 }
 
 onEachServer('a backlog', (here) => {
-  it.each(Object.keys(SHAPES))('is not read by claims and settlements: %s', async (shape) => {
+  it.each(Object.keys(SHAPES))('is not scanned by claims and settlements: %s', async (shape) => {
     const pool = new pg.Pool({ connectionString: here.address, max: 1 }); // each connection has its own statistics
     onTestFinished(() => pool.end());
     const database = here.dialect === 'postgres' ? postgresDatabase(pool) : here.database;

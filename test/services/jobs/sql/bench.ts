@@ -9,7 +9,7 @@ import { JobFixture } from '../../../../src/tools/testing/conformance/job-fixtur
 
 let benches = 0;
 
-/** Two engines and a new queue, until the test ends. */
+/** Creates a fixture with two engines and a new queue. The engines close when the test ends. */
 export async function benchOn(database: Database, other = database, prefix = 'quorate_jobs'): Promise<JobFixture> {
   const [first, second] = [sqlJobs({ database, prefix }), sqlJobs({ database: other, prefix })];
   onTestFinished(async () => void (await Promise.all([first.close(), second.close()])));
@@ -17,7 +17,7 @@ export async function benchOn(database: Database, other = database, prefix = 'qu
   return new JobFixture(first.engine, second.engine, `queue${benches++}`, { clock: systemClock, timeoutMs: 20_000 });
 }
 
-/** A transaction that stays open until it is ended. */
+/** Begins a transaction that stays open until `commit` or `rollBack`. */
 export async function begin(database: Database) {
   const [opened, ending] = [deferred<Query>(), deferred()];
   const ended = database.transaction((query) => (opened.resolve(query), ending.promise));
@@ -28,7 +28,7 @@ export async function begin(database: Database) {
   };
 }
 
-/** The same database, with a function that stands before each statement. */
+/** Wraps a database so that every statement goes through `run`. */
 export function intercepted(
   database: Database,
   run: (text: string, send: () => Promise<unknown>) => unknown,
@@ -52,14 +52,14 @@ export function intercepted(
   });
 }
 
-/** SQLite in memory, whose statements take the time from a clock of the test. */
+/** An in-memory SQLite database that reads the current time from `clock`. */
 export function sqliteAt(clock: Clock): Database {
   const atClock = (text: string) =>
     text.replaceAll("julianday('now')", `julianday('${new Date(clock.wall()).toISOString()}')`);
   return intercepted(sqliteDatabase(new Sqlite(':memory:')), (_, send) => send(), atClock);
 }
 
-/** Whether a case of a kit has many records or many callers. On SQLite those are left to the gate. */
+/** Whether a conformance case uses many records or callers. On SQLite, only the system tests run such cases. */
 export const isHeavy = ({ name }: ConformanceCase): boolean =>
   /1,000|MiB|long history|same time|strands|several producers|two writers|under handlers|random calls, with (limits|rates)/.test(
     name,

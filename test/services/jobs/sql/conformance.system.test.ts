@@ -9,24 +9,24 @@ import { onEachServer, onSqlite } from '../../transaction/databases.js';
 import { compareWithModel } from '../twin.js';
 import { isHeavy } from './bench.js';
 
-onSqlite('the engine of jobs', (here) => {
+onSqlite('the SQL job engine', (here) => {
   const open = () => sqlJobs({ database: here.database }).engine;
   runCases(jobEngineCases({ place: () => ({ open }) }).filter(isHeavy));
 });
 
-onEachServer('the engine of jobs', (here) => {
+onEachServer('the SQL job engine', (here) => {
   const open = () => sqlJobs({ database: here.database }).engine;
   const cases = jobEngineCases({ place: () => ({ open }) });
   // The comparison below makes random calls too.
   runCases(cases.filter(({ name }) => isThorough || here.name === 'postgres' || !name.includes('random calls')));
 
-  it('answers random calls as the model does', async () => {
+  it('matches the model for random calls', async () => {
     await using jobs = sqlJobs({ database: here.database });
     await compareWithModel(jobs.engine, budget(3, 200));
   });
 });
 
-describe.runIf(isInstalled('postgres'))('by url, serializable and behind PgBouncer', () => {
+describe.runIf(isInstalled('postgres'))('`connectPostgresJobs` with serializable isolation, behind PgBouncer', () => {
   let server: PostgresServer;
   let pooler: PostgresServer;
   beforeAll(async () => {

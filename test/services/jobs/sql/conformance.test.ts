@@ -7,11 +7,11 @@ import { onSqlite } from '../../transaction/databases.js';
 import { compareWithModel } from '../twin.js';
 import { isHeavy } from './bench.js';
 
-onSqlite('the engine of jobs', (here) => {
+onSqlite('the SQL job engine', (here) => {
   const open = () => sqlJobs({ database: here.database }).engine;
   runCases(jobEngineCases({ place: () => ({ open }) }).filter((one) => !isHeavy(one)));
 
-  it('answers random calls as the model does', async () => {
+  it('matches the model for random calls', async () => {
     await using jobs = sqlJobs({ database: here.database });
     await compareWithModel(jobs.engine, budget(2, 200));
   });

@@ -39,7 +39,7 @@ const failWith = (marks: object): never => {
   throw Object.assign(new Error('refused'), marks);
 };
 
-/** An engine on a mock of a server. Each statement gets the first answer that matches it. */
+/** Creates an engine on a mock server. Each statement gets the first of `answers` whose pattern matches it. */
 function open(dialect: 'postgres' | 'mysql', ...answers: Answer[]) {
   const statements: { text: string; values: readonly unknown[] }[] = [];
   answers.push([/ AS now/, [HEAD]]);
@@ -67,8 +67,8 @@ function open(dialect: 'postgres' | 'mysql', ...answers: Answer[]) {
   };
 }
 
-describe('adding in PostgreSQL', () => {
-  it('calls only the inserted jobs new, and needs a transaction only for children', async () => {
+describe('adding jobs on PostgreSQL', () => {
+  it('reports only inserted jobs as new, and uses a transaction only for jobs with children', async () => {
     const { engine, transaction } = open('postgres', [/added AS/, [rowOf('j1', 1)]]);
     expect(await engine.add(newJobs(3))).toEqual([false, true, false]);
     expect(transaction).not.toHaveBeenCalled();
@@ -76,7 +76,7 @@ describe('adding in PostgreSQL', () => {
     expect(transaction).toHaveBeenCalledOnce();
   });
 
-  it('takes back the children of a parent that was there already', async () => {
+  it('deletes the inserted children if their parent already existed', async () => {
     const { engine, sent } = open('postgres', [/^WITH added|WHERE path IN/, [rowOf('c', 7)]]);
     expect(await engine.add([FAMILY])).toEqual([false]);
     expect(sent(/^DELETE +FROM t_jobs WHERE seq IN \(7\)/)).toHaveLength(1);
@@ -84,19 +84,22 @@ describe('adding in PostgreSQL', () => {
     expect(sent(/^INSERT INTO t_children/)).toEqual([]);
   });
 
-  it('does not refuse a known id in a full queue', async () => {
+  it('does not reject an existing id when the queue is full', async () => {
     const { engine } = open('postgres', [/AS size/, [{ ...HEAD, size: 3 }]], [/WHERE path IN/, [rowOf('a', 1)]]);
     expect(await engine.add([newJob('a', { maxJobs: 3 })])).toEqual([false]);
   });
 
-  it.each([true, false])("treats settings by whether the transaction is the user's: %s", async (isForeign) => {
-    const { session, sent } = open('postgres');
-    await add(session, newJobs(1), { ...ADDING, inUserTransaction: isForeign });
-    expect(sent(/lock_timeout/)).toHaveLength(isForeign ? 0 : 1);
-    expect(sent(/serializable/)).toHaveLength(isForeign ? 1 : 0);
-  });
+  it.each([true, false])(
+    'sets `lock_timeout` only in its own transaction (`inUserTransaction: %s`)',
+    async (isForeign) => {
+      const { session, sent } = open('postgres');
+      await add(session, newJobs(1), { ...ADDING, inUserTransaction: isForeign });
+      expect(sent(/lock_timeout/)).toHaveLength(isForeign ? 0 : 1);
+      expect(sent(/serializable/)).toHaveLength(isForeign ? 1 : 0);
+    },
+  );
 
-  it('goes by the last known size in a serializable transaction, and has it refreshed', async () => {
+  it('uses the cached queue size in a serializable transaction, and requests a refresh', async () => {
     const { session } = open('postgres', [/AS size/, [{ ...HEAD, parts: null }]]);
     const adding = { inUserTransaction: true, lastSizes: new Map([['q', 3]]), onNeedsCompaction: vi.fn() };
     await expect(add(session, [newJob('a', { maxJobs: 3 })], adding)).rejects.toMatchObject({ code: 'queue-full' });
@@ -107,7 +110,7 @@ describe('adding in PostgreSQL', () => {
     [true, '55P03', 'conflict'],
     [false, '55P03', '55P03'],
     [true, '40P01', '40P01'],
-  ])('with givesWay %s reports the error %s as %s', async (givesWay, code, reported) => {
+  ])('with `givesWay: %s`, reports the error %s as %s', async (givesWay, code, reported) => {
     const { engine } = open('postgres', [/added AS/, () => failWith({ code })]);
     await expect(engine.add(newJobs(1), { givesWay })).rejects.toMatchObject({ code: reported });
   });
@@ -119,7 +122,7 @@ describe('a claim in PostgreSQL', () => {
     { keyConcurrency: 2 },
     { rate: { limit: 1, windowMs: 9 } },
     { keyRate: { limit: 1, windowMs: 9 } },
-  ])('with the limits %j waits for the lock of its queue', async (limits) => {
+  ])('locks the queue row when the limits are %j', async (limits) => {
     const { engine, alone, sent } = open('postgres', [/AS paused/, [{ ...HEAD, ready: 1 }]]);
     await engine.claim('q', claimOf('c', { limits }));
     expect(alone).not.toHaveBeenCalled();
@@ -131,23 +134,20 @@ describe('a claim in PostgreSQL', () => {
     [['transaction'], 2],
     [['keys', null], 1],
     [['keys', 'transaction'], 2],
-  ])(
-    'whose statements need %j takes %i transactions, with the one that first raises the tokens',
-    async (needs, count) => {
-      const left = [...needs];
-      const { engine, transaction, sent } = open('postgres', [/AS answer/, () => answerOf({ need: left.shift() })]);
-      expect(await engine.claim('q', claimOf('c'))).toEqual({ jobs: [], nextInMs: null });
-      expect(transaction).toHaveBeenCalledTimes(count);
-      expect(sent(/freed AS/)).toHaveLength(needs.length - 1);
-    },
-  );
+  ])('when its statements report the needs %j, uses %i transactions including token setup', async (needs, count) => {
+    const left = [...needs];
+    const { engine, transaction, sent } = open('postgres', [/AS answer/, () => answerOf({ need: left.shift() })]);
+    expect(await engine.claim('q', claimOf('c'))).toEqual({ jobs: [], nextInMs: null });
+    expect(transaction).toHaveBeenCalledTimes(count);
+    expect(sent(/freed AS/)).toHaveLength(needs.length - 1);
+  });
 
   it.each([
     ['done', {}, 1, 0],
     ['done', { hasFreed: true }, 1, 1],
     ['retry', {}, 2, 1],
   ] as const)(
-    'after %s, with %j, takes %i statements and wakes workers %i times',
+    'after a %s settlement with the result %j, uses %i statements and wakes workers %i times',
     async (type, more, statements, wakes) => {
       const { engine, sent } = open(
         'postgres',
@@ -165,7 +165,7 @@ describe('a claim in PostgreSQL', () => {
     },
   );
 
-  it('goes by a floor while the same old snapshot is open, and sees everything four times a second', async () => {
+  it('scans from a lower bound while an old snapshot stays open, with a full scan every 250 ms', async () => {
     let snapshot: string | null = '7';
     const { engine, sent, clock } = open(
       'postgres',
@@ -181,20 +181,20 @@ describe('a claim in PostgreSQL', () => {
     expect(sent(/AS snapshot/)).toHaveLength(4);
   });
 
-  it('starts nothing in a queue that was paused after the first look', async () => {
+  it('starts nothing if the queue was paused after the initial check', async () => {
     const { session, sent } = open('postgres', [/AS paused/, [{ ...HEAD, ready: 1, paused: 1 }]]);
     expect(await start(session, 'q', claimOf('c'))).toMatchObject({ entries: [], nextInMs: null });
     expect(sent(/UPDATE/)).toEqual([]);
   });
 
-  it('that is repeated renews only the jobs that it still has once they are locked', async () => {
+  it('when repeated, renews only the jobs that it still owns after locking them', async () => {
     const rows = ['a', 'b', 'c', 'd'].map((id, seq) => rowOf(id, seq, { claim: 'ours', stage: RUNNING }));
     const locked = [{ ...rows[0], claim: 'theirs' }, { ...rows[1], stage: READY }, { ...rows[2] }];
     const { session } = open('postgres', [/FOR UPDATE$/, locked], [/AND claim =/, rows]);
     expect(await reclaim(session, 'q', claimOf('ours'))).toMatchObject([{ path: 'q/c' }]);
   });
 
-  it('leaves out a job that another claim took after the commit', async () => {
+  it('omits a job that another claim took after the commit', async () => {
     const rows = ['a', 'b', 'c'].map((id, seq) => rowOf(id, seq, { claim: 'ours', stage: RUNNING }));
     const later = rows.with(1, rowOf('b', 1, { claim: 'theirs' }));
     const { engine, read } = open('postgres', [/outcome, claim/, later], [/^SELECT seq/, rows]);
@@ -213,7 +213,7 @@ describe('settling in PostgreSQL', () => {
     { id: 'c', claim: 'z', type: 'done', outcome: 'o' },
   ] as const;
 
-  it('sends each change under the path of its job', async () => {
+  it('sends all settlements in one statement, keyed by job path', async () => {
     const { engine, sent, transaction } = open('postgres', [
       /^WITH given/,
       settlements.map(({ id }, seq) => rowOf(id, seq)),
@@ -227,7 +227,7 @@ describe('settling in PostgreSQL', () => {
     expect(transaction).not.toHaveBeenCalled();
   });
 
-  it('leaves the rest to a transaction, whose loss has an unknown outcome', async () => {
+  it('settles unmatched jobs in a transaction, whose failure has an unknown outcome', async () => {
     const rest = [rowOf('c', 3, { claim: 'z', stage: RUNNING })];
     const { engine, transaction } = open('postgres', [/^WITH given/, [rowOf('a', 1)]], [/FOR UPDATE$/, rest]);
     expect(await engine.settle('q', settlements)).toEqual([true, false, true]);
@@ -235,7 +235,7 @@ describe('settling in PostgreSQL', () => {
   });
 });
 
-it('the notes and sizes of a queue are left to the transaction that has its lock', async () => {
+it('skips wake-up and size rows when another transaction holds the queue lock', async () => {
   const { session, sent } = open(
     'postgres',
     [/SKIP LOCKED/, []],
@@ -248,7 +248,7 @@ it('the notes and sizes of a queue are left to the transaction that has its lock
 });
 
 describe('in MySQL', () => {
-  it('only the jobs whose ids no other transaction took are added', async () => {
+  it('adds only the jobs whose ids no other transaction has reserved', async () => {
     const reserve = (paths: readonly unknown[]) =>
       paths.includes('q/j1') || paths.includes('q/j4') ? failWith({ errno: 1062 }) : [];
     const { engine, sent } = open('mysql', [/^INSERT INTO t_ids/, reserve]);
@@ -264,7 +264,7 @@ describe('in MySQL', () => {
   it.each([
     [3, 0],
     [2, 1],
-  ])('a renewal of three jobs whose statement changes %i needs %i transactions', async (affectedRows, count) => {
+  ])('when renewing three jobs updates %i rows, falls back to %i transactions', async (affectedRows, count) => {
     const ids = ['a', 'b', 'c'];
     const rows = ids.map((id, seq) => rowOf(id, seq, { claim: 'ours', stage: RUNNING }));
     const { engine, sent, transaction } = open(
@@ -280,12 +280,12 @@ describe('in MySQL', () => {
     expect(transaction).toHaveBeenCalledTimes(count);
   });
 
-  it('a deadlock is not taken for a repeated id', async () => {
+  it('does not mistake a deadlock for a duplicate id', async () => {
     const { engine } = open('mysql', [/^INSERT INTO t_ids/, () => failWith({ errno: 1213 })]);
     await expect(engine.add(newJobs(1))).rejects.toMatchObject({ errno: 1213 });
   });
 
-  it('a job is locked by its number, and read as it is then', async () => {
+  it('locks a job by sequence number, and returns the row as read under the lock', async () => {
     const { session, sent } = open(
       'mysql',
       [/by_path/, [rowOf('a', 1), rowOf('b', 2)]],
@@ -295,13 +295,13 @@ describe('in MySQL', () => {
     expect(sent(/by_path.*FOR UPDATE/)).toEqual([]);
   });
 
-  it('the id of a removed job is free again', async () => {
+  it('frees the id of a removed job', async () => {
     const { engine, sent } = open('mysql', [/^SELECT seq/, [rowOf('a', 1, { stage: DONE })]]);
     await engine.remove('q', ['a']);
     expect(sent(/^DELETE t_ids/)).toMatchObject([{ values: ['q/a'] }]);
   });
 
-  it('ids are unique by a table of their own', () => {
+  it('enforces unique ids through a separate table', () => {
     expect(schemaOf('mysql', 't').join()).toMatch(/^(?!.*UNIQUE).*t_ids.*INDEX by_path/s);
   });
 });

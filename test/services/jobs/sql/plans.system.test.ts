@@ -13,7 +13,7 @@ import { postgresUrl, startPgbouncer, startPostgres, type PostgresServer } from 
 import { claimOf } from '../embedded/drafts.js';
 import { range } from '../world.js';
 
-describe.runIf(isInstalled('postgres'))('prepared statements of jobs', () => {
+describe.runIf(isInstalled('postgres'))("the job engine's prepared statements", () => {
   const DRIVERS = ['url', 'pg', 'postgres'];
   let server: PostgresServer;
   let pooler: PostgresServer;
@@ -62,13 +62,13 @@ describe.runIf(isInstalled('postgres'))('prepared statements of jobs', () => {
     return { jobs, database, prefix, ask, pass, costOf };
   }
 
-  it.each(DRIVERS)('adds, claims and finishes a job in three statements and no plan, by %s', async (driver) => {
+  it.each(DRIVERS)('adds, claims and completes a job in three statements without replanning (%s)', async (driver) => {
     const { pass, costOf } = await open(driver);
     await pass(8);
     expect(await costOf(3)).toMatchObject({ statements: 9, plans: 0 });
   });
 
-  it('scans no table after a burst, even if vacuum has shrunk it since the last one', async () => {
+  it('avoids table scans after a burst, even if VACUUM shrank the table beforehand', async () => {
     const { jobs, prefix, ask, pass, costOf } = await open('url');
     const burst = range(1000).map(() => ({ input: 'x'.repeat(1800) }));
     for (let round = 0; round < 2; round++) {
@@ -77,11 +77,11 @@ describe.runIf(isInstalled('postgres'))('prepared statements of jobs', () => {
       await pass(8);
       for (let part = 0; part < 3; part++) await jobs.queue('q').addMany(burst);
       await pass(8);
-      expect((await costOf(1))['blocks']).toBeLessThan(500); // the table has 750
+      expect((await costOf(1))['blocks']).toBeLessThan(500); // the table has 750 blocks
     }
   });
 
-  it.each(DRIVERS)('works when PgBouncer loses statements, also inside transactions, by %s', async (driver) => {
+  it.each(DRIVERS)('works when PgBouncer loses prepared statements, even inside transactions (%s)', async (driver) => {
     const { jobs, database, ask, pass } = await open(driver, pooler);
     for (const input of range(3)) {
       await database.transaction(async (query) => {
@@ -98,7 +98,7 @@ describe.runIf(isInstalled('postgres'))('prepared statements of jobs', () => {
     expect(await ask('SELECT name FROM pg_prepared_statements')).toHaveLength(0);
   });
 
-  it.each(DRIVERS)('prepares a limited number of statements, by %s', async (driver) => {
+  it.each(DRIVERS)('caps the number of prepared statements (%s)', async (driver) => {
     const { database, ask } = await open(driver);
     for (const at of range(120)) await database.connection((query) => query(prepared(`SELECT $1::text, ${at}`), ['']));
     expect((await ask('SELECT name FROM pg_prepared_statements')).length).toBeLessThanOrEqual(101);

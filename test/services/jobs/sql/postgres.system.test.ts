@@ -9,7 +9,7 @@ import { administer, postgresUrl, startPostgres, type PostgresServer } from '../
 import { until } from '../../../support/until.js';
 import { begin, benchOn } from './bench.js';
 
-describe.runIf(isInstalled('postgres'))('jobs on PostgreSQL', () => {
+describe.runIf(isInstalled('postgres'))('the PostgreSQL job engine', () => {
   let server: PostgresServer;
   beforeAll(async () => void (server = await startPostgres()));
   afterAll(() => server.stop());
@@ -23,7 +23,7 @@ describe.runIf(isInstalled('postgres'))('jobs on PostgreSQL', () => {
   }
 
   it.each(['pg', 'postgres'])(
-    'wakes by NOTIFY with a pool of one of %s, also after its connection ended',
+    'wakes watchers by NOTIFY on a one-connection %s pool, even after a disconnect',
     async (driver) => {
       const clock = new VirtualClock(); // so nothing polls
       const bench = await benchOn(open(driver, 1), open(driver, 1, { clock }));
@@ -43,7 +43,7 @@ describe.runIf(isInstalled('postgres'))('jobs on PostgreSQL', () => {
     },
   );
 
-  it('lets two serializable transactions add to one key', async () => {
+  it('lets two serializable transactions add jobs with the same key', async () => {
     const database = open('pg', 4);
     const bench = await benchOn(database);
     const both = [await begin(database), await begin(database)];
@@ -54,7 +54,7 @@ describe.runIf(isInstalled('postgres'))('jobs on PostgreSQL', () => {
     expect(await bench.engine.counts(bench.queue)).toMatchObject({ waiting: 4 });
   });
 
-  it('gives way to a transaction that adds the same ids in another order', async () => {
+  it('does not deadlock with a transaction that adds the same ids in a different order', async () => {
     const database = open('pg', 4, { maxRetries: 0 });
     const bench = await benchOn(database);
     const { query, commit } = await begin(database);
@@ -69,7 +69,7 @@ describe.runIf(isInstalled('postgres'))('jobs on PostgreSQL', () => {
     expect(await adding).not.toMatchObject({ cause: { code: '40P01' } });
   });
 
-  it('works in a schema with the rights to rows alone', async () => {
+  it('works in a custom schema with only DML privileges', async () => {
     const prefix = 'work.jobs';
     const { schema } = sqlJobs({ database: open('pg', 1), prefix });
     const grants = [
@@ -84,14 +84,14 @@ describe.runIf(isInstalled('postgres'))('jobs on PostgreSQL', () => {
     expect(await queue.result((await queue.add(1, { key: 'k' })).id)).toBe('done');
   });
 
-  it('says what is wrong with a url', async () => {
+  it('has distinct errors for an unknown user, a missing database and a wrong URL scheme', async () => {
     const connect = (url: string) => connectPostgresJobs({ url });
     await expect(connect(postgresUrl(server.port, 'nobody'))).rejects.toMatchObject({ code: 'unauthorized' });
     await expect(connect(`${postgresUrl(server.port)}x`)).rejects.toMatchObject({ code: 'wrong-server' });
     await expect(connect('mysql://127.0.0.1')).rejects.toMatchObject({ code: 'invalid-option' });
   });
 
-  it('says that an add has failed only if it had no connection', async () => {
+  it('reports outcome `failed` for an add only if it never got a connection', async () => {
     const pool = new pg.Pool({ connectionString: postgresUrl(server.port) });
     const bench = await benchOn(postgresDatabase(pool));
     const reset = Object.assign(new Error('reset'), { code: 'ECONNRESET' });
@@ -102,7 +102,7 @@ describe.runIf(isInstalled('postgres'))('jobs on PostgreSQL', () => {
     await expect(bench.add('a')).rejects.toMatchObject({ code: 'unavailable', outcome: 'unknown' });
   });
 
-  it('goes on by url after a crash of the server', async () => {
+  it('recovers from a server crash when connected by URL', async () => {
     const jobs = await connectPostgresJobs({ url: postgresUrl(server.port), onError: () => {} });
     onTestFinished(() => jobs.close());
     const queue = jobs.queue<string>('crash');

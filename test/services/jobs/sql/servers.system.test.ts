@@ -6,10 +6,10 @@ import { until } from '../../../support/until.js';
 import { onEachServer } from '../../transaction/databases.js';
 import { begin, benchOn, intercepted } from './bench.js';
 
-onEachServer('jobs', (here) => {
+onEachServer('the SQL job engine', (here) => {
   const keyed = (...ids: string[]) => ids.map((id) => ({ id, key: 'k' }));
 
-  it('creates the tables beside the first transaction, which may roll back', async () => {
+  it("creates its tables outside the user's first transaction, so that they survive a rollback", async () => {
     const jobs = sqlJobs({ database: here.database, prefix: 'beside' });
     onTestFinished(() => jobs.close());
     const open = await begin(here.database);
@@ -18,7 +18,7 @@ onEachServer('jobs', (here) => {
     expect(await jobs.queue('q').counts()).toMatchObject({ waiting: 0 });
   });
 
-  it('lets everything go on while a transaction with jobs is open', async () => {
+  it('does not block other operations while a transaction that added jobs is open', async () => {
     const bench = await benchOn(here.database, here.database, 'small');
     const { engine, queue } = bench;
     await bench.add(...keyed('a'), 'known');
@@ -33,19 +33,19 @@ onEachServer('jobs', (here) => {
     expect(await engine.retry(queue, ['b'])).toEqual([true]);
     expect(await engine.remove(queue, ['b', 'other', 'late'])).toEqual([true, true, false]);
     expect(await engine.sweep(queue, { state: 'done', maxAgeMs: 0, maxCount: 0 })).toBe(3);
-    expect(await bench.add('known')).toEqual([true]); // next to an id of the transaction
+    expect(await bench.add('known')).toEqual([true]); // sorts next to an id that the open transaction added
     await open.commit();
     await bench.claimOnly(['late', 'child', 'known']);
   });
 
   it.each(['before it starts', 'while it runs', 'after it ended'])(
-    'runs an earlier job of a key that commits later than another, %s',
+    "still runs a key's earlier jobs that commit after a later job (%s)",
     async (when) => {
       const bench = await benchOn(here.database);
       const open = await begin(here.database);
       await bench.engine.add(bench.jobs(...keyed('a', 'b')), { query: open.query });
       await bench.add(...keyed('c'));
-      await bench.engine.counts(bench.queue); // makes it the next of its key
+      await bench.engine.counts(bench.queue); // promotes `c` to the head of its key
       if (when === 'before it starts') await open.commit();
       const [job] = await bench.claimOnly(['c']);
       if (when === 'while it runs') await open.commit().then(() => bench.assertNone());
@@ -55,14 +55,14 @@ onEachServer('jobs', (here) => {
     },
   );
 
-  it('lets only the later adds of its key wait behind an id of an open transaction', async () => {
+  it("blocks only later same-key adds when an open transaction holds a job's id", async () => {
     const jobs = sqlJobs({ database: here.database, prefix: 'aside' });
     onTestFinished(() => jobs.close());
     await jobs.createTables();
     const [queue, open] = [jobs.queue('q'), await begin(here.database)];
     await queue.add(1, { id: 'same', query: open.query });
     const waiting = [queue.add(2, { id: 'same', key: 'k' })];
-    await queue.counts(); // so that the next are in another request
+    await queue.counts(); // so that the following adds go in a separate request
     waiting.push(queue.add(3, { key: 'k' }));
     await queue.add(4, { key: 'other' }).finally(open.rollBack);
     await Promise.all(waiting);
@@ -70,22 +70,25 @@ onEachServer('jobs', (here) => {
     expect(all.filter(({ key }) => key === 'k')).toMatchObject([{ input: 2 }, { input: 3 }]);
   });
 
-  it.each(['commit', 'rollBack'] as const)('lets an add of the same id wait for the %s', async (end) => {
-    const bench = await benchOn(here.database);
-    const open = await begin(here.database);
-    await bench.engine.add(bench.jobs('same'), { query: open.query });
-    const adding = bench.add('before', { id: 'same', children: { group: bench.queue, jobs: bench.jobs('child') } });
-    const waits =
-      here.dialect === 'postgres'
-        ? 'pg_locks WHERE NOT granted'
-        : "information_schema.processlist WHERE info LIKE 'INSERT%'";
-    await until(async () => (await here.database.connection((query) => query(`SELECT 1 FROM ${waits}`))).length > 0);
-    await open[end]();
-    expect(await adding).toEqual([true, end === 'rollBack']);
-    await bench.claimOnly(['before', end === 'commit' ? 'same' : 'child']);
-  });
+  it.each(['commit', 'rollBack'] as const)(
+    "makes an add of the same id wait for the open transaction's %s",
+    async (end) => {
+      const bench = await benchOn(here.database);
+      const open = await begin(here.database);
+      await bench.engine.add(bench.jobs('same'), { query: open.query });
+      const adding = bench.add('before', { id: 'same', children: { group: bench.queue, jobs: bench.jobs('child') } });
+      const waits =
+        here.dialect === 'postgres'
+          ? 'pg_locks WHERE NOT granted'
+          : "information_schema.processlist WHERE info LIKE 'INSERT%'";
+      await until(async () => (await here.database.connection((query) => query(`SELECT 1 FROM ${waits}`))).length > 0);
+      await open[end]();
+      expect(await adding).toEqual([true, end === 'rollBack']);
+      await bench.claimOnly(['before', end === 'commit' ? 'same' : 'child']);
+    },
+  );
 
-  it.each([null, 'k'])('gives the racing requests of one claim the same job, with the key %s', async (key) => {
+  it.each([null, 'k'])('returns the same job to racing requests with the same claim id (key: %s)', async (key) => {
     const bench = await benchOn(here.database);
     await bench.add(...Array.from({ length: 12 }, (_, at) => ({ id: `${at}`, key: key && `${at}` })));
     for (const id of ['x', 'y', 'z'])
@@ -94,7 +97,7 @@ onEachServer('jobs', (here) => {
     expect(await bench.engine.counts(bench.queue)).toMatchObject({ running: 3 });
   });
 
-  it('goes on when a process freezes with the lock of a queue', async () => {
+  it('recovers when a process freezes while holding a queue lock', async () => {
     const [frozen, thawed] = [deferred(), deferred()];
     let isArmed = false;
     const freezing = intercepted(here.database, async (text, send) => {
@@ -114,35 +117,32 @@ onEachServer('jobs', (here) => {
     await expect(claiming).rejects.toMatchObject({ code: 'unavailable' });
   });
 
-  it.runIf(isThorough)(
-    'keeps each key in order among several engines and transactions, across a crash of the server',
-    async () => {
-      const databases = [here.open(), here.open(), here.open()];
-      const all = databases.map((database) => sqlJobs({ database, onError: () => {} }));
-      onTestFinished(async () => void (await Promise.all(all.map((jobs) => jobs.close()))));
-      const queues = all.map((jobs) => jobs.queue<number>('ordered'));
-      const seen: number[][] = [[], [], []];
-      for (const queue of queues)
-        queue.work(({ key, input }) => void seen[Number(key)]!.push(input), { concurrency: 2, ttlMs: 2000 });
-      const inputs = Array.from({ length: 20 }, (_, input) => input);
-      const addAll = (part: number[]) =>
-        Promise.all(
-          queues.map(async (queue, key) => {
-            for (const input of part) {
-              const options = { key: `${key}`, id: `${key}-${input}` };
-              if (input % 2 === 0) await queue.add(input, options);
-              else
-                await until(() =>
-                  databases[key]!.transaction((query) => queue.add(input, { ...options, query })).then(() => true),
-                );
-            }
-          }),
-        );
-      await addAll(inputs.slice(0, 10));
-      await here.server!.restart();
-      await addAll(inputs.slice(10));
-      await until(async () => (await queues[0]!.counts()).done === 60);
-      for (const list of seen) expect(list.filter((input, at) => input !== list[at - 1])).toEqual(inputs);
-    },
-  );
+  it.runIf(isThorough)('preserves per-key order across several engines, transactions and a server crash', async () => {
+    const databases = [here.open(), here.open(), here.open()];
+    const all = databases.map((database) => sqlJobs({ database, onError: () => {} }));
+    onTestFinished(async () => void (await Promise.all(all.map((jobs) => jobs.close()))));
+    const queues = all.map((jobs) => jobs.queue<number>('ordered'));
+    const seen: number[][] = [[], [], []];
+    for (const queue of queues)
+      queue.work(({ key, input }) => void seen[Number(key)]!.push(input), { concurrency: 2, ttlMs: 2000 });
+    const inputs = Array.from({ length: 20 }, (_, input) => input);
+    const addAll = (part: number[]) =>
+      Promise.all(
+        queues.map(async (queue, key) => {
+          for (const input of part) {
+            const options = { key: `${key}`, id: `${key}-${input}` };
+            if (input % 2 === 0) await queue.add(input, options);
+            else
+              await until(() =>
+                databases[key]!.transaction((query) => queue.add(input, { ...options, query })).then(() => true),
+              );
+          }
+        }),
+      );
+    await addAll(inputs.slice(0, 10));
+    await here.server!.restart();
+    await addAll(inputs.slice(10));
+    await until(async () => (await queues[0]!.counts()).done === 60);
+    for (const list of seen) expect(list.filter((input, at) => input !== list[at - 1])).toEqual(inputs);
+  });
 });

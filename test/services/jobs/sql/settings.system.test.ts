@@ -18,7 +18,7 @@ onDatabases(['mariadb', 'mysql'], 'the settings of jobs', (here) => {
     return mysqlDatabase(pool);
   }
 
-  it.each(['latin1', 'utf8_general_ci'])('keep each character on a connection in %s', async (charset) => {
+  it.each(['latin1', 'utf8_general_ci'])('preserves all Unicode characters on a %s connection', async (charset) => {
     const bench = await benchOn(open({ charset }), here.database);
     const ids = ['é😀', 'é😁'];
     expect(await bench.add(...ids.map((id) => ({ id, input: id })))).toEqual([true, true]);
@@ -27,7 +27,7 @@ onDatabases(['mariadb', 'mysql'], 'the settings of jobs', (here) => {
       expect(await engine.get(bench.queue, 'é😁')).toMatchObject({ state: 'done', input: 'é😁', outcome: 'é😁' });
   });
 
-  it('work with sql_safe_updates, and leave it on', async () => {
+  it('works with `sql_safe_updates`, and leaves it enabled', async () => {
     const database = open({ connectionLimit: 1 }, 'sql_safe_updates = 1');
     const bench = await benchOn(database, database, 'safe');
     await bench.add('a', 'b', 'c');
@@ -36,7 +36,7 @@ onDatabases(['mariadb', 'mysql'], 'the settings of jobs', (here) => {
     expect(await database.connection((query) => query('SELECT @@sql_safe_updates AS safe'))).toEqual([{ safe: 1 }]);
   });
 
-  it('need whole results, whose rows are objects', async () => {
+  it('rejects connections with `rowsAsArray` or `sql_select_limit`', async () => {
     await expect(createTables(open({ rowsAsArray: true }))).rejects.toMatchObject(
       refusal('wrong-server', 'rowsAsArray'),
     );
@@ -44,7 +44,7 @@ onDatabases(['mariadb', 'mysql'], 'the settings of jobs', (here) => {
     await expect(limited).rejects.toMatchObject(refusal('wrong-server', 'sql_select_limit'));
   });
 
-  it('need packets of 16 MiB', async () => {
+  it('requires a `max_allowed_packet` of at least 16 MiB', async () => {
     await administer(`SET GLOBAL max_allowed_packet = ${2 ** 24 - 1024}`);
     await expect(createTables(open({}))).rejects.toMatchObject(refusal('wrong-server', 'max_allowed_packet'));
     await administer(`SET GLOBAL max_allowed_packet = ${2 ** 24}`);
@@ -62,20 +62,20 @@ onDatabases(['postgres'], 'the settings of jobs', (here) => {
     return { pool, database: postgresDatabase(pool) };
   }
 
-  it('refuse an encoding that cannot hold each result', async () => {
+  it('rejects a database with LATIN1 encoding', async () => {
     await administer("CREATE DATABASE latin ENCODING 'LATIN1' TEMPLATE template0");
     const { database } = open({ database: 'latin' });
     await expect(createTables(database)).rejects.toMatchObject(refusal('wrong-server', 'LATIN1'));
   });
 
-  it('say what a user can do who may not create tables', async () => {
+  it('suggests `jobs.schema` when the user may not create tables', async () => {
     await administer('REVOKE CREATE ON SCHEMA public FROM PUBLIC');
     await administer('CREATE USER few');
     const { database } = open({ user: 'few', database: 'postgres' });
     await expect(createTables(database)).rejects.toMatchObject(refusal('no-permission', 'jobs.schema'));
   });
 
-  it('give up a connection whose answer the driver no longer waits for', async () => {
+  it("discards a connection after the driver's query timeout", async () => {
     const { pool, database } = open({ query_timeout: 500 });
     const slow = database.transaction((query) => query('SELECT pg_sleep(60)'));
     await expect(slow).rejects.toMatchObject({ code: 'database-unavailable' });

@@ -11,8 +11,8 @@ const run = (database: ReturnType<typeof inMemory>, text: string) => database.co
 const count = async (database: ReturnType<typeof inMemory>, table: string) =>
   (await database.connection((query) => query(`SELECT count(*) AS n FROM quorate_jobs_${table}`)))[0]!['n'] as number;
 
-describe('jobs in SQLite', () => {
-  it('runs a job that a transaction adds, and leaves the database open', async () => {
+describe('the SQLite job engine', () => {
+  it('runs a job added in a transaction, and leaves the database open on close', async () => {
     const database = inMemory();
     const jobs = sqlJobs({ database, pollMs: 3_600_000 });
     const queue = jobs.queue<number, number>('double');
@@ -24,7 +24,7 @@ describe('jobs in SQLite', () => {
     expect(await count(database, 'jobs')).toBe(1);
   });
 
-  it('wakes watchers at the commit, and forgets a job that was rolled back', async () => {
+  it('wakes watchers on commit, and discards a job on rollback', async () => {
     const database = inMemory();
     const bench = await benchOn(database);
     const wake = vi.fn();
@@ -39,7 +39,7 @@ describe('jobs in SQLite', () => {
     await bench.claimOnly(['b']);
   });
 
-  it('does not create tables in a transaction, and takes those of a migration', async () => {
+  it('does not create tables inside a user transaction, and uses tables from a migration', async () => {
     const database = inMemory();
     const jobs = sqlJobs({ database });
     const add = () => database.transaction((query) => jobs.queue('q').add(1, { query }));
@@ -48,36 +48,36 @@ describe('jobs in SQLite', () => {
     expect(await add()).toMatchObject({ isNew: true });
   });
 
-  it('refuses a pool in place of a database, a bad prefix and a made-up page', async () => {
+  it('rejects a raw driver handle, an invalid prefix and an invalid cursor', async () => {
     expect(() => sqlJobs({ database: new Sqlite(':memory:') as never })).toThrow(/sqliteDatabase/);
     expect(() => sqlJobs({ database: inMemory(), prefix: 'a b' })).toThrow(/prefix/);
     const queue = sqlJobs({ database: inMemory() }).queue('q');
     await expect(queue.list('done', { after: 'x' })).rejects.toThrow(/`next` from the previous page/);
   });
 
-  it('keeps the next job of a key behind one that has started, when the limit of the key falls', async () => {
+  it("blocks a key's next job behind a running job when `keyConcurrency` is lowered", async () => {
     const bench = await benchOn(inMemory());
     await bench.add(...['a', 'b'].map((id) => ({ id, key: 'k' })));
     const job = await bench.claimNext('a', { limits: { keyConcurrency: 2 } });
     await bench.add({ id: 'first', priority: 1 });
     await bench.claimNext('first', { limits: { keyConcurrency: 2 } });
     await bench.assertNone();
-    await bench.assertNone(); // reads the note of the first
+    await bench.assertNone(); // reads the wake-up row that the previous claim left
     await bench.settle(job, { type: 'done' });
     await bench.claimOnly(['b']);
   });
 
-  it('starts nothing for a first request that arrives after its repeat', async () => {
+  it('starts nothing when the original claim arrives after its retry', async () => {
     const bench = await benchOn(inMemory());
     await bench.add('a', 'b', 'c');
     await bench.settle(await bench.claimNext('a', { id: 'slow', isRepeat: true }), { type: 'done' });
     await bench.add({ id: 'later', key: 'k', delayMs: 3_600_000 });
-    await bench.engine.counts(bench.queue); // tidies
+    await bench.engine.counts(bench.queue); // triggers maintenance
     expect((await bench.claim({ id: 'slow' })).jobs).toEqual([]);
     await bench.claimOnly(['b', 'c']);
   });
 
-  it('lets tokens grow beyond what their column holds', async () => {
+  it('lets tokens grow beyond the range of their 32-bit column', async () => {
     const database = inMemory();
     const bench = await benchOn(database);
     await bench.add(...['a', 'b', 'c'].map((id) => ({ id, key: 'k' })));
@@ -96,14 +96,14 @@ describe('jobs in SQLite', () => {
   it.each([
     [99, 99],
     [100, 0],
-  ])('an add with %i keys leaves %i notes to claims', async (length, notes) => {
+  ])('an add with %i keys leaves %i wake-up rows for claims to process', async (length, notes) => {
     const database = inMemory();
     const bench = await benchOn(database);
     await bench.add(...Array.from({ length }, (_, at) => ({ id: `${at}`, key: `${at}` })));
     expect(await count(database, 'notes')).toBe(notes);
   });
 
-  it('starts an urgent job before it has read the notes of a bulk add', async () => {
+  it('starts a high-priority job before processing the wake-up rows of a bulk add', async () => {
     const database = inMemory();
     const bench = await benchOn(database);
     await run(
@@ -114,7 +114,7 @@ describe('jobs in SQLite', () => {
     await bench.claimNext('urgent');
   });
 
-  it('sweeps by one statement when there is nothing to remove', async () => {
+  it('uses one statement for a sweep that has nothing to remove', async () => {
     let statements = 0;
     const bench = await benchOn(intercepted(inMemory(), (_, send) => (statements++, send())));
     await bench.add('a');
@@ -124,7 +124,7 @@ describe('jobs in SQLite', () => {
     expect(statements).toBe(1);
   });
 
-  it('passes over the due time of a schedule that release 0.2.0 removed', async () => {
+  it('skips the due-time entry of a schedule that release 0.2.0 removed', async () => {
     const database = inMemory();
     const { engine, queue } = await benchOn(database);
     for (const [dueAt, name] of ['a', 'b', 'c'].entries())
@@ -133,7 +133,7 @@ describe('jobs in SQLite', () => {
     expect(await engine.dueSchedules!(queue, 1)).toMatchObject({ schedules: [{ name: 'b' }], nextAt: 2 });
   });
 
-  it('joins the rows of sizes and notes, with no worker', async () => {
+  it('compacts size and wake-up rows even when no worker is running', async () => {
     const database = inMemory();
     const bench = await benchOn(database);
     for (let at = 0; at < 120; at++) await bench.add({ id: `${at}`, key: 'hot', maxJobs: 120 });
@@ -142,7 +142,7 @@ describe('jobs in SQLite', () => {
     await expect(bench.add({ id: 'more', maxJobs: 120 })).rejects.toMatchObject({ code: 'queue-full' });
   });
 
-  it('keeps nothing of keys, buckets and children that are gone', async () => {
+  it('leaves no rows for keys, rate buckets or children after their jobs are swept', async () => {
     const database = inMemory();
     const bench = await benchOn(database);
     const limits = { keyRate: { limit: 1, windowMs: 1 } };
@@ -152,7 +152,7 @@ describe('jobs in SQLite', () => {
       await run(
         database,
         `INSERT INTO quorate_jobs_sizes (queue, amount) VALUES ${Array(100).fill(`('${bench.queue}', 0)`).join()}`,
-      ); // makes the sweep tidy
+      ); // makes the sweep run maintenance
       await bench.engine.sweep(bench.queue, { state: 'done', maxAgeMs: 0, maxCount: 0 });
       return (await count(database, 'rates')) === 0;
     });
@@ -172,7 +172,7 @@ describe('jobs in SQLite', () => {
     await expect(bench.add('a')).rejects.toMatchObject({ code: 'unavailable', outcome });
   });
 
-  it('creates its tables at a later call when the database was away at the first', async () => {
+  it('creates its tables on a later call if the database was unavailable at first', async () => {
     let isAway = true;
     const { engine } = sqlJobs({
       database: intercepted(inMemory(), (_, send) => (isAway ? Promise.reject(cut()) : send())),

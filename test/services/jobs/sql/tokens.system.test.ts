@@ -5,7 +5,7 @@ import { onEachServer } from '../../transaction/databases.js';
 import { benchOn } from './bench.js';
 
 function testTokens(here: { readonly database: Database }): void {
-  it.each(['removed', 'swept'])('grow when the id of a job that was %s is reused at once', async (how) => {
+  it.each(['removed', 'swept'])('increase when the id of a %s job is reused immediately', async (how) => {
     const bench = await benchOn(here.database);
     const id = 'x'.repeat(200);
     let last = 0;
@@ -20,7 +20,7 @@ function testTokens(here: { readonly database: Database }): void {
     }
   });
 
-  it.each(['k', null])('grow on tables that know of no earlier run, as after a restore (key: %s)', async (key) => {
+  it.each(['k', null])('increase on fresh tables, as after a restore (key: %s)', async (key) => {
     const tokens: number[] = [];
     for (const prefix of ['lost', 'restored']) {
       const bench = await benchOn(here.database, here.database, `${prefix}_${key}`);
