@@ -162,7 +162,7 @@ describe('the SQLite job engine', () => {
   it.each([
     [/^INSERT INTO quorate_jobs_jobs/, 'failed'],
     [/^COMMIT/, 'unknown'],
-  ])('says what a connection that ends at %s means', async (at, outcome) => {
+  ])('reports the correct outcome when the connection is reset at %s', async (at, outcome) => {
     let isCut = false;
     const reset = Object.assign(new Error('reset'), { code: 'ECONNRESET' });
     const bench = await benchOn(
