@@ -15,7 +15,7 @@ const programs = [
   ...examples.map(({ module, names, code }) => ({ title: `${names[0]} of ${module}`, page: module, code })),
   ...Array.from(ofStartPage, ([, title, code]) => ({ title: `${title} on the start page`, page: title, code: code! })),
 ];
-/** The gate checks the types of all, and runs the first of each import path that needs no server. */
+/** CI type-checks all examples, but runs only the first server-free example of each import path. */
 const sample = programs
   .filter(({ code }) => !needsServer(code))
   .filter(({ page }, at, all) => page !== all[at - 1]?.page);
@@ -30,28 +30,28 @@ beforeAll(() => {
 
 afterAll(() => project.close());
 
-describe('each exported name that programs use', () => {
-  it('has one example, unless it is a constant', () => {
+describe('exported names', () => {
+  it('every exported function and class has exactly one example', () => {
     const examplesOf = ({ name, modules }: CalledName) =>
       examples.filter(({ module, names }) => modules.includes(module) && names.includes(name));
     expect(called.length).toBeGreaterThan(examples.length);
     expect(called.filter((one) => !one.isConstant && examplesOf(one).length !== 1)).toEqual([]);
   });
 
-  it('is named in a guide', () => {
+  it('every exported name is mentioned in a guide', () => {
     const texts = guides.map(({ path }) => readFileSync(`docs/${path}`, 'utf8')).join('');
     const words = new Set(texts.match(/```[^]*?```|`[^`\n]*`/g)!.flatMap((code) => code.split(/\W+/)));
     expect(called.filter(({ name }) => !words.has(name))).toEqual([]);
   });
 });
 
-describe('the examples', () => {
-  it('have types that fit', { timeout: 300_000 }, () => {
+describe('the API examples', () => {
+  it('all examples pass the type check', { timeout: 300_000 }, () => {
     const modules = new Map(programs.map(({ title, code }) => [`${title.replace(/\W+/g, '-')}.ts`, code]));
     expect(project.diagnose(modules)).toEqual([]);
   });
 
-  it('have 20 lines at most', () => {
+  it('no example is longer than 20 lines', () => {
     expect(programs.filter(({ code }) => code.trimEnd().split('\n').length > 20)).toEqual([]);
   });
 

@@ -63,7 +63,7 @@ afterAll(() => {
   rmSync(folder, { recursive: true });
 });
 
-it('a class shows its import, its opener with required options first, its main methods, its events, then the rest', () => {
+it('a class page lists its import, factory and options, main methods, events, then the rest', () => {
   const outline = page('classes/Shop').match(/^import|(?<=^#{2,3} )[\w ]+|(?<=^\| \*\*`)\w+/gm);
   expect(outline?.join(', ')).toBe(
     'import, Create, open, zone, name, waitMs, Main methods, stock, sell, discount, ready, Events, sold, Details, Methods, cart',
@@ -74,11 +74,11 @@ it('an option shows its default', () => {
   expect(page('classes/Shop')).toContain('How long. **Default** `50`');
 });
 
-it('emitter methods and inner types do not show', () => {
+it('the API pages hide emitter methods and internal types', () => {
   expect(page('classes/Shop') + page('index')).not.toMatch(/getMaxListeners|Base/);
 });
 
-it('a type without a constructor shows the call that returns it, and folds a long list of options', () => {
+it('the page of a type without a constructor shows its factory, and collapses long option lists', () => {
   expect(page('interfaces/Cart')).toMatch(/Returned by \[`Shop.cart\(\)`[^]*`owner`[^]*::: details 5 /);
 });
 
@@ -91,7 +91,7 @@ it.each([
   expect(searchableOf(page(path))).toMatch(expected);
 });
 
-it('the search index has each address once', () => {
+it('the search index has no duplicate anchors', () => {
   const html = searchableOf('# Lock\n\nLocks.\n\n### Constructor\n\n### Constructor\n\n### lock()\n');
   expect(html.match(/#\w+/g)).toEqual(['#lock', '#constructor']);
 });

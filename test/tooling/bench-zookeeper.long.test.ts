@@ -5,13 +5,13 @@ import { loadZooKeeper } from '../../src/services/coordination/zookeeper/load.js
 import { isInstalled } from '../support/servers/installed.js';
 import { startZooKeeper, type ZooKeeper } from '../support/servers/zookeeper.js';
 
-describe.runIf(isInstalled('zookeeper'))("the benchmark's client of ZooKeeper", () => {
+describe.runIf(isInstalled('zookeeper'))("the benchmark's ZooKeeper client", () => {
   let server: ZooKeeper;
   const address = (): string => `127.0.0.1:${server.port}`;
   beforeAll(async () => void (server = await startZooKeeper()));
   afterAll(() => server.stop());
 
-  it('creates and then sets nodes in a pipeline, as another client sees', async () => {
+  it('creates and updates znodes with pipelined requests, and another client sees the values', async () => {
     const connection = await connectZooKeeper(address());
     const keys = Array.from({ length: 64 }, (_, i) => i);
     for (const round of ['first', 'second'])

@@ -4,7 +4,7 @@ import { sideBySide, type Subject } from '../../bench/cluster/cases.js';
 import { runSuite, type MeasuredCase } from '../../bench/harness.js';
 import { isThorough } from '../support/budget.js';
 
-/** A case whose rounds give these values, and which notes when it is called. */
+/** Creates a benchmark case that returns `values` round by round, and records its calls. */
 function measured(name: string, values: readonly number[], calls: string[], peer?: string): MeasuredCase {
   let round = 0;
   return {
@@ -20,7 +20,7 @@ function measured(name: string, values: readonly number[], calls: string[], peer
 }
 
 describe('runSuite', () => {
-  it('takes turns, returns the medians, and closes what it ran', async () => {
+  it('alternates between cases, returns their medians, and closes them', async () => {
     const calls: string[] = [];
     const cases = [measured('a', [1, 9, 2], calls), measured('b', [5, 4, 6], calls, 'other@1.0.0')];
     expect(await runSuite('some', cases, { rounds: 3, seconds: 1 })).toEqual([
@@ -30,7 +30,7 @@ describe('runSuite', () => {
     expect(calls).toEqual(['a', 'b', 'a', 'b', 'a', 'b', 'close a', 'close b']);
   });
 
-  it('takes the mean of the two in the middle of an even number of rounds', async () => {
+  it('averages the two middle values when the number of rounds is even', async () => {
     const [result] = await runSuite('some', [measured('a', [1, 10, 3, 2], [])], { rounds: 4, seconds: 1 });
     expect(result!.value).toBe(2.5);
   });
@@ -41,7 +41,7 @@ describe('runSuite', () => {
     expect(theirs!.ratio).toEqual([2, 2, 3]);
   });
 
-  it('runs each contender once in each position, and once after each other one', async () => {
+  it('orders rounds so that each contender runs once in each position and after each rival', async () => {
     let order = '';
     const cases = [...'abcd'].map((peer) => ({
       ...measured('one', [], [], peer),
@@ -68,7 +68,7 @@ describe('runSuite', () => {
     expect(results.at(-1)).toMatchObject({ case: 'a, commits', value: 4, ratio: [0.25, 0.25, 0.25] });
   });
 
-  it('takes what all rounds say together where a case knows that', async () => {
+  it("uses a case's `total` instead of the median if it has one", async () => {
     const one: MeasuredCase = { ...measured('a', [1, 10, 3], []), total: () => 14 };
     const [result] = await runSuite('some', [one], { rounds: 3, seconds: 1 });
     expect(result!.value).toBe(14);
@@ -88,7 +88,7 @@ describe('runSuite', () => {
 });
 
 describe('sideBySide', () => {
-  it('loads the clusters in turns, and stops all', async () => {
+  it('applies load to the clusters alternately, then stops them all', async () => {
     const calls: string[] = [];
     const subject = (name: string): Subject => ({
       load: async ({ clients, seconds }) => {
@@ -121,11 +121,11 @@ describe('npm run bench', () => {
     },
   );
 
-  it.runIf(isThorough)('makes only histories that the checker of linearizability accepts', () => {
+  it.runIf(isThorough)('the linearizability benchmark generates only histories that the checker accepts', () => {
     expect(bench(['linearizability', '--rounds', '1'])).toMatchObject({ status: 0 });
   });
 
-  it('lists the suites when it does not know one', () => {
+  it('lists the available suites when given an unknown name', () => {
     const stderr: unknown = expect.stringContaining('The suites are: ');
     expect(bench(['no-such-suite'])).toMatchObject({ status: 2, stdout: '', stderr });
   });

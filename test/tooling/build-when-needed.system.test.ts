@@ -17,12 +17,12 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { isThorough } from '../support/budget.js';
 
-/** When sources were written, and when the package was built from them, in seconds. */
+/** The modification times of the sources and of the build output, in seconds. */
 const [WRITTEN, BUILT] = [1_000_000, 2_000_000];
 
 let project: string;
 
-// A project whose build leaves a file behind.
+// Creates a project whose build script writes a marker file.
 beforeEach(() => {
   project = mkdtempSync(join(tmpdir(), 'quorate-build-'));
   for (const folder of ['src', 'dist', 'scripts']) mkdirSync(join(project, folder));
@@ -58,27 +58,27 @@ function run(lifecycle = 'demo'): readonly [exitCode: number | null, built: bool
   return [status, existsSync(join(project, 'ran'))];
 }
 
-describe('building when needed', () => {
+describe('build-when-needed', () => {
   it('does nothing when nothing has changed', () => {
     expect(run()).toEqual([0, false]);
   });
 
-  it('builds when a source is newer', () => {
+  it('builds when a source file is newer than the output', () => {
     write('src/index.ts', BUILT + 1);
     expect(run()).toEqual([0, true]);
   });
 
-  it.runIf(isThorough)('builds when a source is gone', () => {
+  it.runIf(isThorough)('builds when a source file has been deleted', () => {
     utimesSync(join(project, 'src'), BUILT + 1, BUILT + 1);
     expect(run()).toEqual([0, true]);
   });
 
-  it.runIf(isThorough)('builds when something built is missing', () => {
+  it.runIf(isThorough)('builds when an output file is missing', () => {
     rmSync(join(project, 'dist/index.d.ts'));
     expect(run()).toEqual([0, true]);
   });
 
-  it.runIf(isThorough)('leaves an installation alone that has no tools to build with', () => {
+  it.runIf(isThorough)('skips the build during `prepare` if the build tools are not installed', () => {
     rmSync(join(project, 'dist/index.js'));
     expect(run('prepare')).toEqual([0, false]);
     mkdirSync(join(project, 'node_modules/tsup'), { recursive: true });
@@ -87,9 +87,9 @@ describe('building when needed', () => {
 
   it.each([
     ['npm ci', { npm_command: 'ci' }, 'ran-for-code'],
-    ['npm ci in a project that depends on it', { npm_command: 'ci', npm_config_local_prefix: tmpdir() }, 'ran'],
+    ['npm ci in a dependent project', { npm_command: 'ci', npm_config_local_prefix: tmpdir() }, 'ran'],
     ['npm pack', { npm_command: 'pack' }, 'ran'],
-  ])('leaves the declarations out only for its own npm ci: %s', (_, variables, trace) => {
+  ])('skips type declarations only for npm ci in this repository: %s', (_, variables, trace) => {
     rmSync(join(project, 'dist/index.js'));
     mkdirSync(join(project, 'node_modules/tsup'), { recursive: true });
     const env = {
@@ -102,7 +102,7 @@ describe('building when needed', () => {
     expect(readdirSync(project).filter((file) => file.startsWith('ran'))).toEqual([trace]);
   });
 
-  it('builds once when two ask for it at a time', async () => {
+  it('builds only once when run twice concurrently', async () => {
     const build = `const fs = require('fs'); fs.appendFileSync('ran', 'x'); fs.writeFileSync('dist/index.js', '')`;
     writeManifest(`node -e "${build}"`);
     rmSync(join(project, 'dist/index.js'));
@@ -113,7 +113,7 @@ describe('building when needed', () => {
     expect(readFileSync(join(project, 'ran'), 'utf8')).toBe('x');
   });
 
-  it.runIf(isThorough)('fails when the build does', () => {
+  it.runIf(isThorough)("exits with the build's exit code when the build fails", () => {
     writeManifest('exit 3');
     rmSync(join(project, 'dist/index.js'));
     expect(run()).toEqual([3, false]);

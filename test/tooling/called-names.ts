@@ -1,15 +1,17 @@
 import ts from 'typescript';
 import { entries } from '../../scripts/entries.js';
 
-/** An exported value that programs use. */
+/** An exported value that is meant for use in applications. */
 export interface CalledName {
   readonly name: string;
-  /** The import paths that have it. */
+  /** The import paths that export the value. */
   readonly modules: string[];
   readonly isConstant: boolean;
 }
 
-/** The exported values of the built package, without errors and without those that stand apart in the API reference. */
+/**
+ * Lists the built package's exported values, except error classes and values tagged as grouped, deprecated or internal.
+ */
 export function calledNames(): CalledName[] {
   const files = entries
     .filter(({ name }) => name !== 'quorate')

@@ -32,19 +32,19 @@ function outcome(...args: readonly string[]): unknown {
   return [/.*\n$/.exec(stdout)?.[0], status];
 }
 
-describe('the count of tests', () => {
-  it('is that of the report', () => {
+describe('count-tests', () => {
+  it('prints the passed and failed counts from the report', () => {
     expect(count(3, 0, [['passed', ['passed', 'passed', 'passed']]])).toEqual(['3 passed, 0 failed\n', 0]);
     expect(count(1, 1, [['failed', ['passed', 'failed']]])).toEqual(['1 passed, 1 failed\n', 1]);
   });
 
-  it('is the sum of all reports', () => {
+  it('sums the counts of all reports', () => {
     count(3, 1, []);
     const report = join(folder, 'report.json');
     expect(outcome(report, report, report)).toEqual(['9 passed, 3 failed\n', 1]);
   });
 
-  it('comes with the slowest files, the slowest first', () => {
+  it('lists the slowest files, slowest first', () => {
     const testResults = [1300, 9100, 600].map((endTime, at) => ({
       name: `file-${at}`,
       startTime: 100,
@@ -56,7 +56,7 @@ describe('the count of tests', () => {
     expect(String(stdout)).toContain('9.0 s  file-1\n    1.2 s  file-0\n    0.5 s  file-2\n');
   });
 
-  it('comes with the names of the tests that failed', () => {
+  it('prints the names of failed tests', () => {
     const assertionResults = [{ status: 'failed', fullName: 'a lock is fair', failureMessages: ['it is not\n  at x'] }];
     const report = { numPassedTests: 0, numFailedTests: 1, testResults: [{ status: 'failed', assertionResults }] };
     writeFileSync(join(folder, 'report.json'), JSON.stringify(report));
@@ -64,7 +64,7 @@ describe('the count of tests', () => {
     expect(String(stderr)).toBe('Failed test: a lock is fair: it is not\n');
   });
 
-  it('has files that failed outside their tests', () => {
+  it('counts a file that failed outside its tests as a failure', () => {
     const files = [
       ['failed', []],
       ['failed', ['skipped']],
@@ -79,12 +79,12 @@ describe('the count of tests', () => {
     ).toEqual(['1 passed, 2 failed\n', 1]);
   });
 
-  it('has the steps of the gate that failed while no test did', () => {
+  it('counts failed CI steps as failures even if no test failed', () => {
     count(3, 0, []);
     expect(outcome(join(folder, 'report.json'), '--failed-steps', '2')).toEqual(['3 passed, 2 failed\n', 1]);
   });
 
-  it('is a failure when there is no report or no test', () => {
+  it('fails when the report is missing or has no tests', () => {
     expect(outcome(join(folder, 'none.json'))).toEqual(['0 passed, 1 failed\n', 1]);
     expect(count(0, 0, [])).toEqual(['0 passed, 0 failed\n', 1]);
   });

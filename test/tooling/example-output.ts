@@ -2,7 +2,10 @@ import { expect } from 'vitest';
 import { withServers } from './example-servers.js';
 import type { UserProject } from './user-project.js';
 
-/** Runs a program of the manual, with free ports and private servers. If it has `=>` comments, they must be its whole output. */
+/**
+ * Runs a program from the docs, with free ports and private servers. If it has `=>` comments, they must match its
+ * entire output.
+ */
 export async function expectOutput(project: UserProject, code: string): Promise<void> {
   const { stdout, stderr } = await withServers(code, (text, env) => project.run(text, env));
   const promised = promisedLines(code);
@@ -10,12 +13,15 @@ export async function expectOutput(project: UserProject, code: string): Promise<
     expect({ lines: printedLines(stdout, promised), stderr }).toEqual({ lines: promised, stderr: '' });
 }
 
-/** The lines that an example says it prints: its comments that begin with `=>`. */
+/** Returns an example's expected output: the text of its `// =>` comments. */
 export function promisedLines(code: string): string[] {
   return Array.from(code.matchAll(/\/\/ => (.*)$/gm), ([, line]) => line!);
 }
 
-/** The lines of an output. A line that fits its promise, in which `…` stands for any text, becomes that promise. */
+/**
+ * Splits the output into lines. A line that matches its expected line (where `…` is a wildcard) is replaced by that
+ * expected line, so that they compare equal.
+ */
 export function printedLines(stdout: string, promised: readonly string[]): string[] {
   return stdout
     .trimEnd()

@@ -13,12 +13,12 @@ import { freePorts } from '../e2e/process/free-ports.js';
 
 interface Server {
   readonly port: number;
-  /** Environment variables that lead to it. */
+  /** Environment variables needed to connect to the server. */
   readonly env?: NodeJS.ProcessEnv;
   stop(): Promise<void>;
 }
 
-/** The servers that an example may need, by their usual ports. */
+/** The servers that an example may need, identified by their default ports. */
 const SERVERS: readonly (readonly [port: number, name: EngineName, start: () => Promise<Server>])[] = [
   [2181, 'zookeeper', startZooKeeper],
   [2379, 'etcd', startEtcd],
@@ -32,22 +32,25 @@ const SERVERS: readonly (readonly [port: number, name: EngineName, start: () => 
   [9092, 'kafka', startKafka],
 ];
 
-/** Ports on which an example listens itself. */
+/** Matches the ports that an example itself listens on. */
 const OWN_PORT = /\b41\d\d\b/g;
 
 const neededBy = (code: string) => SERVERS.filter(([port]) => new RegExp(`\\b${port}\\b`).test(code));
 
-/** Whether an example names a server. */
+/** Whether an example mentions a server's default port. */
 export function needsServer(code: string): boolean {
   return neededBy(code).length > 0;
 }
 
-/** Whether all servers that an example names are installed. */
+/** Whether all servers that an example needs are installed. */
 export function canRun(code: string): boolean {
   return neededBy(code).every(([, name]) => isInstalled(name));
 }
 
-/** Calls `use` with the example as it must be here: with free ports, and those of private servers. */
+/**
+ * Starts the servers that an example needs, and calls `use` with the code rewritten to use their ports and free
+ * listening ports.
+ */
 export async function withServers<Result>(
   code: string,
   use: (code: string, env: NodeJS.ProcessEnv) => Promise<Result>,
@@ -70,7 +73,10 @@ export async function withServers<Result>(
   }
 }
 
-/** It has the Service `stock` with two pods. Their addresses are reserved for documentation, and no example dials them. */
+/**
+ * Starts Kubernetes with a Service `stock` that has two pods. Their addresses are reserved for documentation, and no
+ * example connects to them.
+ */
 async function startKubernetesWithService(): Promise<Server> {
   const server = await startKubernetes();
   try {

@@ -4,7 +4,10 @@ import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
-/** Prints its call, writes a report of three tests if asked to, and fails if the call contains `FAILING`. */
+/**
+ * A mock command that prints its arguments, writes a report of three tests if asked to, and fails if its command line
+ * contains `$FAILING`.
+ */
 const MOCK = `#!/bin/sh
 echo "called: $(basename "$0") $*"
 for word; do case $word in --outputFile.json=*)
@@ -14,7 +17,7 @@ esac; done
 case "$(basename "$0") $*" in *"$FAILING"*) exit 1; esac
 `;
 
-/** Runs a copy of the gate, in which npm and the other scripts of .ci are mocks. */
+/** Runs a copy of the CI script, with npm and the other scripts in .ci replaced by mocks. */
 function gate(steps: readonly string[], failing = 'nothing') {
   const folder = mkdtempSync(join(tmpdir(), 'quorate-gate-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
@@ -26,13 +29,13 @@ function gate(steps: readonly string[], failing = 'nothing') {
   return { status, calls: stdout.match(/(?<=^called: ).*/gm) ?? [], lastLine: stdout.trimEnd().split('\n').at(-1) };
 }
 
-describe('the gate', () => {
+describe('the CI script', () => {
   it('counts the tests of both suites', () => {
     expect(gate([])).toMatchObject({ status: 0, lastLine: '6 passed, 0 failed' });
   });
 
   it.each(['check', 'npm test', 'test:system', 'test:previous', 'test:released', 'demo'])(
-    'fails when %s does',
+    'fails when %s fails',
     (script) => {
       expect(gate([], script)).toMatchObject({ status: 1, lastLine: '6 passed, 1 failed' });
     },
@@ -46,7 +49,7 @@ describe('the gate', () => {
     expect(gate(['checks'])).toMatchObject({ status: 0, calls: ['npm run --silent check'] });
   });
 
-  it('refuses an unknown step before it runs any', () => {
+  it('rejects an unknown step name before running any step', () => {
     expect(gate(['checks', 'sytem'])).toMatchObject({ status: 2, calls: [] });
   });
 });
@@ -58,14 +61,14 @@ describe('a missing server', () => {
       encoding: 'utf8',
     });
 
-  it('fails the step of the gate, which names its package', () => {
+  it('fails the CI server check, which names the package to install', () => {
     expect(withoutServers('test/support/commands/servers.ts')).toMatchObject({
       status: 1,
       stderr: expect.stringContaining("Install conda-forge's grpcurl"),
     });
   });
 
-  it('fails a test file that asks for it', () => {
+  it('makes isInstalled throw when TEST_SERVERS is `required`', () => {
     const asking = "import('./test/support/servers/installed.ts').then(({ isInstalled }) => isInstalled('grpcurl'))";
     expect(withoutServers('-e', asking)).toMatchObject({
       status: 1,

@@ -10,20 +10,20 @@ const [store = '', jobs = '', lock = '', serverLine = ''] = blocksOf('docs/guide
 
 const onServer = store.replace(/^const app = .*\n/m, serverLine);
 
-describe('the replicated store of the first steps', () => {
+describe('the replicated store in the getting started guide', () => {
   let program: GuideProgram;
   beforeAll(async () => void (program = await GuideProgram.open(store, 4100)), 120_000);
   afterAll(() => program.close());
 
-  it('is also the program of the README', () => {
+  it('the README shows the same program', () => {
     expect(blocksOf('README.md')).toEqual([store]);
   });
 
-  it('has 25 lines at most', () => {
+  it('the program is at most 25 lines long', () => {
     expect(store.trimEnd().split('\n').length).toBeLessThanOrEqual(25);
   });
 
-  it('goes on when a member is killed, which then comes back', async () => {
+  it('keeps accepting writes when a member is killed, and lets the member rejoin', async () => {
     const members = ids.map((id) => program.start(id));
     await Promise.all(ids.map((id, i) => members[i]!.said(`${id} is ready`)));
     const client = program.start();
@@ -34,8 +34,11 @@ describe('the replicated store of the first steps', () => {
   });
 });
 
-describe('the schedule and the queue of the first steps', () => {
-  /** With a slot each second. The replica that is killed may repeat a mail that it had sent. */
+describe('the schedule and queue in the getting started guide', () => {
+  /**
+   * Runs the schedule every second, and checks that no slot is missed. A mail sent by the killed replica may be sent
+   * again.
+   */
   async function expectEachSlot(start = store, env: NodeJS.ProcessEnv = {}): Promise<void> {
     const source = start + jobs.replace('0 3 * * *', '* * * * * *');
     const program = await GuideProgram.open(source, 4100, env);
@@ -54,33 +57,39 @@ describe('the schedule and the queue of the first steps', () => {
     expect(new Set(ofOthers).size).toBe(ofOthers.length);
   }
 
-  it('have 15 lines at most', () => {
+  it('the snippet is at most 15 lines long', () => {
     expect(jobs.trimEnd().split('\n').length).toBeLessThanOrEqual(15);
   });
 
-  it('run each slot once while a replica is killed', () => expectEachSlot());
+  it('runs each scheduled slot once even if a replica is killed', () => expectEachSlot());
 
-  it.runIf(isThorough && isInstalled('postgres'))('do so on PostgreSQL, with one line changed', async () => {
-    const server = await startPostgres(true);
-    onTestFinished(() => server.stop());
-    await expectEachSlot(onServer, { QUORATE_URL: postgresUrl(server.port) });
-  });
+  it.runIf(isThorough && isInstalled('postgres'))(
+    'runs each scheduled slot once on PostgreSQL, with one line changed',
+    async () => {
+      const server = await startPostgres(true);
+      onTestFinished(() => server.stop());
+      await expectEachSlot(onServer, { QUORATE_URL: postgresUrl(server.port) });
+    },
+  );
 
-  it.runIf(isThorough && isInstalled('redis'))('do so on Redis, with one line changed', async () => {
-    const server = await startRedis('appendonly yes');
-    onTestFinished(() => server.stop());
-    await expectEachSlot(onServer, { QUORATE_URL: `redis://127.0.0.1:${server.port}` });
-  });
+  it.runIf(isThorough && isInstalled('redis'))(
+    'runs each scheduled slot once on Redis, with one line changed',
+    async () => {
+      const server = await startRedis('appendonly yes');
+      onTestFinished(() => server.stop());
+      await expectEachSlot(onServer, { QUORATE_URL: `redis://127.0.0.1:${server.port}` });
+    },
+  );
 });
 
-describe('the lock of the first steps', () => {
+describe('the lock in the getting started guide', () => {
   async function expectTakeover(source: string, env: NodeJS.ProcessEnv = {}): Promise<void> {
     const program = await GuideProgram.open(source, 4100, env);
     onTestFinished(() => program.close());
     const running = new Map(ids.map((id) => [id, program.start(id)]));
     const onlyWorker = async (): Promise<string> => {
       const id = await Promise.any(Array.from(running, ([id, { said }]) => said(`${id} works`).then(() => id)));
-      await expect.poll(() => running.get(id)!.printed.length).toBeGreaterThan(2); // the others had time to begin
+      await expect.poll(() => running.get(id)!.printed.length).toBeGreaterThan(2); // by now the other processes would have started working
       expect([...running.values()].filter(({ printed }) => printed.length > 1)).toHaveLength(1);
       return id;
     };
@@ -90,13 +99,17 @@ describe('the lock of the first steps', () => {
     await onlyWorker();
   }
 
-  it('runs in one process, and in another one when that is killed', () => expectTakeover(store + jobs + lock));
+  it('only one process holds the lock, and another takes over when it is killed', () =>
+    expectTakeover(store + jobs + lock));
 
-  it.runIf(isThorough && isInstalled('postgres'))('does so on PostgreSQL, with one line changed', async () => {
-    const server = await startPostgres(true);
-    onTestFinished(() => server.stop());
-    await expectTakeover(onServer + jobs + lock, {
-      QUORATE_URL: `postgres://postgres@127.0.0.1:${server.port}/postgres`,
-    });
-  });
+  it.runIf(isThorough && isInstalled('postgres'))(
+    'another process takes over the lock on PostgreSQL, with one line changed',
+    async () => {
+      const server = await startPostgres(true);
+      onTestFinished(() => server.stop());
+      await expectTakeover(onServer + jobs + lock, {
+        QUORATE_URL: `postgres://postgres@127.0.0.1:${server.port}/postgres`,
+      });
+    },
+  );
 });

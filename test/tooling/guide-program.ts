@@ -9,18 +9,18 @@ import { freePorts } from '../e2e/process/free-ports.js';
 /** A process of a {@link GuideProgram}. */
 export interface RunningProgram {
   readonly child: ChildProcess;
-  /** The lines that it has printed so far. */
+  /** The lines that the process has printed so far. */
   readonly printed: readonly string[];
   /** Resolves when this line has been printed. */
   said(text: string): Promise<void>;
 }
 
-/** The JavaScript blocks of a page. */
+/** Returns the JavaScript code blocks of a Markdown page. */
 export function blocksOf(page: string): string[] {
   return Array.from(readFileSync(page, 'utf8').matchAll(/```js\n([^]*?)```/g), ([, block]) => block!);
 }
 
-/** A JavaScript program of a page, in a project that has the package as it is built. */
+/** A JavaScript program from the docs, set up in a temporary project that links to the built package. */
 export class GuideProgram {
   readonly #env: NodeJS.ProcessEnv;
   readonly #folder = mkdtempSync(join(tmpdir(), 'quorate-guide-'));
@@ -30,7 +30,7 @@ export class GuideProgram {
     this.#env = { ...process.env, ...env };
   }
 
-  /** @param firstPort - the first of three ports in the program, which become free ones */
+  /** @param firstPort - the first of three consecutive ports in the program, which are replaced by free ports */
   static async open(source: string, firstPort: number, env: NodeJS.ProcessEnv = {}): Promise<GuideProgram> {
     execFileSync(process.execPath, ['scripts/build-when-needed.js'], { stdio: 'pipe' });
     const program = new GuideProgram(env);
@@ -58,9 +58,9 @@ export class GuideProgram {
     return { child, printed, said };
   }
 
-  /** Kills what runs, and removes its files. */
+  /** Kills all running processes, and removes the project. */
   async close(): Promise<void> {
-    const alive = this.#running.splice(0).filter((child) => child.kill('SIGKILL')); // false for one that has ended
+    const alive = this.#running.splice(0).filter((child) => child.kill('SIGKILL')); // `kill` returns false if the process has already exited
     await Promise.all(alive.map((child) => once(child, 'exit')));
     rmSync(this.#folder, { recursive: true, force: true });
   }

@@ -41,8 +41,8 @@ function program(file: string): string {
 }
 
 /**
- * The blocks of all guides as modules, by their file names. A block that exports a class or a state has its name, by which other
- * blocks import it; one that imports nothing is a fragment, and left out.
+ * Maps file names to the code blocks of all guides. A block that exports a class or a state is named after it, so that
+ * other blocks can import it. A block without imports is a fragment, and is skipped.
  */
 function modules(): Map<string, string> {
   const named = files.flatMap((file) =>
@@ -55,14 +55,14 @@ function modules(): Map<string, string> {
 }
 
 describe('the programs and modules of all guides', () => {
-  it('have types that fit', { timeout: 300_000 }, () => {
+  it('all code blocks with imports pass the type check', { timeout: 300_000 }, () => {
     expect(modules().size).toBeGreaterThan(files.length);
     expect(project.diagnose(modules())).toEqual([]);
   });
 });
 
-describe.each(files)('the program of the guide %s', (file) => {
-  it('runs, and comes to an end', async () => {
+describe.each(files)('the guide %s', (file) => {
+  it('the first example runs and exits', async () => {
     expect(program(file)).not.toBe('');
     await expectOutput(project, program(file));
   });
@@ -71,5 +71,5 @@ describe.each(files)('the program of the guide %s', (file) => {
     .slice(1)
     .filter((block) => block.startsWith('import ') && block.includes('// => '));
   for (const [at, block] of printing.entries())
-    it(`is followed by example ${at + 1}, which prints what its comments say`, () => expectOutput(project, block));
+    it(`additional example ${at + 1} prints the output shown in its comments`, () => expectOutput(project, block));
 });

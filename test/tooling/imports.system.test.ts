@@ -9,7 +9,7 @@ import { typeErrors } from './type-errors.js';
 
 beforeAll(() => void run('.', process.execPath, ['scripts/build-when-needed.js']), 600_000);
 
-/** The minified size of a bundle with one name of a built file. */
+/** Returns the minified size of a bundle that imports one name from a built file. */
 async function bytesOf(name: string, output: string): Promise<number> {
   const stdin = { contents: `export { ${name} } from './${output}';`, resolveDir: resolve('.') };
   const options = { bundle: true, minify: true, write: false, format: 'esm', logLevel: 'error' } as const;
@@ -17,7 +17,7 @@ async function bytesOf(name: string, output: string): Promise<number> {
   return outputFiles[0]!.contents.length;
 }
 
-/** The names of the root that a subpath has too: one for each subpath, and all in the long run. */
+/** Lists names exported by both the root and a subpath: one per subpath, or all of them in thorough runs. */
 async function sharedNames(): Promise<{ name: string; output: string }[]> {
   const found = [];
   for (const { name: subpath, output } of portable.filter(({ name }) => name !== 'quorate')) {
@@ -28,10 +28,13 @@ async function sharedNames(): Promise<{ name: string; output: string }[]> {
   return found;
 }
 
-it.each(await sharedNames())('$name weighs no more from the root than from $output', async ({ name, output }) => {
-  // The minifier may choose other short names.
-  expect(await bytesOf(name, 'dist/index.js')).toBeLessThan(1.01 * (await bytesOf(name, output)));
-});
+it.each(await sharedNames())(
+  'importing $name from the root makes a bundle no larger than importing it from $output',
+  async ({ name, output }) => {
+    // The minifier may choose other short names.
+    expect(await bytesOf(name, 'dist/index.js')).toBeLessThan(1.01 * (await bytesOf(name, output)));
+  },
+);
 
 describe('without @types/node and skipLibCheck', () => {
   function errorsOf(keys: readonly string[], lib: string): string[] {

@@ -4,14 +4,14 @@ import { join, resolve } from 'node:path';
 
 const root = resolve('.');
 
-/** Runs a program to its end and returns what it printed; throws all that it said when it fails. */
+/** Runs a command and returns its stdout. On failure, throws an error that contains all its output. */
 export function run(cwd: string, command: string, args: readonly string[]): string {
   const { status, stdout, stderr } = spawnSync(command, args, { cwd, encoding: 'utf8' });
   if (status !== 0) throw new Error(`${command} ${args.join(' ')}\n${stdout}${stderr}`);
   return stdout;
 }
 
-/** Packs this checkout into a folder, built if need be, and returns the tarball. */
+/** Builds this checkout if needed, packs it into `folder`, and returns the tarball's path. */
 export function packCheckout(folder: string): string {
   run(root, process.execPath, ['scripts/build-when-needed.js']);
   run(root, 'npm', ['pack', '--ignore-scripts', '--loglevel=error', '--pack-destination', folder]);
@@ -22,10 +22,10 @@ export function packCheckout(folder: string): string {
 }
 
 /**
- * Unpacks a tarball where npm would put it in a project, which is made, with its runtime dependencies.
+ * Unpacks a tarball into a project's node_modules (creating the project if needed), and links its runtime dependencies.
  *
- * @param besides - further packages that the project has, from this checkout
- * @returns the folder of the package
+ * @param besides - additional packages to link from this checkout
+ * @returns the folder of the installed package
  */
 export function install(project: string, packed: string, besides: readonly string[] = []): string {
   const modules = join(project, 'node_modules');

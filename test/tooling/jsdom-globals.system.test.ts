@@ -8,7 +8,7 @@ import type * as utf8 from '../../src/base/core/utf8.js';
 import * as calls from './first-calls.js';
 import { portable } from './portable-entries.js';
 
-/** What jsdom has of the globals that the package uses. */
+/** The globals that the package uses and jsdom provides. */
 const GLOBALS =
   'AbortController AbortSignal URL atob btoa clearInterval clearTimeout crypto performance queueMicrotask setInterval setTimeout';
 
@@ -38,17 +38,20 @@ describe('in another realm, with only the globals of jsdom', () => {
     expect(portable.filter(({ name }) => !(name in inside))).toEqual([]);
   });
 
-  it('primitives give the same results', async () => {
+  it('hashing, detectors, ids and balancers return the same results as in Node.js', async () => {
     const bytes = Uint8Array.of(1, 2, 200);
     expect(await inside.localResults(bytes)).toEqual(await calls.localResults(bytes));
   });
 
-  it.each(['RaftNode', 'MultiPaxosNode'] as const)('%s takes commands and packets of the outer realm', async (kind) => {
-    expect(await inside.replicate(kind, (bytes) => Buffer.from(bytes))).toBe(1);
-  });
+  it.each(['RaftNode', 'MultiPaxosNode'] as const)(
+    '%s accepts commands and packets created in the outer realm',
+    async (kind) => {
+      expect(await inside.replicate(kind, (bytes) => Buffer.from(bytes))).toBe(1);
+    },
+  );
 
   it.each(['', '100%41 +\0\n', 'é€😀', '\uFEFFmark', '\uD83D alone \uDE00'])(
-    'UTF-8 of %j is that of Node.js',
+    'encodes and decodes %j as UTF-8 exactly as Node.js does',
     (text) => {
       const bytes = new TextEncoder().encode(text);
       expect([...inside.encoder.encode(text)]).toEqual([...bytes]);
@@ -57,7 +60,7 @@ describe('in another realm, with only the globals of jsdom', () => {
     },
   );
 
-  it.each(['ff', 'e282', 'c080', 'eda080'])('the invalid UTF-8 %s is replaced or refused', (hex) => {
+  it.each(['ff', 'e282', 'c080', 'eda080'])('replaces the invalid UTF-8 %s, or throws with `fatal`', (hex) => {
     const bytes = Buffer.from(`61${hex}c3a9`, 'hex');
     expect(inside.decoder.decode(bytes)).toMatch(/^a\uFFFD+é$/);
     expect(() => inside.createDecoder({ fatal: true }).decode(bytes)).toThrow();

@@ -2,7 +2,7 @@ import { ESLint } from 'eslint';
 import tseslint from 'typescript-eslint';
 import { describe, expect, it } from 'vitest';
 
-// The snippets are no files of the project, so rules that need types are off; the project's own rules need none.
+// The snippets are not project files, so type-aware rules are disabled. The custom rules need no types.
 const eslint = new ESLint({ overrideConfig: [tseslint.configs.disableTypeChecked] });
 
 async function rulesBrokenBy(filePath: string, code: string): Promise<string[]> {
@@ -16,7 +16,7 @@ const properties = 'no-restricted-properties';
 const syntax = 'no-restricted-syntax';
 const imports = 'no-restricted-imports';
 
-describe('determinism', () => {
+describe('lint rules for determinism', () => {
   it.each([
     ['export const at: number = Date.now();', globals],
     ['export const at: Date = new Date();', globals],
@@ -36,7 +36,7 @@ describe('determinism', () => {
     ["import { randomUUID } from 'node:crypto';\nexport const id: string = randomUUID();", imports],
     ["import { readFileSync } from 'fs';\nexport const text: string = readFileSync('a', 'utf8');", imports],
     ["export const os: unknown = await import('node:os');", syntax],
-  ])('refuses %j in a machine, a policy and the core', async (code, rule) => {
+  ])('rejects %j in state machines, policies and the core', async (code, rule) => {
     for (const file of [
       'src/replication/raft/machine.ts',
       'src/base/quorum/majority.ts',
@@ -46,7 +46,7 @@ describe('determinism', () => {
       expect(await rulesBrokenBy(file, code)).toContain(rule);
   });
 
-  it('lets the edges name the platform', async () => {
+  it('allows Date, performance and Math.random in platform adapters', async () => {
     const code = 'export const n: number = Date.now() + performance.now() + Math.random();';
     for (const file of [
       'io/transport/tcp',
@@ -58,7 +58,7 @@ describe('determinism', () => {
       expect(await rulesBrokenBy(`src/${file}.ts`, code)).toEqual([]);
   });
 
-  it('keeps names of Node out of the edges that run anywhere', async () => {
+  it('rejects Node.js globals in portable adapters', async () => {
     for (const file of [
       'io/transport/memory',
       'io/transport/memory/node',
@@ -73,13 +73,13 @@ describe('determinism', () => {
     expect(await rulesBrokenBy('src/io/storage/file/segment.ts', 'Buffer.alloc(process.pid);')).toEqual([]);
   });
 
-  it('lets arithmetic, and names that only look alike, pass', async () => {
+  it('allows deterministic Math functions, and a parameter named `random`', async () => {
     const code = 'export function f(random: () => number): number {\n  return Math.max(random(), Math.PI);\n}';
     expect(await rulesBrokenBy('src/replication/raft/machine.ts', code)).toEqual([]);
   });
 });
 
-describe('imports point one way', () => {
+describe('lint rules for import direction', () => {
   it.each([
     ['base/core/options.ts', '../id/gpid.js'],
     ['base/quorum/tally.ts', '../codec/bytes.js'],
@@ -90,7 +90,7 @@ describe('imports point one way', () => {
     ['replication/raft/machine.ts', '../../entries/core.js'],
     ['traffic/detector/phi.ts', '../balancer/balancer.js'],
     ['traffic/unlisted/any.ts', '../../base/core/errors.js'],
-  ])('refuses in %s an import of %s', async (file, from) => {
+  ])('forbids %s from importing %s', async (file, from) => {
     for (const code of [`export * from '${from}';`, `import type { T } from '${from}';\nexport type U = T;`])
       expect(await rulesBrokenBy(`src/${file}`, code)).toEqual(['quorate/imports-point-down']);
   });
@@ -99,7 +99,7 @@ describe('imports point one way', () => {
     ['src/replication/raft/machine.ts', 'quorate/core'],
     ['examples/replicated-kv/main.ts', '../../src/entries/raft.js'],
     ['bench/suites/raft-core.ts', '../../src/entries/raft.js'],
-  ])('refuses in %s an import of %s', async (file, from) => {
+  ])('forbids %s from importing %s', async (file, from) => {
     expect(await rulesBrokenBy(file, `export * from '${from}';`)).toEqual([imports]);
   });
 
@@ -111,12 +111,12 @@ describe('imports point one way', () => {
     ['src/entries/raft.ts', '../replication/raft/node.js'],
     ['examples/replicated-kv/main.ts', 'quorate/transport/tcp'],
     ['test/replication/raft/machine.test.ts', '../../../src/replication/raft/machine.js'],
-  ])('lets in %s an import of %s pass', async (file, from) => {
+  ])('allows %s to import %s', async (file, from) => {
     expect(await rulesBrokenBy(file, `export * from '${from}';`)).toEqual([]);
   });
 });
 
-describe('the raw forms of the house rules', () => {
+describe('lint rules for APIs that have a project wrapper', () => {
   it.each([
     'await Promise.race([]);',
     'AbortSignal.any([]);',
@@ -125,17 +125,17 @@ describe('the raw forms of the house rules', () => {
     'setTimeout(() => {}, 1);',
     "process.emitWarning('it failed');",
     "await import('yaml');",
-  ])('refuses %j, also at an edge', async (code) => {
+  ])('rejects %j even in a platform adapter', async (code) => {
     expect(await rulesBrokenBy('src/io/transport/tcp/connector.ts', code)).toEqual([syntax]);
     expect(await rulesBrokenBy('src/base/waiting/shutdown.ts', code)).toEqual([]);
   });
 
-  it('lets a size pass', async () => {
+  it('allows `2 ** n` in a constant size', async () => {
     expect(await rulesBrokenBy('src/io/storage/memory.ts', 'export const bytes: number = 4 * 2 ** 20;')).toEqual([]);
   });
 });
 
-describe('packages stay where they belong', () => {
+describe('lint rules for package imports', () => {
   it.each([
     [
       'p-retry',
@@ -175,14 +175,14 @@ describe('packages stay where they belong', () => {
     ],
     ['node:http', 'src/traffic/health/node/http-check.ts', ['src/traffic/health/health-checks.ts']],
     ['lodash', 'test/any.test.ts', ['src/io/storage/file.ts', 'src/tools/inspect/page.ts']],
-  ])('%s', async (name, allowed, refused) => {
+  ])('allows importing %s only in its designated files', async (name, allowed, refused) => {
     const code = `export * from '${name}';`;
     expect(await rulesBrokenBy(allowed, code)).toEqual([]);
     for (const file of refused) expect(await rulesBrokenBy(file, code)).toEqual([imports]);
   });
 });
 
-describe('tests', () => {
+describe('lint rules for tests', () => {
   it.each([
     ["it.only('a', () => {});", properties],
     ["describe.skip('a', () => {});", properties],
@@ -190,11 +190,11 @@ describe('tests', () => {
     ["it.only.each([1])('a', () => {});", properties],
     ['await new Promise((resolve) => setTimeout(resolve, 100));', globals],
     ["import { setTimeout as sleep } from 'node:timers/promises';\nawait sleep(5);", imports],
-  ])('refuses %j', async (code, rule) => {
+  ])('rejects %j in a test file', async (code, rule) => {
     expect(await rulesBrokenBy('test/replication/raft/any.test.ts', code)).toEqual([rule]);
   });
 
-  it('lets ordinary tests pass', async () => {
+  it('allows it.each and Date.now in a test file', async () => {
     const code = "it.each([1])('a', () => {});\nexport const at: number = Date.now();";
     expect(await rulesBrokenBy('test/replication/raft/any.test.ts', code)).toEqual([]);
   });
@@ -210,7 +210,7 @@ describe('style', () => {
     expect(await rulesBrokenBy('src/replication/raft/a.ts', lines(501))).toContain('max-lines');
   });
 
-  it('wants return types on what is exported', async () => {
+  it('requires return types on exported functions', async () => {
     const rule = '@typescript-eslint/explicit-module-boundary-types';
     expect(await rulesBrokenBy('src/replication/raft/a.ts', 'export function f() {\n  return 1;\n}')).toEqual([rule]);
     expect(await rulesBrokenBy('src/replication/raft/a.ts', 'export function f(): number {\n  return 1;\n}')).toEqual(

@@ -20,13 +20,13 @@ describe.each(['', 'bench/', 'test/e2e/orms/', 'test/e2e/frameworks/', 'test/e2e
   (folder) => {
     const { packages } = read<Lockfile>(`${folder}package-lock.json`);
 
-    it('names no registry: whoever installs uses their own', () => {
+    it('contains no registry URLs, so that installs use the configured registry', () => {
       expect(Object.values(packages).filter(({ resolved }) => resolved !== undefined)).toEqual([]);
     });
 
-    if (folder === 'test/e2e/orms/') return; // the command line of Prisma has one, which it does not load to generate a client
+    if (folder === 'test/e2e/orms/') return; // Prisma's CLI depends on a package that needs a newer Node.js, but does not load it to generate a client
 
-    it('has no package that says it needs a newer major version of Node than 20', () => {
+    it('has no package that requires a Node.js major version above 20', () => {
       const needsNewer = ({ engines }: Lockfile['packages'][string]): boolean =>
         /^\s*>=?\s*2[1-9]/.test(engines?.node ?? '');
       expect(Object.keys(packages).filter((name) => needsNewer(packages[name]!))).toEqual([]);
@@ -34,7 +34,7 @@ describe.each(['', 'bench/', 'test/e2e/orms/', 'test/e2e/frameworks/', 'test/e2e
   },
 );
 
-it('dependencies have exact versions, and rollup the one that installs everywhere', () => {
+it('dependencies have exact versions, and rollup is pinned to a version that installs everywhere', () => {
   const { dependencies, devDependencies, overrides } = read<Manifest>('package.json');
   const bench = read<Manifest>('bench/package.json');
   for (const version of Object.values({ ...dependencies, ...devDependencies, ...bench.dependencies }))

@@ -13,11 +13,11 @@ it('each guide has a title and a description', () => {
   expect(guides.filter(({ title, description }) => title === '' || description === '')).toEqual([]);
 });
 
-it('the guides explain all import paths, and no others', () => {
+it("the guides cover exactly the package's import paths", () => {
   const explained = new Set(guides.flatMap(({ api }) => api.map((name) => `quorate/${name}`)));
   expect(explained).toEqual(new Set(entries.map(({ name }) => name).filter((name) => name !== 'quorate')));
 });
 
-it('llms.txt is what `npm run docs:index` writes', () => {
+it('llms.txt matches the output of `npm run docs:index`', () => {
   expect(readFileSync('llms.txt', 'utf8')).toBe(llmsIndex());
 });

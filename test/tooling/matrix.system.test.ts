@@ -24,7 +24,7 @@ afterEach(() => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-/** What stands in for a runtime answers to each file that it is to run. */
+/** The fake runtime's output for each script that it is asked to run. */
 interface Answers {
   readonly version?: string;
   readonly loads?: Readonly<Record<string, unknown>>;
@@ -32,7 +32,7 @@ interface Answers {
   readonly report?: object | null;
 }
 
-/** A script that behaves as a runtime in which the programs and the tests end in a certain way. */
+/** Writes a shell script that acts as a JavaScript runtime with the given outputs, and returns its path. */
 function runtimeThat({ version = 'v22.1.2', loads = { quorate: 9 }, smoke = { hash: null }, report }: Answers): string {
   const path = join(folder, 'runtime');
   const lines = [
@@ -61,20 +61,20 @@ async function outcomeOf(name: string, path: string, quick = false): Promise<Out
 const passed = { numPassedTests: 7, numFailedTests: 0, testResults: [] };
 const all = { import: true, require: true, smoke: true };
 
-describe('an entry of the matrix', () => {
-  it('has the version, the count of tests, and that all is well', async () => {
+describe('runEntry', () => {
+  it('reports the version, the test counts and no problems for a passing runtime', async () => {
     const outcome = await outcomeOf('node22', runtimeThat({ report: passed }));
     const row = { runtime: 'node22', version: '22.1.2', tests: { passed: 7, failed: 0 }, ...all };
     expect(outcome).toEqual({ row, problems: [], missing: null });
     expect(isGood([outcome], false)).toBe(true);
   });
 
-  it('has no tests where they are left out, and none in bun', async () => {
+  it('does not run the test suite on bun', async () => {
     const outcome = await outcomeOf('bun', runtimeThat({ version: '1.4.5', report: null }));
     expect(outcome.row).toEqual({ runtime: 'bun', version: '1.4.5', tests: null, ...all });
   });
 
-  it('names the entry that cannot be loaded', async () => {
+  it('reports an entry point that fails to load', async () => {
     const loads = { quorate: 9, 'quorate/raft': 'SyntaxError: no such thing\n    at a place' };
     const outcome = await outcomeOf('node22', runtimeThat({ loads }), true);
     expect(outcome.row).toMatchObject({ tests: null, import: false, require: false, smoke: true });
@@ -82,7 +82,7 @@ describe('an entry of the matrix', () => {
     expect(isGood([outcome], true)).toBe(false);
   });
 
-  it('names the check that fails', async () => {
+  it('reports a failing smoke check', async () => {
     const outcome = await outcomeOf(
       'deno',
       runtimeThat({ version: 'deno 2.9.6 (x)', smoke: { hash: null, tcp: 'late' } }),
@@ -91,7 +91,7 @@ describe('an entry of the matrix', () => {
     expect(complaints(outcome)).toBe('deno 2.9.6: smoke of tcp: late\n');
   });
 
-  it('names the tests that fail, and files that do', async () => {
+  it('reports failing tests and failing test files', async () => {
     const assertion = { status: 'failed', fullName: 'a b', failureMessages: ['Error: c\n at d'] };
     const testResults = [
       { status: 'failed', name: 'x.test.ts', message: 'no such file', assertionResults: [] },
@@ -105,15 +105,15 @@ describe('an entry of the matrix', () => {
     );
   });
 
-  it('has a failed test where the tests leave no report', async () => {
+  it('counts one failed test when the test run writes no report', async () => {
     const outcome = await outcomeOf('node22', runtimeThat({ report: null }));
     expect(outcome.row.tests).toEqual({ passed: 0, failed: 1 });
     expect(outcome.problems).toEqual(['node22 22.1.2: tests: no report; it ended with 1']);
   });
 });
 
-describe('a runtime that cannot be had', () => {
-  it('is not run, and it is said how to provide it', async () => {
+describe('an unavailable runtime', () => {
+  it('skips a missing runtime, and explains how to provide it', async () => {
     const outcome = await outcomeOf('deno', join(folder, 'nowhere'));
     const none = { tests: null, import: null, require: null, smoke: null };
     expect(outcome.row).toEqual({ runtime: 'deno', version: null, ...none });
@@ -121,12 +121,12 @@ describe('a runtime that cannot be had', () => {
     expect(table([outcome])).toMatch(/deno +│ +│ not run/);
   });
 
-  it('is one of another version than its name says', async () => {
+  it('treats a runtime with the wrong major version as missing', async () => {
     const { missing } = await outcomeOf('node24', runtimeThat({ version: 'v22.1.2' }));
     expect(missing).toMatch(/runtime is version 22\.1\.2; set NODE24 to/);
   });
 
-  it('is not good, unless that is allowed and another one was run', async () => {
+  it('a missing runtime fails the matrix, unless that is allowed and another runtime ran', async () => {
     const [good, missing] = [await outcomeOf('bun', runtimeThat({ version: '1.0.0' })), gone()];
     expect([isGood([good, missing], false), isGood([good, missing], true), isGood([missing], true)]).toEqual([
       false,
@@ -141,11 +141,11 @@ describe('a runtime that cannot be had', () => {
   }
 });
 
-describe('a process of the matrix', () => {
-  it('is killed with what it started when it takes too long', { timeout: TIMEOUT_MS }, async () => {
+describe("the matrix's child processes", () => {
+  it('kills a process and its children on timeout', { timeout: TIMEOUT_MS }, async () => {
     const children = new Children(new AbortController().signal, folder);
     const ended = await children.run('sh', ['-c', 'sleep 1000 & wait'], { cwd: folder, timeoutMs: 100 });
-    expect(ended).toMatchObject({ code: null, how: 'it did not end within 0.1 s' }); // both held its standard output
+    expect(ended).toMatchObject({ code: null, how: 'it did not end within 0.1 s' }); // both processes had stdout open, so both must have exited
   });
 });
 
@@ -160,7 +160,7 @@ describe('npm run matrix', () => {
   }
 
   it.runIf(isThorough)(
-    'packs the checkout and tries it out in the Node that runs it',
+    'packs the checkout and tests it on the current Node.js version',
     { timeout: TIMEOUT_MS },
     async () => {
       const runtime = `node${Number.parseInt(process.versions.node)}`;
@@ -172,7 +172,7 @@ describe('npm run matrix', () => {
   );
 
   it.runIf(isThorough)(
-    'ends everything and leaves nothing behind when it is interrupted',
+    'exits with 130 and removes its temporary files on SIGINT',
     { timeout: TIMEOUT_MS },
     async () => {
       const { child, ended } = start('--quick');
@@ -183,7 +183,7 @@ describe('npm run matrix', () => {
     },
   );
 
-  it('exits with 2 on a call that is wrong, and says what there is', { timeout: TIMEOUT_MS }, async () => {
+  it('exits with 2 on an unknown runtime, and lists the valid runtimes', { timeout: TIMEOUT_MS }, async () => {
     const unknown = await start('--only', 'node18').ended;
     expect(unknown).toMatchObject({
       code: 2,
@@ -192,7 +192,7 @@ describe('npm run matrix', () => {
     });
   });
 
-  it.runIf(isThorough)('exits with 2 on an option that there is not', { timeout: TIMEOUT_MS }, async () => {
+  it.runIf(isThorough)('exits with 2 on an unknown option', { timeout: TIMEOUT_MS }, async () => {
     const option = await start('--fast').ended;
     expect(option).toMatchObject({ code: 2, stdout: '', stderr: expect.stringContaining('--fast') });
   });

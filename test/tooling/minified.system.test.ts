@@ -14,9 +14,9 @@ type Module = Readonly<Record<string, unknown>>;
 let folder: string;
 let modules: ReadonlyMap<string, Module>;
 
-/** What a bundle that minifies makes of all entries of the package. */
+/** Builds and loads a minified bundle of all entry points. */
 beforeAll(async () => {
-  folder = mkdtempSync(resolve('node_modules/.minified-')); // here packages are found that stay outside
+  folder = mkdtempSync(resolve('node_modules/.minified-')); // inside node_modules, so that external packages resolve
   const all = entries.filter(({ subpath }) => subpath !== '.');
   const exported = all.map(({ source }, i) => `export * as entry${i} from ${JSON.stringify(resolve(source))};`);
   writeFileSync(join(folder, 'all.ts'), exported.join('\n'));
@@ -41,7 +41,7 @@ afterAll(() => {
 });
 
 describe('in a minified bundle', () => {
-  it('each error has the name of its class', () => {
+  it('each error class keeps its name', () => {
     const { QuorateError } = modules.get('./core') as unknown as typeof core;
     const errors = [...modules.values()].flatMap((module) =>
       Object.entries(module).filter(([, value]) => Object(value).prototype instanceof QuorateError),
@@ -50,14 +50,14 @@ describe('in a minified bundle', () => {
     for (const [name, value] of errors) expect(value).toHaveProperty('name', name);
   });
 
-  it('an error says its name, and one of your own has yours', () => {
+  it("an error's string starts with its class name, including for a user's subclass", () => {
     const { ClosedError } = modules.get('./core') as unknown as typeof core;
     class MyError extends ClosedError {}
     expect(String(new ClosedError('the door'))).toBe('ClosedError: the door is closed');
     expect(String(new MyError('the door'))).toBe('MyError: the door is closed');
   });
 
-  it('messages name the classes that they are about', () => {
+  it('error messages still contain the original class names', () => {
     const { OutlierEjection, SlowStart } = modules.get('./balancer/layers') as unknown as typeof layers;
     const { RoundRobin } = modules.get('./balancer') as unknown as typeof balancers;
     expect(() => new OutlierEjection(new OutlierEjection(new RoundRobin()))).toThrow(

@@ -27,7 +27,7 @@ import * as zab from 'quorate/zab';
 
 type Module = Readonly<Record<string, unknown>>;
 
-/** What comes before the options, and the names of what cannot be left out. */
+/** For each module: the exports that require options, and the arguments that precede the options. */
 const calls: readonly (readonly [Module, Readonly<Record<string, readonly unknown[]>>])[] = [
   [balancer, { ConsistentHashing: [[]], NginxIpHash: [[]], deterministicAperture: [[]], clientAddress: [{}] }],
   [layers, { Backups: [], CookieSessions: [{}], PreferLocal: [], PriorityLevels: [], RequestScheduler: [] }],
@@ -61,17 +61,22 @@ const each = calls.flatMap(([module, names]) =>
   Object.entries(names).map(([name, before]) => [name, before, module[name]] as const),
 );
 
-it.each(each)('%s without its options says what they must have', async (_, before, callee) => {
-  const call = async (): Promise<unknown> => {
-    const { open } = callee as { readonly open?: (...values: unknown[]) => unknown };
-    if (open !== undefined) return open.call(callee);
-    const isClass = String(callee).startsWith('class');
-    return isClass ? Reflect.construct(callee as never, before) : (callee as (...all: unknown[]) => unknown)(...before);
-  };
-  await expect(call()).rejects.toMatchObject({
-    code: 'invalid-option',
-    message: expect.stringMatching(
-      /^(options|limits|proposer|stateMachine) is undefined; it must be .* (with|of|such as) /,
-    ),
-  });
-});
+it.each(each)(
+  'calling %s without options throws an error that names the required options',
+  async (_, before, callee) => {
+    const call = async (): Promise<unknown> => {
+      const { open } = callee as { readonly open?: (...values: unknown[]) => unknown };
+      if (open !== undefined) return open.call(callee);
+      const isClass = String(callee).startsWith('class');
+      return isClass
+        ? Reflect.construct(callee as never, before)
+        : (callee as (...all: unknown[]) => unknown)(...before);
+    };
+    await expect(call()).rejects.toMatchObject({
+      code: 'invalid-option',
+      message: expect.stringMatching(
+        /^(options|limits|proposer|stateMachine) is undefined; it must be .* (with|of|such as) /,
+      ),
+    });
+  },
+);

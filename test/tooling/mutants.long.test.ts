@@ -7,14 +7,14 @@ const root = new URL('../../', import.meta.url);
 const files = testFiles();
 
 describe.each(Object.entries(allMutants))('the mutants of %s', (_, mutants) => {
-  it('can be planted: their passages are in the sources once each', () => {
+  it("each mutant's `find` string occurs exactly once in its source file", () => {
     const misplaced = mutants.filter(
       ({ file, find }) => readFileSync(new URL(`src/${file}`, root), 'utf8').split(find).length !== 2,
     );
     expect(misplaced.map(({ name }) => name)).toEqual([]);
   });
 
-  it('change something, have suites that are there, and names of their own', () => {
+  it('each mutant changes the code, refers to an existing suite, and has a unique name', () => {
     const wrong = mutants.filter(
       ({ suite, find, replace }) => find === replace || !files.some((file) => file.startsWith(suite)),
     );

@@ -53,7 +53,7 @@ describe('the packed tarball', () => {
     expect(required).toEqual(imported);
   });
 
-  it('has classes that go by the names under which they are exported', () => {
+  it("keeps each class's `name` equal to its exported name", () => {
     const others = evaluate(
       'classes.mjs',
       `const others = [];
@@ -69,7 +69,7 @@ describe('the packed tarball', () => {
     expect(others).toEqual([]);
   });
 
-  it('has the command quorate', () => {
+  it('includes a working `quorate` command', () => {
     const { bin, version } = manifest();
     const command = join(packed, bin.quorate);
     expect(readFileSync(command, 'utf8')).toMatch(/^#!\/usr\/bin\/env node\n/);
@@ -77,7 +77,7 @@ describe('the packed tarball', () => {
     expect(run(project, process.execPath, [command, '--version'])).toContain(version);
   });
 
-  it('makes one copy, whichever way it is loaded', () => {
+  it('shares one module instance between import and require', () => {
     const same = evaluate(
       'same.cjs',
       `const { QuorateError } = require('quorate/core');
@@ -86,26 +86,23 @@ describe('the packed tarball', () => {
     expect(same).toBe(true);
   });
 
-  // The quick tests check types in those of the guides.
+  // In quick runs, the guide tests cover the type declarations.
   it.runIf(isThorough).each([
     ['NodeNext', 'typescript'],
     ['Bundler', 'typescript'],
     ['NodeNext', 'typescript-least'], // the oldest version that requirements.md names
     ['Bundler', 'typescript-least'],
-  ])(
-    'has types that hold without those of Node where it runs anywhere, resolved as by %s of %s',
-    (resolution, compiler) => {
-      const program = portable.map(({ name }, i) => `import * as m${i} from '${name}';\nexport { m${i} };\n`).join('');
-      writeFileSync(join(project, 'consumer.mts'), program);
-      const module = resolution === 'Bundler' ? 'ESNext' : resolution;
-      const lib = 'ES2022,DOM';
-      const flags = ['--module', module, '--moduleResolution', resolution, '--lib', lib, '--target', 'ES2022'];
-      const tsc = join(root, 'node_modules', compiler, 'bin/tsc');
-      run(project, process.execPath, [tsc, '--noEmit', '--strict', '--skipDefaultLibCheck', ...flags, 'consumer.mts']);
-    },
-  );
+  ])('portable entries type-check without Node.js types (resolution: %s, compiler: %s)', (resolution, compiler) => {
+    const program = portable.map(({ name }, i) => `import * as m${i} from '${name}';\nexport { m${i} };\n`).join('');
+    writeFileSync(join(project, 'consumer.mts'), program);
+    const module = resolution === 'Bundler' ? 'ESNext' : resolution;
+    const lib = 'ES2022,DOM';
+    const flags = ['--module', module, '--moduleResolution', resolution, '--lib', lib, '--target', 'ES2022'];
+    const tsc = join(root, 'node_modules', compiler, 'bin/tsc');
+    run(project, process.execPath, [tsc, '--noEmit', '--strict', '--skipDefaultLibCheck', ...flags, 'consumer.mts']);
+  });
 
-  it('needs no module of Node where it says that it runs anywhere', () => {
+  it('portable entries import no Node.js built-in modules', () => {
     expect([...reachable(join(packed, 'dist/entries/transport/tcp.js')).packages]).toContain('node:net');
     for (const { output } of portable) {
       const files = reachable(join(packed, output));
@@ -128,7 +125,7 @@ describe('the packed tarball', () => {
         if (!name.startsWith('node:')) expect(allowed).toContain(name);
   });
 
-  it('says which package to install for WebSockets where there is none', () => {
+  it('suggests `npm install ws` when the WebSocket package is missing', () => {
     const message = evaluate(
       'websocket.mjs',
       `import { openWebSocketTransport } from 'quorate/transport/websocket/node';
@@ -139,7 +136,7 @@ describe('the packed tarball', () => {
     expect(message).toEqual(['missing-package', expect.stringContaining('npm install ws')]);
   });
 
-  it('says which package to install for settings in YAML and TOML where there is none', () => {
+  it('suggests which packages to install when the YAML and TOML parsers are missing', () => {
     const message = evaluate(
       'settings.mjs',
       `import { writeFileSync } from 'node:fs';
@@ -153,7 +150,7 @@ describe('the packed tarball', () => {
     expect(message).toMatch(/npm install yaml.*npm install smol-toml/);
   });
 
-  it('says which package to install for optimal strategies where there is none', () => {
+  it('suggests `npm install yalps` when optimalStrategy cannot load its solver', () => {
     const message = evaluate(
       'strategy.mjs',
       `import { majority } from 'quorate/quorum';
@@ -165,7 +162,7 @@ describe('the packed tarball', () => {
     expect(message).toEqual([1, 'missing-package', expect.stringContaining('npm install yalps')]);
   });
 
-  it('holds what is built and nothing else', () => {
+  it('contains only the build output and documentation', () => {
     const texts = ['README.md', 'LICENSE', 'CHANGELOG.md', 'CONTRIBUTING.md', 'SECURITY.md', 'llms.txt'];
     expect(readdirSync(packed).sort()).toEqual(['dist', 'docs', 'package.json', ...texts].sort());
     const sources = readdirSync(join(packed, 'dist'), { recursive: true, encoding: 'utf8' });
@@ -173,7 +170,7 @@ describe('the packed tarball', () => {
   });
 });
 
-/** The files that loading one loads, and the packages that they import. */
+/** Walks the static imports of `file`, adding each file to `seen`, and returns the packages that they import. */
 function reachable(file: string, seen = new Set<string>(), packages = new Set<string>()): { packages: Set<string> } {
   if (seen.has(file)) return { packages };
   seen.add(file);

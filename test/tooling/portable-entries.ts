@@ -34,5 +34,5 @@ const needNode = [
   'quorate/supervisor',
 ];
 
-/** The entries that run anywhere. */
+/** The entry points that do not require Node.js. */
 export const portable = entries.filter(({ name }) => !needNode.includes(name));

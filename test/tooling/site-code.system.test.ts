@@ -4,10 +4,14 @@ import { withNarrowCode } from '../../scripts/site-code.js';
 const pageOf = (code: string): string => `Text.\n\n\`\`\`ts\nimport { f } from 'f';\n${code}\n\`\`\`\n\nMore text.\n`;
 
 it.each([
-  ['leaves a short line', "f('$1'); // short", "f('$1'); // short"],
-  ['breaks a long call', 'f(aaaaaaaaaaaaaaa, bbbbbbbbbbbbbbb);', 'f(\n  aaaaaaaaaaaaaaa,\n  bbbbbbbbbbbbbbb,\n);'],
+  ['leaves a short line unchanged', "f('$1'); // short", "f('$1'); // short"],
+  ['wraps a long call', 'f(aaaaaaaaaaaaaaa, bbbbbbbbbbbbbbb);', 'f(\n  aaaaaaaaaaaaaaa,\n  bbbbbbbbbbbbbbb,\n);'],
   ['puts a long comment above its line', 'f(); // a comment of many words', '// a comment of many words\nf();'],
-  ['puts the output below its line', 'console.log(f()); // => many words', 'console.log(f());\n// => many words'],
-])('a program on the site %s', async (_, code, expected) => {
+  [
+    'puts an output comment below its line',
+    'console.log(f()); // => many words',
+    'console.log(f());\n// => many words',
+  ],
+])("the site's code formatter %s", async (_, code, expected) => {
   expect(await withNarrowCode(pageOf(code), 30)).toBe(pageOf(expected));
 });

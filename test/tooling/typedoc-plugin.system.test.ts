@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { defaultValue } from '../../scripts/typedoc-plugin.js';
 import { afterFirstParagraph } from '../../scripts/typedoc-usage.js';
 
-/** What the reference shows for a default, of which TypeDoc made a block of code. */
+/** Returns how the API reference renders a default value that TypeDoc has wrapped in a code block. */
 function shown(text: string): string {
   return defaultValue([{ kind: 'code', text: `\`\`\`ts\n${text}\n\`\`\`` }])
     .map((part) => part.text)
@@ -25,7 +25,7 @@ it.each(['none', 'that of the transport', '1st of all'])('the default %j is show
   expect(shown(text)).toBe(text);
 });
 
-it('a default with markup of its own stays as it is', () => {
+it('a default value that has its own markup is left unchanged', () => {
   const content = [{ kind: 'text', text: 'that of ' } as const, { kind: 'code', text: '`open`' } as const];
   expect(defaultValue(content)).toEqual(content);
 });

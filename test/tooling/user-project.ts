@@ -6,7 +6,7 @@ import { promisify } from 'node:util';
 import ts from 'typescript';
 import { typeErrors } from './type-errors.js';
 
-/** A project of a user. It has the package as it is built, and the packages that this project has for its tests. */
+/** A temporary consumer project that links to the built package and to this repository's dependencies. */
 export class UserProject {
   readonly #folder = mkdtempSync(join(tmpdir(), 'quorate-user-'));
 
@@ -20,17 +20,17 @@ export class UserProject {
     writeFileSync(join(this.#folder, 'package.json'), '{"type":"module"}');
   }
 
-  /** What the compiler has against these modules, with the options of this project. */
+  /** Type-checks the modules with this repository's compiler options, and returns the errors. */
   diagnose(modules: ReadonlyMap<string, string>): string[] {
     for (const [name, code] of modules) writeFileSync(join(this.#folder, name), code);
-    // Without paths, the names of the package lead to its declarations and not to its sources, as for users.
+    // Clear `paths`, so that imports resolve to the built declarations rather than the sources, as they do for users.
     const compilerOptions = { paths: {} };
     const config = { extends: resolve('tsconfig.json'), compilerOptions, include: [], files: [...modules.keys()] };
     writeFileSync(join(this.#folder, 'tsconfig.json'), JSON.stringify(config));
     return typeErrors(this.#folder, ['-p', '.']);
   }
 
-  /** Runs a TypeScript program in an empty folder. Rejects unless it ends by itself, and well. */
+  /** Runs a TypeScript program in an empty folder. Rejects unless it exits on its own with code 0. */
   async run(code: string, env: NodeJS.ProcessEnv = {}): Promise<{ stdout: string; stderr: string }> {
     const cwd = mkdtempSync(join(this.#folder, 'run-'));
     const compilerOptions = { module: ts.ModuleKind.ESNext, target: ts.ScriptTarget.ES2022 };
@@ -44,7 +44,7 @@ export class UserProject {
     });
   }
 
-  /** Removes its files. */
+  /** Removes the project folder. */
   close(): void {
     rmSync(this.#folder, { recursive: true, force: true });
   }

@@ -25,28 +25,31 @@ function start(dialect: 'postgres' | 'mysql', maxKept = 4): void {
   xa = new XaBranches(server.database, { coordinator, maxKept });
 }
 
-/** Prepares a branch, and lets its connection go. */
+/** Prepares a branch, and waits until its connection is released. */
 async function leave(transaction: string, branches = xa): Promise<void> {
   await branches.branch(server.note(transaction)).run(of(transaction));
   await server.clock.run(1000);
 }
 
-describe.each(['postgres', 'mysql'] as const)('a branch by XA on a mock of %s', (dialect) => {
+describe.each(['postgres', 'mysql'] as const)('an XA branch on a mock %s server', (dialect) => {
   beforeEach(() => start(dialect));
 
   it.each([
     ['confirm', ['a'], 'cancel', 'branch-committed'],
     ['cancel', [], 'confirm', 'branch-lost'],
-  ] as const)('ends once by %s, and refuses more work and the other end', async (end, notes, other, code) => {
-    const branch = noting('a');
-    expect([await branch.run(of('a')), server.notes]).toEqual(['a', []]);
-    expect(await codeOf(branch.run(of('a')))).toBe('branch-prepared');
-    for (let i = 0; i < 2; i++) await server.settle(branch[end](of('a')));
-    expect([await codeOf(branch.run(of('a'))), await codeOf(branch[other](of('a')))]).toEqual(['branch-ended', code]);
-    expect([server.notes, await xa.prepared()]).toEqual([notes, []]);
-  });
+  ] as const)(
+    '%s is idempotent, and later work or the opposite decision is rejected',
+    async (end, notes, other, code) => {
+      const branch = noting('a');
+      expect([await branch.run(of('a')), server.notes]).toEqual(['a', []]);
+      expect(await codeOf(branch.run(of('a')))).toBe('branch-prepared');
+      for (let i = 0; i < 2; i++) await server.settle(branch[end](of('a')));
+      expect([await codeOf(branch.run(of('a'))), await codeOf(branch[other](of('a')))]).toEqual(['branch-ended', code]);
+      expect([server.notes, await xa.prepared()]).toEqual([notes, []]);
+    },
+  );
 
-  it('ends apart from the other branches of its transaction', async () => {
+  it('confirms or cancels each branch of a transaction independently', async () => {
     const contexts = ['x', 'y', 'z'].map((name) => ({ ...of('t'), branch: name }));
     const branch = xa.branch((query, context) => server.note(context.branch)(query));
     for (const context of contexts) expect(await server.settle(branch.run(context))).toBe(context.branch);
@@ -55,13 +58,13 @@ describe.each(['postgres', 'mysql'] as const)('a branch by XA on a mock of %s', 
     expect([server.notes, await xa.prepared()]).toMatchObject([['y'], [{ branch: 'z' }]]);
   });
 
-  it('is not recovered while the store of decisions fails', async () => {
+  it('recovery leaves a branch prepared while the decision store is failing', async () => {
     await leave('a');
     await expect(xa.recover({ store: { get: () => Promise.reject(cut()) }, olderThanMs: 0 })).rejects.toThrow('cut');
     expect(await xa.prepared()).toHaveLength(1);
   });
 
-  it('limits its waits for locks, and ends its work before it prepares', async () => {
+  it('sets a lock timeout before the work, and prepares after it', async () => {
     const sent: string[] = [];
     server.before = (text) => void sent.push(text);
     await leave('a', new XaBranches(server.database, { coordinator, lockTimeoutMs: 1250 }));
@@ -72,13 +75,13 @@ describe.each(['postgres', 'mysql'] as const)('a branch by XA on a mock of %s', 
     );
   });
 
-  it('does no work again after one cancel has rolled it back', async () => {
+  it('rejects `run` after a cancel has rolled the branch back', async () => {
     await leave('a');
     await server.settle(noting('a').cancel(of('a')));
     expect(await codeOf(noting('a').run(of('a')))).toBe('branch-ended');
   });
 
-  it('is rolled back by hand, and only under its own names', async () => {
+  it('settle rolls a branch back only if the transaction and branch names both match', async () => {
     await leave('a');
     const id = (await xa.prepared())[0]!;
     for (const other of [{ branch: 'other' }, { transaction: 'other' }])
@@ -87,30 +90,30 @@ describe.each(['postgres', 'mysql'] as const)('a branch by XA on a mock of %s', 
     expect([server.notes, await xa.prepared()]).toEqual([[], []]);
   });
 
-  it('is rolled back by recovery if its step failed in a transaction that commits', async () => {
+  it('recovery rolls back the branch of a failed step, even if the transaction committed', async () => {
     await leave('a');
     const steps = [{ name: of('a').branch, value: '{"error":{}}' }];
     const store = { get: async () => ({ state: 'committed' as const, steps }) };
     expect(await server.settle(xa.recover({ store, olderThanMs: 0 }))).toMatchObject([{ state: 'rolled-back' }]);
   });
 
-  it('can be cancelled although its name is too long to prepare', async () => {
+  it('cancel succeeds even if the name is too long to prepare', async () => {
     expect(await codeOf(noting('a').cancel(of('é'.repeat(40))))).toBe('ok');
   });
 
-  it('does no work after an early cancel', async () => {
+  it('rejects `run` if the cancel arrived first', async () => {
     await server.settle(noting('a').cancel(of('a')));
     expect(await codeOf(noting('a').run(of('a')))).toBe('branch-ended');
   });
 
-  it('gives up a row that another branch has, without doing the work again', async () => {
+  it('fails with `lock-timeout`, without a retry, on a row locked by another branch', async () => {
     await leave('a');
     let runs = 0;
     const second = xa.branch((query) => (runs++, server.note('a')(query)));
     expect([await codeOf(second.run(of('b'))), runs]).toEqual(['lock-timeout', 1]);
   });
 
-  it.each([2, 5])('is ended though more branches wait for its row than a pool of %i has connections', async (size) => {
+  it.each([2, 5])("can be confirmed even if blocked branches outnumber the pool's %i connections", async (size) => {
     const branch = new XaBranches(smallPool(server.database, size), { coordinator, maxKept: 0 }).branch(
       async (_, { transaction }) => {
         if (transaction !== 'first') await ended.comes;
@@ -126,7 +129,7 @@ describe.each(['postgres', 'mysql'] as const)('a branch by XA on a mock of %s', 
     expect(await xa.prepared()).toHaveLength(8);
   });
 
-  it('on the only connection waits briefly for a row, again and again until its time is up', async () => {
+  it('on a single-connection pool, retries short lock waits until the lock timeout', async () => {
     await leave('a');
     let runs = 0;
     const alone = new XaBranches(smallPool(server.database, 1), { coordinator });
@@ -135,7 +138,7 @@ describe.each(['postgres', 'mysql'] as const)('a branch by XA on a mock of %s', 
     expect(runs).toSatisfy((count: number) => count > 10 && count < 40);
   });
 
-  it('leaves the line for a connection when its signal aborts', async () => {
+  it('stops waiting for a connection when its signal aborts', async () => {
     const [done, controller, reason] = [new Moment(), new AbortController(), new Error('given up')];
     const branch = new XaBranches(smallPool(server.database, 2), { coordinator }).branch(() => done.comes);
     const first = branch.run(of('a'));
@@ -146,7 +149,7 @@ describe.each(['postgres', 'mysql'] as const)('a branch by XA on a mock of %s', 
     expect(await xa.prepared()).toMatchObject([{ transaction: 'a' }]);
   });
 
-  it('waits with cancel for work that still runs, until its time is up or its signal aborts', async () => {
+  it('cancel waits for running work until it times out or its signal aborts', async () => {
     const [done, controller, reason] = [new Moment(), new AbortController(), new Error('given up')];
     const branch = xa.branch(() => done.comes);
     const running = branch.run(of('a'));
@@ -165,15 +168,15 @@ describe.each(['postgres', 'mysql'] as const)('a branch by XA on a mock of %s', 
     ['aborting', 'rolled-back', []],
     [null, 'rolled-back', []],
     ['open', 'open', []],
-  ] as const)('is recovered when its transaction is %s', async (stored, state, notes) => {
+  ] as const)('recovery follows the stored transaction state %s', async (stored, state, notes) => {
     await leave('a');
-    expect(await xa.recover({ store: knowing(stored) })).toEqual([]); // it is young
+    expect(await xa.recover({ store: knowing(stored) })).toEqual([]); // the branch is too recent
     const recovered = await server.settle(xa.recover({ store: knowing(stored), olderThanMs: 500 }));
     expect([recovered, server.notes]).toMatchObject([[{ transaction: 'a', branch: of('a').branch, state }], notes]);
     expect(await xa.prepared()).toHaveLength(Number(state === 'open'));
   });
 
-  it('is left alone by recovery if it is of another coordinator, and does not stop recovery if it fails', async () => {
+  it("recovery skips other coordinators' branches, and continues after a branch fails", async () => {
     await leave('a', new XaBranches(server.database, { coordinator: 'the-coordinator-of-the-bank' }));
     for (const name of ['b', 'c']) await leave(name);
     server.before = (text) => {
@@ -185,7 +188,7 @@ describe.each(['postgres', 'mysql'] as const)('a branch by XA on a mock of %s', 
     expect([await recover({}), server.notes]).toEqual([['failed'], ['c']]);
   });
 
-  it('is ended by hand in one way only, also when the first attempt failed', async () => {
+  it('settle cannot change its decision, even if the first attempt failed', async () => {
     await leave('a');
     const id = (await xa.prepared())[0]!;
     expect(await codeOf(xa.settle({ ...id, coordinator: 'other' }, 'abort', 'ann'))).toBe('not-prepared');
@@ -201,7 +204,7 @@ describe.each(['postgres', 'mysql'] as const)('a branch by XA on a mock of %s', 
     expect([server.notes, await xa.settled()]).toMatchObject([['a'], [{ decision: 'commit', reason: 'ann' }]]);
   });
 
-  it('refuses names that the database cannot hold', async () => {
+  it('rejects names that are too long or are not valid Unicode', async () => {
     for (const context of [{ ...of('a'), branch: 'é'.repeat(40) }, of('é'.repeat(40)), of('\ud800')])
       expect(await codeOf(noting('a').run(context))).toBe('invalid-option');
   });
@@ -210,7 +213,7 @@ describe.each(['postgres', 'mysql'] as const)('a branch by XA on a mock of %s', 
 it.each([
   ['55000', 'prepare-disabled'],
   ['53200', 'overloaded'],
-])('explains the answer %s of PostgreSQL to PREPARE', async (code, explained) => {
+])('translates the PostgreSQL error %s from PREPARE', async (code, explained) => {
   start('postgres');
   server.before = (text) => {
     if (text.startsWith('PREPARE')) throw Object.assign(new Error('no'), { code });
@@ -218,12 +221,12 @@ it.each([
   expect(await codeOf(noting('a').run(of('a')))).toBe(explained);
 });
 
-it('fails in PostgreSQL when the work has ended its transaction', async () => {
+it('an XA branch fails on PostgreSQL if its work ends the transaction', async () => {
   start('postgres');
   expect(await codeOf(xa.branch((query) => query('ROLLBACK')).run(of('a')))).toBe('transaction-over');
 });
 
-it('keeps maxKept connections of MySQL for a quick decision, and none for a while after a slow one', async () => {
+it('pins at most maxKept MySQL connections, and none for a while after a slow decision', async () => {
   start('mysql', 1);
   const closedBy = async (name: string): Promise<number> => {
     const before = server.closed;
@@ -238,44 +241,41 @@ it('keeps maxKept connections of MySQL for a quick decision, and none for a whil
   expect([server.closed, await closedBy('d'), server.notes]).toEqual([2, 1, ['a']]);
 });
 
-it('refuses SQLite, and names that another coordinator may have', () => {
+it('XaBranches rejects SQLite, and a coordinator name that may not be unique', () => {
   const database = sqliteDatabase(new Sqlite(':memory:'));
   expect(() => new XaBranches(database, { coordinator })).toThrow(/use AtBranches/);
   expect(() => new XaBranches(database, { coordinator: 'shop' })).toThrow(/coordinator is "shop".*UUID/);
 });
 
-describe('the line for connections', () => {
+describe('the XA connection queue', () => {
   beforeEach(() => start('postgres'));
 
   it.each([
     ['is undecided', ['a', 'old', 'b', 'c']],
     ['was cancelled', ['a', 'b', 'c', 'old']],
-  ])(
-    'lets a transaction with a prepared branch have the last one only while it is open: it %s',
-    async (state, order) => {
-      const done = new Moment();
-      const begun: string[] = [];
-      xa = new XaBranches(smallPool(server.database, 2), { coordinator });
-      await server.settle(noting('old').run(of('old')));
-      if (state === 'was cancelled') await server.settle(noting('old').cancel(of('old')));
-      const branch = xa.branch((_, { transaction }) => (begun.push(transaction), done.comes));
-      const running = ['a', 'b', 'c', 'old'].map(async (name) => branch.run({ ...of(name), branch: 'next' }));
-      await server.clock.run(500);
-      expect(begun).toEqual(order.slice(0, order.indexOf('b')));
-      done.come();
-      await server.settle(Promise.all(running));
-      expect(begun).toEqual(order);
-    },
-  );
+  ])('reserves the last connection for a transaction with a prepared branch (which %s)', async (state, order) => {
+    const done = new Moment();
+    const begun: string[] = [];
+    xa = new XaBranches(smallPool(server.database, 2), { coordinator });
+    await server.settle(noting('old').run(of('old')));
+    if (state === 'was cancelled') await server.settle(noting('old').cancel(of('old')));
+    const branch = xa.branch((_, { transaction }) => (begun.push(transaction), done.comes));
+    const running = ['a', 'b', 'c', 'old'].map(async (name) => branch.run({ ...of(name), branch: 'next' }));
+    await server.clock.run(500);
+    expect(begun).toEqual(order.slice(0, order.indexOf('b')));
+    done.come();
+    await server.settle(Promise.all(running));
+    expect(begun).toEqual(order);
+  });
 
-  it('does not repeat work that fails on the last one for another reason than a lock', async () => {
+  it('does not retry work on the last connection unless it failed on a lock', async () => {
     const work = vi.fn(() => Promise.reject(new Error('sold out')));
     const branch = new XaBranches(smallPool(server.database, 1), { coordinator }).branch(work);
     await expect(server.settle(branch.run(of('a')))).rejects.toThrow('sold out');
     expect(work).toHaveBeenCalledOnce();
   });
 
-  it('fails as a whole when the database is away, and serves later branches', async () => {
+  it('rejects all queued branches when the database is unavailable, then serves new branches', async () => {
     vi.spyOn(server.database, 'connection').mockRejectedValueOnce(cut());
     const ends = await Promise.allSettled([...'abc'].map(async (name) => noting(name).run(of(name))));
     expect(ends).toMatchObject(Array(3).fill({ reason: { code: 'ECONNRESET' } }));

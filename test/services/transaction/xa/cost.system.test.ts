@@ -7,7 +7,7 @@ import { Moment } from '../moment.js';
 
 const coordinator = 'the-coordinator-of-costs';
 
-onEachServer('two branches by XA', (here) => {
+onEachServer('a saga with two XA branches', (here) => {
   let statements: string[] = [];
   beforeAll(async () => {
     await new XaBranches(here.database, { coordinator }).createTable();
@@ -16,7 +16,7 @@ onEachServer('two branches by XA', (here) => {
     const note = async (text: string, run: () => Promise<unknown>): Promise<unknown> => {
       statements.push(text);
       const result = await run();
-      // The last thing that a coordinator looks for when it is opened. In MariaDB a COMMIT ends each read.
+      // The last query that a coordinator runs at startup. On MariaDB, each read ends with a COMMIT.
       const hasCounted = statements.some((sent) => sent.includes('DISTINCT name'));
       if (hasCounted && text.includes(here.dialect === 'postgres' ? 'DISTINCT name' : 'COMMIT')) isAtRest.come();
       return result;
@@ -34,12 +34,12 @@ onEachServer('two branches by XA', (here) => {
     await opened.run(kind, 't1');
   });
 
-  it('take 17 statements in PostgreSQL, and 24 in MariaDB', () => {
+  it('costs 17 statements on PostgreSQL, and 24 on MariaDB', () => {
     expect(statements).toHaveLength(here.dialect === 'postgres' ? 17 : 24);
   });
 
-  // MariaDB forces all.
-  it.runIf(here.dialect === 'postgres')('leave later commits of their connections forced', async () => {
+  // On MariaDB, all commits are synchronous.
+  it.runIf(here.dialect === 'postgres')('leaves synchronous_commit on for later users of its connections', async () => {
     expect(statements.at(-1)).toContain('synchronous_commit');
     const show = () => here.database.connection((query) => query('SHOW synchronous_commit'));
     const settings = await Promise.all(Array.from({ length: 8 }, show));

@@ -12,7 +12,7 @@ describe('XA in MySQL', () => {
   it.each([
     [7697013, 1],
     [1, 7697013],
-  ])('with format %i also ends a branch of format %i', async (own, other) => {
+  ])('an engine with formatId %i can also commit a branch with formatId %i', async (own, other) => {
     const { query, sent } = script('mysql', { [`',${own}`]: refusal(1397) });
     expect(await mysqlXa('fence', own).end(query, id, 'commit', true)).toBe(true);
     expect(sent.at(-1)).toBe(`XA COMMIT 't','${coordinator}:b',${other}`);
@@ -49,20 +49,20 @@ describe('XA in MySQL', () => {
     expect(await engine.list(script('mysql', prepared).query)).toEqual([]);
   });
 
-  it('passes on errors that it cannot explain', async () => {
+  it('rethrows unrecognized errors', async () => {
     const error = refusal(1399);
     const { query } = script('mysql', { XA: error });
     await expect(engine.bounds(id, 1).begin(query)).rejects.toBe(error);
     await expect(engine.list(query)).rejects.toBe(error);
   });
 
-  it('lists a branch behind one of another program, with age 0 if the clock was set back', async () => {
+  it("skips other programs' branches, and reports age 0 if the clock was set back", async () => {
     const rows = ['tother', `t${coordinator}:b`].map((data) => ({ formatID: 1, gtrid_length: 1, data }));
     const { query } = script('mysql', { 'XA RECOVER': rows, 'AS age': [{ age: -5 }] });
     expect(await engine.list(query)).toMatchObject([{ ...id, ageMs: 0 }]);
   });
 
-  it('explains a missing permission to list', async () => {
+  it('reports `no-permission` when XA RECOVER is denied', async () => {
     await expect(engine.list(script('mysql', { 'XA RECOVER': refusal(1401) }).query)).rejects.toMatchObject({
       code: 'no-permission',
     });
@@ -71,7 +71,7 @@ describe('XA in MySQL', () => {
   it.each([
     ['transaction', 64],
     ['branch', 47],
-  ])('takes a %s name of at most %i bytes', (part, bytes) => {
+  ])('accepts a %s name of at most %i bytes', (part, bytes) => {
     engine.bounds({ ...id, [part]: 'x'.repeat(bytes) }, 1);
     expect(() => engine.bounds({ ...id, [part]: 'x'.repeat(bytes + 1) }, 1)).toThrow(`at most ${bytes}`);
   });
@@ -87,18 +87,18 @@ describe('XA in PostgreSQL', () => {
     expect(sent.at(-1)).toBe('ROLLBACK');
   });
 
-  it('asks the catalog if the driver does not say that it has prepared', async () => {
+  it('checks the catalog if the driver does not confirm the PREPARE', async () => {
     const { query } = script('postgres', { [`gid = 'quorate:${coordinator}:t:b'`]: [{}] });
     await expect(postgresXa.bounds(id, 1).end(query)).resolves.toBeUndefined();
   });
 
-  it('fails if neither the driver nor the catalog says that it has prepared', async () => {
+  it('fails if neither the driver nor the catalog confirms the PREPARE', async () => {
     await expect(postgresXa.bounds(id, 1).end(script('postgres').query)).rejects.toMatchObject({
       code: 'transaction-over',
     });
   });
 
-  it('lists a name that cannot be decoded as it is', async () => {
+  it('lists an undecodable name unchanged', async () => {
     const { query } = script('postgres', { SELECT: [{ gid: 'quorate:c:100%:b' }] });
     expect(await postgresXa.list(query)).toMatchObject([{ transaction: '100%' }]);
   });

@@ -21,7 +21,7 @@ onDatabases(['mariadb', 'mysql'], 'the connection of a prepared branch', (here) 
     )) === 1;
   const idOfConnection = (query: Query) => select(query, 'CONNECTION_ID()');
 
-  /** Lets time pass until a branch has ended. */
+  /** Advances the clock until the confirm or cancel settles. */
   const finish = async (clock: VirtualClock, ending: unknown): Promise<void> => {
     let isOver = false;
     const over = Promise.resolve(ending).finally(() => (isOver = true));
@@ -31,19 +31,22 @@ onDatabases(['mariadb', 'mysql'], 'the connection of a prepared branch', (here) 
 
   beforeAll(() => open(here.database).createTable());
 
-  it.each(['confirm', 'cancel'] as const)('is used again after %s, with the settings that it had', async (end) => {
-    const pool = here.open();
-    const before = await read('@@innodb_lock_wait_timeout', pool);
-    const database = withClock(pool, new VirtualClock());
-    const [branch, context] = [open(database).branch(idOfConnection), await start()];
-    const id = await branch.run(context);
-    await branch[end](context);
-    const timeoutOfIt = `IF(CONNECTION_ID() = ${id}, @@innodb_lock_wait_timeout, 0)`;
-    const ofAll = () => Promise.all(Array.from({ length: 8 }, () => read(timeoutOfIt, pool)));
-    await expect.poll(ofAll).toContain(before);
-  });
+  it.each(['confirm', 'cancel'] as const)(
+    'a pinned connection is reused after %s, with its original settings',
+    async (end) => {
+      const pool = here.open();
+      const before = await read('@@innodb_lock_wait_timeout', pool);
+      const database = withClock(pool, new VirtualClock());
+      const [branch, context] = [open(database).branch(idOfConnection), await start()];
+      const id = await branch.run(context);
+      await branch[end](context);
+      const timeoutOfIt = `IF(CONNECTION_ID() = ${id}, @@innodb_lock_wait_timeout, 0)`;
+      const ofAll = () => Promise.all(Array.from({ length: 8 }, () => read(timeoutOfIt, pool)));
+      await expect.poll(ofAll).toContain(before);
+    },
+  );
 
-  it('is closed when the decision takes long', async () => {
+  it('a pinned connection is closed if no decision arrives within PIN_MS', async () => {
     const clock = new VirtualClock();
     const [branch, context] = [open(withClock(here.database, clock)).branch(idOfConnection), await start()];
     const id = await branch.run(context);
@@ -55,7 +58,7 @@ onDatabases(['mariadb', 'mysql'], 'the connection of a prepared branch', (here) 
     expect(await isCommitted(context)).toBe(true);
   });
 
-  it('is closed at once when maxKept others of its database are kept', async () => {
+  it('a connection is closed immediately if its database already has maxKept pinned connections', async () => {
     const clock = new VirtualClock();
     const database = withClock(here.database, clock);
     const branch = () => open(database, { maxKept: 1 }).branch(idOfConnection);
@@ -65,7 +68,7 @@ onDatabases(['mariadb', 'mysql'], 'the connection of a prepared branch', (here) 
     await finish(clock, Promise.all([branch().confirm(first), branch().confirm(second)]));
   });
 
-  it('is closed at once for a while after another one has waited in vain', async () => {
+  it('no connection is pinned for COOLDOWN_MS after a pinned connection has timed out', async () => {
     const clock = new VirtualClock();
     const branch = open(withClock(here.database, clock)).branch(idOfConnection);
     const [slow, soon, later] = [await start(), await start(), await start()];
@@ -79,7 +82,7 @@ onDatabases(['mariadb', 'mysql'], 'the connection of a prepared branch', (here) 
     expect(await isOpen(kept)).toBe(true);
   });
 
-  it('has time to go before another one ends the branch', async () => {
+  it('waits CLOSING_MS after closing a connection before committing its branch from another', async () => {
     const clock = new VirtualClock();
     const times: number[] = [];
     const note = (text: string) => text.startsWith('XA COMMIT') && times.push(clock.now());
@@ -93,7 +96,7 @@ onDatabases(['mariadb', 'mysql'], 'the connection of a prepared branch', (here) 
     expect(times[0]).toBeGreaterThanOrEqual(closedAt + CLOSING_MS);
   });
 
-  it('is replaced by another one when it was cut', async () => {
+  it('commits from another connection if the pinned connection drops', async () => {
     let commits = 0;
     const database = intercept(here.database, (text, run) =>
       text.startsWith('XA COMMIT') && commits++ === 0 ? Promise.reject(cut()) : run(),
@@ -105,7 +108,7 @@ onDatabases(['mariadb', 'mysql'], 'the connection of a prepared branch', (here) 
   });
 
   it.each(['confirm', 'recover', 'settle'] as const)(
-    'may be gone: then %s does not trust a yes to XA COMMIT that has committed nothing',
+    '%s does not trust an XA COMMIT from another connection that succeeds without committing',
     async (way) => {
       let commits = 0;
       const database = intercept(here.database, (text, run) =>
@@ -123,7 +126,7 @@ onDatabases(['mariadb', 'mysql'], 'the connection of a prepared branch', (here) 
     },
   );
 
-  it('has a limit that is a whole number', () => {
+  it('rejects a negative maxKept', () => {
     expect(() => open(here.database, { maxKept: -1 })).toThrow(/maxKept is -1/);
   });
 });

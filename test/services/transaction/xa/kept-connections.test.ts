@@ -16,7 +16,7 @@ function start() {
   return { ...server, kept, prepare: (key: string, limit = 1) => kept.prepare(key, bounds, limit, async () => key) };
 }
 
-it('a kept connection gets its settings back before it is reused', async () => {
+it('a pinned connection has its settings restored before it is reused', async () => {
   const { kept, prepare, clock, sent, discarded } = start();
   await prepare('a');
   await kept.end('a', async () => true);
@@ -25,9 +25,9 @@ it('a kept connection gets its settings back before it is reused', async () => {
 });
 
 it.each([
-  ['is not kept', 0],
-  ['fails to end it', 1],
-])('a branch waits for the close of a connection that %s', async (_, limit) => {
+  ['was not pinned', 0],
+  ['failed to commit or roll back', 1],
+])('ending a branch waits CLOSING_MS after closing a connection that %s', async (_, limit) => {
   const { kept, prepare, clock, discarded } = start();
   await prepare('a', limit);
   const began = clock.now();
@@ -36,7 +36,7 @@ it.each([
   expect([await ended, discarded]).toEqual([[false, CLOSING_MS], [true]]);
 });
 
-it('connections are kept again after the rest, and a quick decision starts no rest', async () => {
+it('connections are pinned again after the cooldown, and a quick decision starts no cooldown', async () => {
   const { kept, prepare, clock } = start();
   await prepare('slow');
   await clock.run(COOLDOWN_MS);

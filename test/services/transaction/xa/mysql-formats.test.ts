@@ -19,7 +19,7 @@ it.each([
   ['8.4.0', 1, {}, []],
   ['10.11.0-MariaDB', 1, {}, []],
 ] as const)(
-  'XA on %s with log_bin %i and options %j gives the warnings %j',
+  'XA on %s with log_bin %i and options %j emits the warnings %j',
   async (version, hasLog, options, codes) => {
     const warnings = catchWarnings();
     await new XaBranches(server(version, hasLog), { coordinator, ...options }).prepared();
@@ -31,6 +31,6 @@ it('XA does not list the transactions of other programs that have the default fo
   expect(await new XaBranches(server('8.4.0', 1), { coordinator }).prepared()).toEqual([]);
 });
 
-it('XA refuses a format that it would not find again', () => {
+it('XA rejects a formatId that recovery would not recognize', () => {
   expect(() => new XaBranches(server('8.4.0', 1), { coordinator, formatId: 2 as 1 })).toThrow(/formatId/);
 });

@@ -49,20 +49,20 @@ onDatabases(ALL_SERVERS, 'XA on a server as people run it', (here) => {
     [2, 6, () => [0]],
     [3, 6, (own: number) => [own, 0]],
     [3, 6, (own: number) => [0, own]],
-  ])('a pool of %i serves %i transactions that want one row (case %#)', async (size, count, accountsOf) => {
+  ])('a pool of %i serves %i transactions that contend for one row (case %#)', async (size, count, accountsOf) => {
     const [xa, before] = [open(smallPool(here.database, size)), await moneyOf(0)];
     await Promise.all(Array.from({ length: count }, (_, n) => pay(xa, ...accountsOf(n + 1))));
     expect(await moneyOf(0)).toBe(before + count);
   });
 
-  it('databases that were made of one pool share its last connection', async () => {
+  it('Database objects that wrap the same pool share its reserved last connection', async () => {
     await using pool = poolOf(here.dialect === 'postgres' ? 'postgres' : 'root', 3);
     const [both, before] = [[open(pool.open()), open(pool.open())], await moneyOf(0)];
     await Promise.all(Array.from({ length: 8 }, (_, n) => pay(both[n % 2]!, 0)));
     expect(await moneyOf(0)).toBe(before + 8);
   });
 
-  it('a branch can add a message to an outbox that notifies', async () => {
+  it('an XA branch can add a message to an outbox that has `notify` set', async () => {
     const outbox = new Outbox(here.database, { notify: here.dialect === 'postgres' });
     await outbox.createTable();
     const branch = open(here.database).branch((query) => outbox.add(query, { key: 'a', body: 1 }));
@@ -72,7 +72,7 @@ onDatabases(ALL_SERVERS, 'XA on a server as people run it', (here) => {
     expect((await outbox.status()).waiting).toBe(1);
   });
 
-  it.runIf(here.dialect === 'mysql')('branches are listed and ended where autocommit is off', async () => {
+  it.runIf(here.dialect === 'mysql')('lists and commits XA branches when autocommit is off', async () => {
     await run('SET GLOBAL autocommit = 0');
     try {
       const [database, before] = [here.open(), await moneyOf(0)];
@@ -86,7 +86,7 @@ onDatabases(ALL_SERVERS, 'XA on a server as people run it', (here) => {
     }
   });
 
-  it('a user with the rights that the guide names recovers branches and relays messages', async () => {
+  it('a user with only the privileges listed in the guide can recover branches and relay messages', async () => {
     const outbox = new Outbox(here.database, { table: 'few_rights' });
     await outbox.createTable();
     const user = here.dialect === 'postgres' ? 'teller' : "teller@'127.0.0.1'";

@@ -1,6 +1,6 @@
 import { Database, type SqlConnection } from '../../../../src/entries/transaction.js';
 
-/** The same database by a pool of so many connections, which serves callers in turn. */
+/** Wraps a database in a pool of `size` connections that serves callers in FIFO order. */
 export function smallPool(database: Database, size: number): Database {
   const waiting: (() => void)[] = [];
   let free = size;
