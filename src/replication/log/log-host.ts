@@ -1,26 +1,24 @@
 import { checkBytes, copyBytes } from '../../base/core/bytes.js';
 import { QuorateError } from '../../base/core/errors.js';
-import type { JournalRecord } from '../../base/core/journal.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import { checkNumber, checkOptions } from '../../base/core/options.js';
 import { reporter, type Report } from '../../base/core/report.js';
 import { trySend } from '../../base/core/transport.js';
 import { checkSignal, linkAbort, pauseInBackground, watchLimit, holdProcessUntil } from '../../base/waiting/index.js';
-import { ChannelDriver, type ChannelDriverOptions } from '../../io/driver/channel-driver.js';
+import { ChannelDriver } from '../../io/driver/channel-driver.js';
 import { maxPayloadBytes } from '../../io/driver/group.js';
 import { MemberAddresses } from '../../io/driver/member-addresses.js';
-import { idsOf, type Member } from '../../io/driver/members.js';
+import { idsOf } from '../../io/driver/members.js';
 import { isRoutine, tell } from '../../io/driver/node-events.js';
 import { checkCallOptions } from '../../io/requests/call-options.js';
-import { AppliedLog, type AnyEntry, type AppliedLogOptions } from './applied-log.js';
-import { ClusterGate, type SenderChecks } from './cluster-gate.js';
-import { CommitNotices, type CommitRole } from './commit-notices.js';
+import { AppliedLog, type AnyEntry } from './applied-log.js';
+import { ClusterGate } from './cluster-gate.js';
+import { CommitNotices } from './commit-notices.js';
 import { watchIgnoredMembers } from './ignored-members.js';
 import { divergedError, journalLostError, lostChangeError, refusedError, tooLargeEntryError } from './log-errors.js';
 import type { LogMachineCommand, LogMachineOutput } from './log-machine.js';
-import type { ResolvedLogNodeOptions } from './log-options.js';
-import { storeLastCommit, storeWrites, type LogWrites } from './log-writes.js';
-import { MemberChanges, type ProtocolMembers } from './member-changes.js';
+import { storeLastCommit, storeWrites } from './log-writes.js';
+import { MemberChanges } from './member-changes.js';
 import { MessageLimits } from './message-limits.js';
 import { notifyNodeFailure } from './node-failure.js';
 import { internalsOf } from './node-internals.js';
@@ -36,10 +34,11 @@ import type {
   MembershipRequest,
 } from './replicated-log.js';
 import { LivenessProbe } from './liveness-probe.js';
-import { RoundTrips, type RoundExtractors } from './round-trips.js';
-import { SnapshotTaking, type SnapshotTakingOptions, type StoredSnapshot } from './snapshot-taking.js';
+import { RoundTrips } from './round-trips.js';
+import { SnapshotTaking, type StoredSnapshot } from './snapshot-taking.js';
 import type { MembershipManager } from './membership-manager.js';
-import { DivergenceDetector, type DivergenceChecks } from './divergence-detector.js';
+import { DivergenceDetector } from './divergence-detector.js';
+import type { LogHostOptions } from './log-host-options.js';
 
 /** The fields of the status that come from the host, not from the machine. */
 export type HostStatus = Pick<
@@ -57,61 +56,11 @@ export type HostStatus = Pick<
 
 type CallQueues = Readonly<Record<'proposals' | 'reads', number>>;
 
-interface Emitter {
-  emit(event: 'tooLarge', entry: { readonly member: NodeId; readonly index: number }): boolean;
-  emit(event: 'snapshot' | 'installed', index: number): boolean;
-  emit(event: 'snapshotFailed' | 'failed', error: unknown): boolean;
-}
-
 /** The state fields that the host reads from the machine of any protocol. */
 interface LogState extends AdmissionState {
   readonly lastApplied: number;
   readonly round: number;
   readonly log: { readonly snapshotIndex: number };
-}
-
-/** Options of a {@link LogHost}: the node's resolved options, the protocol-specific hooks, and the node's callbacks. */
-export interface LogHostOptions<Message, Command, Output, Write, State, Entry, Result>
-  extends
-    ResolvedLogNodeOptions<Result>,
-    ProtocolMembers,
-    LogWrites<Write>,
-    Pick<
-      ChannelDriverOptions<Message, NoInfer<Command> | LogMachineCommand<Entry>, Output, Write, State>,
-      'channel' | 'machine' | 'parse' | 'ignores' | 'dropped' | 'deliver'
-    >,
-    Pick<
-      AppliedLogOptions<Command, Entry, Result>,
-      'maxPendingReads' | 'maxProposedBytes' | 'bytesOf' | 'termOf' | 'overloaded'
-    >,
-    Pick<SnapshotTakingOptions, 'maxTrailingEntries' | 'isSending'> {
-  readonly electionTimeoutMs: number;
-  readonly heartbeatIntervalMs: number;
-  readonly stalledWriteMs: number;
-  readonly decodeEntry: (record: JournalRecord) => Entry;
-  /** Extracts the round number from heartbeats and their replies. */
-  readonly roundsOf: RoundExtractors<Message>;
-  /** Identifies commit notices, and the appends that supersede them. */
-  readonly commitRoleOf: (message: Message) => CommitRole;
-  /** The checks that detect from messages that a journal has lost entries. */
-  readonly evidence: DivergenceChecks<Message>;
-  readonly senders: SenderChecks<Message>;
-  /** Called with each message before the machine gets it. */
-  readonly received?: (from: NodeId, message: Message) => void;
-  /** Called when a peer connects or disconnects. */
-  readonly peerChanged?: () => void;
-  /** Replaces a command before the machine gets it. */
-  readonly prepare?: (command: NoInfer<Command> | LogMachineCommand<Entry>) => NoInfer<Command> | undefined;
-  /** Returns the current members. */
-  readonly currentMembers: () => readonly Member[];
-  /** Whether no command was ever in the log. */
-  readonly isNew: () => boolean;
-  /** Called after entries were applied. */
-  readonly applied?: (entries: readonly Entry[]) => void;
-  /** The node, on which the host emits the {@link LogNodeEvents}. */
-  readonly events: Emitter;
-  /** Called when the node has closed or failed. */
-  readonly ended?: (reason: Error) => void;
 }
 
 /**

@@ -90,8 +90,8 @@ export interface StateDefinition<
 // eslint-disable-next-line @typescript-eslint/no-explicit-any -- functions are inferred, and nothing narrower takes them all
 export type AnyState = StateDefinition<any, any, any>;
 
-// eslint-disable-next-line @typescript-eslint/no-explicit-any -- arguments without types are any: plain JavaScript has none
 type UntypedAsAny<Args extends readonly unknown[]> = {
+  // eslint-disable-next-line @typescript-eslint/no-explicit-any -- arguments without types are any: plain JavaScript has none
   [At in keyof Args]: [Args[At]] extends [never] ? any : Args[At];
 };
 

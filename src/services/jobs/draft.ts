@@ -200,3 +200,19 @@ function withNewIds(link: DraftContext, job: NewJob): NewJob {
   };
   return { ...job, id: link.newId(), children };
 }
+
+/** Splits drafts into batches that an engine accepts in one call. */
+export function splitByWeight(drafts: readonly JobDraft[]): JobDraft[][] {
+  const batches: JobDraft[][] = [];
+  let remaining = 0;
+  for (const draft of drafts) {
+    const weight = weightOfJob(draft.job);
+    if (weight > remaining) {
+      batches.push([]);
+      remaining = MAX_BATCH;
+    }
+    remaining -= weight;
+    batches.at(-1)!.push(draft);
+  }
+  return batches;
+}

@@ -5,9 +5,17 @@ import { checkHandler } from '../../base/core/callback-results.js';
 import { checkSignal } from '../../base/waiting/index.js';
 import { checkCallOptions, type CallOptions } from '../../io/requests/call-options.js';
 import type { DriverQuery } from '../../io/sql/query.js';
-import { weightOfJob, type Adder } from './adder.js';
+import type { Adder } from './adder.js';
 import type { AddResults } from './delivery.js';
-import { checkAll, createDraft, JOB_KEYS, type JobDraft, type JobOptions, type WithIsoTime } from './draft.js';
+import {
+  checkAll,
+  createDraft,
+  JOB_KEYS,
+  splitByWeight,
+  type JobDraft,
+  type JobOptions,
+  type WithIsoTime,
+} from './draft.js';
 import { MAX_BATCH, type JobCounts, type JobEngine, type JobPage, type JobState, type NewJob } from './engine.js';
 import { asDebounce, healthOf, reasonsOf, type QueueHealth, type WaitReason } from './health.js';
 import type { Link } from './link.js';
@@ -484,19 +492,4 @@ function toAddedJob({ job, hasOwnId }: JobDraft, answer: AddResults[number]): Ad
 
 function descendantsOf({ children }: NewJob): NonNullable<AddedJob['children']> {
   return children?.jobs.flatMap((child) => [{ queue: child.queue, id: child.id }, ...descendantsOf(child)]) ?? [];
-}
-
-function splitByWeight(drafts: readonly JobDraft[]): JobDraft[][] {
-  const batches: JobDraft[][] = [];
-  let remaining = 0;
-  for (const draft of drafts) {
-    const weight = weightOfJob(draft.job);
-    if (weight > remaining) {
-      batches.push([]);
-      remaining = MAX_BATCH;
-    }
-    remaining -= weight;
-    batches.at(-1)!.push(draft);
-  }
-  return batches;
 }

@@ -13,7 +13,7 @@ import {
 import { drain, Runner } from '../../base/waiting/runner.js';
 import { decideRetry } from '../../base/waiting/retry-decision.js';
 import { addWork } from '../../base/waiting/work.js';
-import { CANCELLED_OUTCOME, MAX_BATCH, MAX_TEXT_BYTES, type Claim, type Claimed, type JobLimits } from './engine.js';
+import { MAX_BATCH, type Claim, type Claimed, type JobLimits } from './engine.js';
 import { Leases } from './leases.js';
 import { BACK_OFF } from '../engine-client/link.js';
 import type { Link } from './link.js';
@@ -24,8 +24,8 @@ import { leaseLost, Run, type Ending, type Job } from './run.js';
 import { ScheduleDispatcher } from './schedules/dispatcher.js';
 import { Sweeper } from './sweeper.js';
 import { traceAttempt } from './traced.js';
-import { encode } from '../engine-client/strings.js';
 import { decode, failureOf, outcomeOf, parseInput } from './values.js';
+import { CANCELLED, CANCELLED_UNSTARTED, REQUEUED, succeeded, type AttemptResult } from './attempt-result.js';
 
 /** The job that a failure belongs to. */
 export interface FailedJob {
@@ -476,26 +476,6 @@ export class Worker implements AsyncDisposable {
       ending: isDead ? { type: 'dead', outcome } : { type: 'retry', outcome, delayMs: pauseMs },
       error: { thrown },
     };
-  }
-}
-
-/** The result of an attempt. The error is wrapped because a handler may throw `undefined`. */
-interface AttemptResult {
-  readonly ending: Ending;
-  readonly error?: { readonly thrown: unknown };
-}
-
-const REQUEUED: AttemptResult = { ending: { type: 'retry', delayMs: 0, isUncounted: true } };
-const CANCELLED: AttemptResult = { ending: { type: 'dead', outcome: CANCELLED_OUTCOME } };
-const CANCELLED_UNSTARTED: AttemptResult = { ending: { ...CANCELLED.ending, isUncounted: true } };
-
-/** The work is done, so a result that cannot be stored must not make it run again. */
-function succeeded(result: unknown): AttemptResult {
-  try {
-    const outcome = result === undefined ? '{}' : encode('the result', { result }, MAX_TEXT_BYTES);
-    return { ending: { type: 'done', outcome } };
-  } catch (thrown) {
-    return { ending: { type: 'done', outcome: failureOf(thrown) }, error: { thrown } };
   }
 }
 

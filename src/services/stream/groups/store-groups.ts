@@ -99,10 +99,7 @@ export function storeGroups(store: CoordinationStore): GroupEngine {
       isDone = text === entry?.text || (await unlessRefused('conflict', store.put(key, text, conditions))) !== null;
     }
   };
-  /**
-   * The partitions of a process's first group stay where they run. Those of further groups are spread over the
-   * processes.
-   */
+  /** A process's first group keeps its partitions where they run. Further groups are spread over the processes. */
   let firstGroup: string | undefined;
   return {
     async join(stream, group, member, options) {

@@ -22,6 +22,7 @@ import {
   MAX_IN_MEMORY_WAIT_MS,
   isPivot,
   mayHaveHappened,
+  type Delivery,
   type ExecutedStep,
   type StepProgress,
 } from './step.js';
@@ -29,27 +30,7 @@ import { StepErrorCodec } from './error-codec.js';
 import { OutcomeQueue } from './outcome-queue.js';
 import { collectVotes, isHeld } from './votes.js';
 import { Waits, type Wait, type WaitCall } from './waits.js';
-
-/** Why the saga function was stopped before it returned. */
-export type Interruption =
-  /** A step must be retried, and either its backoff is too long to wait in memory or it needs attention. */
-  | {
-      readonly type: 'pause';
-      readonly attempts: number;
-      readonly problem: string;
-      /** Whether a retry would fail again, so that operators must be alerted at once. */
-      readonly isFinal?: boolean;
-    }
-  | { readonly type: 'threw'; readonly error: unknown }
-  /** Only sleeps and events are left. */
-  | { readonly type: 'wait' }
-  | { readonly type: 'overdue' | 'lost' | 'stop' };
-
-/** The saga function's encoded result, or the reason why it did not return. */
-export type ExecutionEnd = { readonly type: 'returned'; readonly output: string } | Interruption;
-
-/** The result or error that a step delivers to the saga function. */
-type Delivery = { readonly value: unknown } | { readonly thrown: unknown };
+import type { ExecutionEnd, Interruption } from './execution-end.js';
 
 /** How long a saga function may take to replay its recorded steps. */
 const REPLAY_MS = 5000;

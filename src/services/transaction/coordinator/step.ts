@@ -126,3 +126,6 @@ export function requestedDelayMs(error: unknown): number {
 export function stepBackoffMs(attempts: number, options: Required<SagaOptions>, random: () => number): number {
   return backOffMs({ backoffMs: options.firstPauseMs, maxBackoffMs: options.maxPauseMs }, attempts, random);
 }
+
+/** The result or error that a step delivers to the saga function. */
+export type Delivery = { readonly value: unknown } | { readonly thrown: unknown };

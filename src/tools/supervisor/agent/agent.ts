@@ -30,21 +30,12 @@ import {
 } from './options.js';
 import { AgentRequests } from './requests.js';
 import type { VersionSource } from './source.js';
-import { Mailbox, PRIVATE_MODE, readJson, writeJson } from './state-files.js';
+import { ASSIGNED_FILE, Mailbox, PRIVATE_MODE, readJson, SESSION_FILE, writeJson } from './state-files.js';
 import { hasFinished, STATUS_FILE, type AgentStatus, type ProgramStatus, type PublishedStatus } from './status.js';
 import { SupervisedProgram } from './supervised-program.js';
 
 /** How often an agent checks its programs, in milliseconds. */
 const TICK_MS = 100;
-
-/**
- * Holds the machine's boot id, from an agent's first start until it stops its programs. An agent that finds it resumes,
- * and does not restart programs that have ended permanently.
- */
-const SESSION_FILE = 'session.json';
-
-/** Holds the programs that a fleet assigned to the agent, so that it can run them while the store is unavailable. */
-const ASSIGNED_FILE = 'programs.json';
 
 /**
  * Starts, watches, restarts and upgrades programs on this machine. Needs Linux. The agent keeps its state in a folder.

@@ -13,6 +13,15 @@ import {
 import { join } from 'node:path';
 import { QuorateError } from '../../../base/core/errors.js';
 
+/**
+ * Holds the machine's boot id, from an agent's first start until it stops its programs. An agent that finds it resumes,
+ * and does not restart programs that have ended permanently.
+ */
+export const SESSION_FILE = 'session.json';
+
+/** Holds the programs that a fleet assigned to the agent, so that it can run them while the store is unavailable. */
+export const ASSIGNED_FILE = 'programs.json';
+
 /** The mode of files that hold program options, which may contain secrets. */
 export const PRIVATE_MODE = 0o600;
 

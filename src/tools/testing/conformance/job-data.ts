@@ -4,7 +4,7 @@ import { assertFields, HOUR, idsOf, numbers, type Drafts, type JobFixture, type 
 
 /** Cases for adding jobs and reading them back. */
 export function dataCases(test: JobTest): ConformanceCase[] {
-  return [...addCases(test), ...stringCases(test), ...childCases(test), ...childRetryCases(test)];
+  return [...addCases(test), ...limitCases(test), ...stringCases(test), ...childCases(test), ...childRetryCases(test)];
 }
 
 function addCases(test: JobTest): ConformanceCase[] {
@@ -48,6 +48,11 @@ function addCases(test: JobTest): ConformanceCase[] {
       await lower.claimOnly(['a']);
       await upper.claimOnly(['a']);
     }),
+  ];
+}
+
+function limitCases(test: JobTest): ConformanceCase[] {
+  return [
     test('adds none beyond maxJobs, and counts only unfinished jobs', async (f) => {
       const side = f.withQueue('x');
       const add = (...ids: string[]) => f.add(...side.jobs('s'), ...ids.map((id) => ({ id, maxJobs: 2 })));

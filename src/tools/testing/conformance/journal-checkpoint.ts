@@ -16,7 +16,13 @@ import {
 
 /** Cases for writing and reading checkpoints, and for the records that they replace. */
 export function checkpointCases(test: JournalTest): ConformanceCase[] {
-  return [...compactionCases(test), ...inProgressCases(test), ...chunkCases(test), ...failureCases(test)];
+  return [
+    ...compactionCases(test),
+    ...appendAfterCheckpointCases(test),
+    ...inProgressCases(test),
+    ...chunkCases(test),
+    ...failureCases(test),
+  ];
 }
 
 const KEEP_ALL: CheckpointOptions = { keepFrom: 1, carry: [] };
@@ -48,6 +54,11 @@ function compactionCases(test: JournalTest): ConformanceCase[] {
       const items = await replayed(await fixture.reopen());
       same('the replayed records', items.sort(), ['g=state of g', 'h0:carried', 'h1:h1', 'h=state of h']);
     }),
+  ];
+}
+
+function appendAfterCheckpointCases(test: JournalTest): ConformanceCase[] {
+  return [
     test('takes a checkpoint of a group that has no records', async (journal, fixture) => {
       await journal.checkpoint('g', source('state'), { keepFrom: 8, carry: [] });
       const reopened = await fixture.reopen();

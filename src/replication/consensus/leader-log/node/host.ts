@@ -1,4 +1,5 @@
-import type { LogHost, LogHostOptions } from '../../../log/log-host.js';
+import type { LogHost } from '../../../log/log-host.js';
+import type { LogHostOptions } from '../../../log/log-host-options.js';
 import { commitRoleOf } from '../../../log/commit-notices.js';
 import { roundNumber } from '../../../log/round-trips.js';
 import { payloadBytes } from '../../entry-size.js';

@@ -1,0 +1,64 @@
+import type { JournalRecord } from '../../base/core/journal.js';
+import type { NodeId } from '../../base/core/node-id.js';
+import type { ChannelDriverOptions } from '../../io/driver/channel-driver.js';
+import type { Member } from '../../io/driver/members.js';
+import type { AppliedLogOptions } from './applied-log.js';
+import type { SenderChecks } from './cluster-gate.js';
+import type { CommitRole } from './commit-notices.js';
+import type { LogMachineCommand } from './log-machine.js';
+import type { ResolvedLogNodeOptions } from './log-options.js';
+import type { LogWrites } from './log-writes.js';
+import type { ProtocolMembers } from './member-changes.js';
+import type { RoundExtractors } from './round-trips.js';
+import type { SnapshotTakingOptions } from './snapshot-taking.js';
+import type { DivergenceChecks } from './divergence-detector.js';
+
+interface Emitter {
+  emit(event: 'tooLarge', entry: { readonly member: NodeId; readonly index: number }): boolean;
+  emit(event: 'snapshot' | 'installed', index: number): boolean;
+  emit(event: 'snapshotFailed' | 'failed', error: unknown): boolean;
+}
+
+/** Options of a `LogHost`: the node's resolved options, the protocol-specific hooks, and the node's callbacks. */
+export interface LogHostOptions<Message, Command, Output, Write, State, Entry, Result>
+  extends
+    ResolvedLogNodeOptions<Result>,
+    ProtocolMembers,
+    LogWrites<Write>,
+    Pick<
+      ChannelDriverOptions<Message, NoInfer<Command> | LogMachineCommand<Entry>, Output, Write, State>,
+      'channel' | 'machine' | 'parse' | 'ignores' | 'dropped' | 'deliver'
+    >,
+    Pick<
+      AppliedLogOptions<Command, Entry, Result>,
+      'maxPendingReads' | 'maxProposedBytes' | 'bytesOf' | 'termOf' | 'overloaded'
+    >,
+    Pick<SnapshotTakingOptions, 'maxTrailingEntries' | 'isSending'> {
+  readonly electionTimeoutMs: number;
+  readonly heartbeatIntervalMs: number;
+  readonly stalledWriteMs: number;
+  readonly decodeEntry: (record: JournalRecord) => Entry;
+  /** Extracts the round number from heartbeats and their replies. */
+  readonly roundsOf: RoundExtractors<Message>;
+  /** Identifies commit notices, and the appends that supersede them. */
+  readonly commitRoleOf: (message: Message) => CommitRole;
+  /** The checks that detect from messages that a journal has lost entries. */
+  readonly evidence: DivergenceChecks<Message>;
+  readonly senders: SenderChecks<Message>;
+  /** Called with each message before the machine gets it. */
+  readonly received?: (from: NodeId, message: Message) => void;
+  /** Called when a peer connects or disconnects. */
+  readonly peerChanged?: () => void;
+  /** Replaces a command before the machine gets it. */
+  readonly prepare?: (command: NoInfer<Command> | LogMachineCommand<Entry>) => NoInfer<Command> | undefined;
+  /** Returns the current members. */
+  readonly currentMembers: () => readonly Member[];
+  /** Whether no command was ever in the log. */
+  readonly isNew: () => boolean;
+  /** Called after entries were applied. */
+  readonly applied?: (entries: readonly Entry[]) => void;
+  /** The node, on which the host emits the {@link LogNodeEvents}. */
+  readonly events: Emitter;
+  /** Called when the node has closed or failed. */
+  readonly ended?: (reason: Error) => void;
+}

@@ -1,0 +1,17 @@
+/** Why the saga function was stopped before it returned. */
+export type Interruption =
+  /** A step must be retried, and either its backoff is too long to wait in memory or it needs attention. */
+  | {
+      readonly type: 'pause';
+      readonly attempts: number;
+      readonly problem: string;
+      /** Whether a retry would fail again, so that operators must be alerted at once. */
+      readonly isFinal?: boolean;
+    }
+  | { readonly type: 'threw'; readonly error: unknown }
+  /** Only sleeps and events are left. */
+  | { readonly type: 'wait' }
+  | { readonly type: 'overdue' | 'lost' | 'stop' };
+
+/** The saga function's encoded result, or the reason why it did not return. */
+export type ExecutionEnd = { readonly type: 'returned'; readonly output: string } | Interruption;
