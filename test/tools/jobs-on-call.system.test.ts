@@ -21,13 +21,13 @@ it.each([
   expect(problemsOf(report).map(({ reason }) => reason)).toEqual(reasons);
 });
 
-it('durations change their unit at two of the next', () => {
+it('`durationText` switches to minutes at 2 min and to hours at 2 h', () => {
   expect([119_000, 120_000, 7_140_000, 7_200_000].map(durationText)).toEqual(['119 s', '2 min', '119 min', '2 h']);
 });
 
 it.each([
   ['is the 1,000th', 999, undefined],
-  ['comes later, and is in the index of due times', 1000, 0],
+  ['is beyond the first 1,000 but in the due-time index', 1000, 0],
 ])('an overdue schedule is found if it %s', async (_, before, dueAt) => {
   const { engine } = (await stalledQueues()).jobs;
   const [, late, punctual] = (await engine.schedules('reports', null)).schedules;
@@ -38,7 +38,7 @@ it.each([
   expect(big!.overdueSchedule).toEqual({ name: 'b', overdueMs: 80_000 });
 });
 
-it('each problem has its metric', async () => {
+it('exports a metric for an unattended queue, a blocked key and an overdue schedule', async () => {
   const { jobs, clock } = await stalledQueues();
   const metrics = new Metrics();
   metrics.add(jobMetrics(jobs, { clock }));
@@ -50,7 +50,7 @@ it('each problem has its metric', async () => {
   ]);
 });
 
-describe('the page', () => {
+describe('stalled queues on the inspection page', () => {
   async function inspected() {
     const scene = await stalledQueues();
     const inspection = inspect({ jobs: scene.jobs }, { clock: scene.clock, token: TOKEN });
@@ -61,7 +61,7 @@ describe('the page', () => {
     return { ...scene, look, give };
   }
 
-  it('names the problems, and shows their queues first', async () => {
+  it('reports the problems and lists the affected queues first', async () => {
     const { jobs, look } = await inspected();
     await jobs.queue('a').cancel((await jobs.queue('a').add(1)).id);
     const { status, verdict } = await look();
@@ -83,7 +83,7 @@ describe('the page', () => {
     expect(JSON.stringify(status)).not.toContain('private');
   });
 
-  it('has a command for each problem', async () => {
+  it('offers commands that resolve each kind of problem', async () => {
     const { clock, hooks, look, give } = await inspected();
     await give('run-now', { queue: 'hooks', id: 'failing' });
     await clock.run(100);
@@ -97,17 +97,17 @@ describe('the page', () => {
   });
 });
 
-describe('the command', () => {
+describe('stalled queues in quorate jobs', () => {
   async function connected() {
     const scene = await stalledQueues();
-    scene.jobs[Symbol.asyncDispose] = () => Promise.resolve(); // the next command needs them too
+    scene.jobs[Symbol.asyncDispose] = () => Promise.resolve(); // stay open for the next command
     const connect = vi.spyOn(JOB_ENGINES, 'members').mockResolvedValue(scene.jobs);
     onTestFinished(() => connect.mockRestore());
     return scene;
   }
   const call = (line: string) => quorate('jobs', ...line.split(' '), '--member', 'a=mock');
 
-  it('names the problems, and only check fails because of them', async () => {
+  it('reports the problems, but only `jobs check` exits with 1 for them', async () => {
     await connected();
     const problems = expect.stringMatching(
       /^blocked-key: .*90 s.* ann;.*\nno-worker: .*\noverdue-schedule: .* b .*\n$/,
@@ -129,7 +129,7 @@ describe('the command', () => {
     expect((await call('show mail a')).out).toMatch(/waits for +a free worker/);
   });
 
-  it('explains the first 1,000 rows of a list', async () => {
+  it('shows the wait reason only for the first 1,000 listed jobs', async () => {
     await (await connected()).jobs.queue('mail').addMany(Array.from({ length: 998 }, (_, input) => ({ input })));
     expect((await call('list mail --limit 2000')).out.match(/a free worker/g)).toHaveLength(1000);
   });

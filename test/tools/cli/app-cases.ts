@@ -21,7 +21,7 @@ async function openAt(url: string): Promise<App> {
   return openApp(url, { id: 'a', directory: await temporaryDirectory(), pollMs: 10, log: () => {} });
 }
 
-/** An id, and the tokens of a lock, a job and a partition. */
+/** Generates an id, and the fencing tokens of a lock, a job and a partition. */
 async function drawNumbers({ store, jobs, streams }: App): Promise<bigint[]> {
   const unsafe = { unsafe: true };
   const queue = jobs.queue<number, number>('fenced');
@@ -80,7 +80,7 @@ export async function expectOpenWorkMoves(fromUrl: string, toUrl: string): Promi
   expect((await claim(to, 'next')).map(({ id }) => id).sort()).toEqual(['a', 'b', 'dead', 'e']);
 }
 
-/** Uses the app at one URL, moves it to another, and checks what arrives. */
+/** Populates the app at `fromUrl`, moves its data to `toUrl`, and checks the result. */
 export async function expectMove(fromUrl: string, toUrl: string): Promise<void> {
   await using to = await openAt(toUrl); // first, so that a store in PostgreSQL has an early revision
   await using from = await openAt(fromUrl);
@@ -110,7 +110,7 @@ export async function expectMove(fromUrl: string, toUrl: string): Promise<void> 
   // On Redis, consumer groups share the store. Their keys name the id of a stream, so copies have no effect.
   const entries = (await to.store.list('')).entries.filter(({ key }) => !key.includes('stream'));
   expect([entries.map(({ key }) => key), entries[0]!.bytes]).toEqual([['bytes', 'ids/orders'], Uint8Array.of(255, 0)]);
-  await to.jobs.engine.raiseTokens!(5); // must not lower them
+  await to.jobs.engine.raiseTokens!(5); // must not lower the tokens
   const after = await drawNumbers(to);
   for (const [at, number] of after.entries()) expect(number).toBeGreaterThan(before[at]!);
   expect(after[2]).toBeGreaterThan(1e15); // as high as after a restore

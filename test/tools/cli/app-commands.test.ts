@@ -9,7 +9,7 @@ import { freePorts } from '../../e2e/process/free-ports.js';
 import { memberUrl, runAt } from './app-cases.js';
 import { hangUpOfLast } from './in-process.js';
 
-it('starts a member of an app, and reaches all its parts by QUORATE_URL', async () => {
+it('starts an app member and reaches all its components through QUORATE_URL', async () => {
   const url = await memberUrl();
   const folder = await temporaryDirectory();
   const member = runAt(url, `cluster start --id a --directory ${folder}/a --http-port 0`);
@@ -35,7 +35,7 @@ it('starts a member of an app, and reaches all its parts by QUORATE_URL', async 
   expect(await member).toMatchObject({ code: 0, error: '', out: expect.stringContaining('a listens on 127.0.0.1:') });
 });
 
-it('expects an app while no member in its URL answers', async () => {
+it('`findGroup` assumes the app group when no member in QUORATE_URL responds', async () => {
   const [port] = await freePorts(1);
   const app = { name: 'QUORATE_URL', url: '' } as const;
   expect(await findGroup({ members: { a: `127.0.0.1:${port}` } }, 'jobs', { app })).toMatchObject({
@@ -55,7 +55,7 @@ it.each([
   expect(await runAt(url, line)).toMatchObject({ code: 2, error: expect.stringContaining(reason) });
 });
 
-it('prefers options to QUORATE_URL, and the variables of single parts with a warning', () => {
+it('prefers flags over QUORATE_URL, and warns when a more specific variable overrides it', () => {
   const warning = vi.spyOn(process, 'emitWarning').mockReturnValue();
   onTestFinished(() => warning.mockRestore());
   const app = { QUORATE_URL: 'memory:' };

@@ -7,7 +7,7 @@ const program = bundledForTests(['src/tools/cli/main.ts']);
 const START_C = 'quorate cluster start --id c --directory /var/lib/quorate/c';
 const TOKEN = 'sixteen-characters-and-more';
 
-/** A cluster of one. */
+/** Starts a single-member cluster. */
 async function alone(flags = ''): Promise<Operator> {
   const operator = await Operator.open(program('main'));
   await operator.type('export QUORATE_MEMBERS=c=10.0.0.3:4100');
@@ -17,7 +17,7 @@ async function alone(flags = ''): Promise<Operator> {
 }
 
 describe('quorate cluster', { timeout: 120_000 }, () => {
-  it.runIf(isThorough)('goes on when nobody reads its output any more', async () => {
+  it.runIf(isThorough)('keeps running after its stdout and stderr are closed', async () => {
     const operator = await onCall(program('main'));
     for (const { child } of operator.members.values())
       for (const stream of [child.stdout, child.stderr]) stream!.destroy();
@@ -33,22 +33,25 @@ describe('quorate cluster', { timeout: 120_000 }, () => {
     expect([code, text]).toEqual([1, expect.stringContaining('start or remove c first')]);
   });
 
-  it.runIf(isThorough)('refuses to rejoin under the name of a member that works', async () => {
+  it.runIf(isThorough)('refuses to rejoin under the name of a running member', async () => {
     const operator = await onCall(program('main'));
     const second = `QUORATE_MEMBERS=${MEMBERS.replace('10.0.0.3', '10.0.0.4')} ${START_C}-again --rejoin`;
     expect(await operator.run(second)).toMatchObject({ code: 1, text: expect.stringContaining('[member-running]') });
     await operator.expectWell(MEMBERS);
   });
 
-  it.runIf(isThorough)('starts with --rejoin without the others, while the member has its journal', async () => {
-    const operator = await onCall(program('main'));
-    await operator.kill('a', 'b', 'c');
-    await operator.type(`${START_C} --rejoin`);
-    await operator.type('quorate cluster start --id a --directory /var/lib/quorate/a');
-    expect(await operator.run('quorate kv get greeting')).toEqual({ code: 0, text: 'hello\n' });
-  });
+  it.runIf(isThorough)(
+    'starts with --rejoin while its peers are down if the member still has its journal',
+    async () => {
+      const operator = await onCall(program('main'));
+      await operator.kill('a', 'b', 'c');
+      await operator.type(`${START_C} --rejoin`);
+      await operator.type('quorate cluster start --id a --directory /var/lib/quorate/a');
+      expect(await operator.run('quorate kv get greeting')).toEqual({ code: 0, text: 'hello\n' });
+    },
+  );
 
-  it.runIf(isThorough)('makes a voter of a member whose return was interrupted', async () => {
+  it.runIf(isThorough)('promotes a member to voter after an interrupted rejoin', async () => {
     const operator = await onCall(program('main'));
     await operator.type('quorate cluster add c=10.0.0.3:4100 --learner');
     await operator.kill('c');
@@ -56,7 +59,7 @@ describe('quorate cluster', { timeout: 120_000 }, () => {
     await operator.expectWell(MEMBERS);
   });
 
-  it.runIf(isThorough)('leaves a directory empty when --rejoin has a wrong name of the cluster', async () => {
+  it.runIf(isThorough)('leaves the directory empty when --rejoin is given the wrong cluster name', async () => {
     const operator = await onCall(program('main'));
     await operator.kill('c');
     await operator.type('rm -r /var/lib/quorate/c');
@@ -68,7 +71,7 @@ describe('quorate cluster', { timeout: 120_000 }, () => {
     await operator.expectWell(MEMBERS);
   });
 
-  it.runIf(isThorough)('says that the cluster has a wrong address of a member', async () => {
+  it.runIf(isThorough)('reports that the cluster has the wrong address for a member', async () => {
     const operator = await onCall(program('main'));
     await operator.type('quorate cluster add c=10.0.0.9:4100');
     const told = operator.here('the other members connect to it at 10.0.0.9:4100');
@@ -76,7 +79,7 @@ describe('quorate cluster', { timeout: 120_000 }, () => {
     await expect.poll(() => operator.members.get('c')!.text, PATIENCE).toContain(told);
   });
 
-  it.runIf(isThorough)('says that a given member is none', async () => {
+  it.runIf(isThorough)('reports that a listed node is not a member', async () => {
     const operator = await onCall(program('main'));
     await operator.type('quorate cluster remove c');
     expect((await operator.run('quorate cluster status')).text).toContain(
@@ -84,7 +87,7 @@ describe('quorate cluster', { timeout: 120_000 }, () => {
     );
   });
 
-  it('serves probes and metrics to all, and the status only with the token', async () => {
+  it('serves probes and metrics without a token, but requires the token for the status', async () => {
     const operator = await alone('--http-port 0 --token-file /var/lib/token');
     const [url] = /http:[^;]+/.exec(operator.members.get('c')!.text)!;
     await expect.poll(async () => (await fetch(`${url}readyz`)).status, PATIENCE).toBe(200);
@@ -96,13 +99,13 @@ describe('quorate cluster', { timeout: 120_000 }, () => {
     expect([await statusWith('wrong'), await statusWith(TOKEN)]).toEqual([401, 200]);
   });
 
-  it('ends with 0 at SIGTERM, with the page and the gateway open', async () => {
+  it('exits with 0 on SIGTERM while the status page and the etcd gateway are open', async () => {
     const member = (await alone('--http-port 0 --etcd-port 0')).members.get('c')!;
     member.child.kill('SIGTERM');
     expect(await member.ended).toBe(0);
   });
 
-  it('ends with 1 when its page cannot listen', async () => {
+  it('exits with 1 when the HTTP port is already in use', async () => {
     const operator = await alone();
     const taken = operator.here('10.0.0.3:4100').split(':')[1]!;
     const flags = `--member d=10.0.0.4:4100 --etcd-port 0 --http-port ${taken}`;
@@ -112,7 +115,7 @@ describe('quorate cluster', { timeout: 120_000 }, () => {
 });
 
 describe('quorate lock --wait', { timeout: 60_000 }, () => {
-  it.runIf(isThorough)('gives up on a store that is away', async () => {
+  it.runIf(isThorough)('gives up when the store is unavailable', async () => {
     const operator = await Operator.open(program('main'));
     const { code, text } = await operator.run('quorate lock job --wait 0.1 --member a=10.0.0.1:4100 -- true');
     expect([code, text]).toEqual([1, expect.stringContaining('check that the store runs')]);
@@ -120,7 +123,7 @@ describe('quorate lock --wait', { timeout: 60_000 }, () => {
 });
 
 describe('a command whose output is closed', { timeout: 60_000 }, () => {
-  it('ends if it is a watch', async () => {
+  it('exits `kv watch` with 0 at the next change', async () => {
     const operator = await alone();
     await operator.type('quorate kv put greeting hello');
     const watch = operator.start('quorate kv watch');
@@ -130,7 +133,7 @@ describe('a command whose output is closed', { timeout: 60_000 }, () => {
     expect(await watch.ended).toBe(0);
   });
 
-  it.runIf(process.platform === 'linux')('ends with 1 if a file could not take it', async () => {
+  it.runIf(process.platform === 'linux')('exits with 1 when stdout is redirected to a full device', async () => {
     const { code, text } = await (await Operator.open(program('main'))).run('quorate help > /dev/full');
     expect([code, text]).toEqual([1, expect.stringContaining('standard output cannot be written')]);
   });

@@ -29,7 +29,7 @@ it.each([
   ['add d=d:4 --force', { role: 'voter' }, true],
   ['remove c', { type: 'remove', member: 'c' }, false],
   ['remove b --force', { member: 'b' }, true],
-])('cluster %s asks for %j, with force %s', async (line, change, force) => {
+])('cluster %s requests the change %j with force=%s', async (line, change, force) => {
   expect(await cluster(line, STATUS)).toMatchObject({ code: 0, lastRequest: { change, force } });
 });
 
@@ -43,7 +43,7 @@ it.each([
 it.each([
   ['transfer', null],
   ['transfer b', 'b'],
-])('cluster %s names the new leader', async (line, to) => {
+])('cluster %s prints the new leader', async (line, to) => {
   expect(await cluster(line, STATUS, 'b')).toMatchObject({ code: 0, out: 'b leads\n', lastRequest: { to } });
 });
 
@@ -81,7 +81,7 @@ it('cluster status shows roles and lag, and fails on a problem', async () => {
 it.each([
   [[members[1]], 'NOTE a is in your list, but it is not a member'],
   [[members[1], { ...members[0], address: 'old:1' }], 'the other members connect to it at old:1'],
-])('cluster status notes how the given members differ, and succeeds (%#)', async (members, note) => {
+])('cluster status succeeds with a note when the member list is out of date (%#)', async (members, note) => {
   expect(await cluster('status --group jobs', { ...STATUS, members })).toMatchObject({
     code: 0,
     out: expect.stringContaining(note),

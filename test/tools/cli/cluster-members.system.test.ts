@@ -13,7 +13,7 @@ async function newCluster() {
   const flagsOf = (ids: string): string[] => [...ids].flatMap((id) => ['--member', named(id)]);
   const call = (...args: string[]) => quorate(...args, ...flagsOf('abc'));
 
-  /** @param members - a letter for each member that it is told of */
+  /** @param members - the member list to start with, one letter per member */
   async function startMember(id: string, members: string, ...flags: string[]) {
     const own = ['--id', id, '--directory', join(root, id)];
     const { printed, code } = start(['cluster', 'start', ...own, ...flagsOf(members), ...flags]);
@@ -49,7 +49,7 @@ async function grown(...flagsOfC: string[]) {
 }
 
 describe('quorate cluster', () => {
-  it('adds, promotes and removes the member that is named, and hands it the lead', async () => {
+  it('adds, promotes and removes members, and transfers leadership', async () => {
     const { call, named, votes } = await grown('--learner');
     expect(await votes()).toEqual({ a: true, b: true, c: false });
     await call('cluster', 'add', named('c'));
@@ -59,7 +59,7 @@ describe('quorate cluster', () => {
     expect((await call('cluster', 'status')).out).toContain('NOTE b is in your list, but it is not a member');
   });
 
-  it('reports a member that lost its disk, keeps the majority, and takes it back with --rejoin', async () => {
+  it('reports a member that lost its disk, protects the quorum, and readmits it with --rejoin', async () => {
     const { root, c, call, startMember, votes } = await grown();
     await c.stop();
     rmSync(join(root, 'c'), { recursive: true });
@@ -71,7 +71,7 @@ describe('quorate cluster', () => {
     await expect.poll(votes, { interval: 200 }).toEqual({ a: true, b: true, c: true });
   });
 
-  it('starts a member with its keys, its limit and the token of its page', async () => {
+  it('starts a member with --key-file, --max-bytes and --token-file', async () => {
     const { root, call, flagsOf, startMember } = await newCluster();
     const file = join(root, 'secret');
     const secret = '01'.repeat(32);

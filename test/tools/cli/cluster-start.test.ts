@@ -36,7 +36,7 @@ async function startMember(directory: string, ...flags: string[]) {
   return { at, node, printed, code, stop, [Symbol.asyncDispose]: stop };
 }
 
-it('asks for the token at the page and at the port for etcd, and ends with 0 on a signal', async () => {
+it('requires the token on the HTTP and etcd ports, and exits with 0 on a signal', async () => {
   const [etcd] = await freePorts(1);
   const flags = ['--http-port', '0', '--etcd-port', String(etcd), '--token-file', await fileWith(`${TOKEN}\n`)];
   await using member = await startMember(await temporaryDirectory(), ...flags);
@@ -53,7 +53,7 @@ it('asks for the token at the page and at the port for etcd, and ends with 0 on 
   expect(await member.code).toBe(0);
 });
 
-it('asks clients of etcd for a certificate instead of the token with --etcd-ca-file', async () => {
+it('requires a certificate from etcd clients instead of the token with --etcd-ca-file', async () => {
   const [port] = await freePorts(1);
   const authority = await Authority.create('tests');
   const { ca, cert, key } = await authority.issue('a');
@@ -75,7 +75,7 @@ it('limits the store to --max-bytes', async () => {
   expect((await quorate('cluster', 'status', ...member.at)).out).toContain('of at most 7000000');
 });
 
-it('does not start unencrypted when --key-file is missing', async () => {
+it('does not start unencrypted when the key file does not exist', async () => {
   const directory = await temporaryDirectory();
   const flags = ['--id', 'a', '--member', 'a=127.0.0.1:0', '--directory', directory];
   const { error } = await quorate('cluster', 'start', ...flags, '--key-file', join(directory, 'lost-keys'));
@@ -83,14 +83,14 @@ it('does not start unencrypted when --key-file is missing', async () => {
   expect(await readdir(directory)).toEqual([]);
 });
 
-it('gives cluster backup a sound journal', async () => {
+it('`cluster backup` of a running member passes `journal check`', async () => {
   await using member = await startMember(await temporaryDirectory());
   const target = join(await temporaryDirectory(), 'backup');
   expect(await quorate('cluster', 'backup', target, ...member.at)).toMatchObject({ code: 0 });
   expect(await quorate('journal', 'check', target)).toMatchObject({ code: 0 });
 });
 
-it('refuses the directory of another part', async () => {
+it('refuses a directory that belongs to another group', async () => {
   const directory = await temporaryDirectory();
   await using streams = await startMember(directory, '--group', 'streams');
   await streams.node.read();
@@ -100,7 +100,7 @@ it('refuses the directory of another part', async () => {
   expect(store).toMatchObject({ code: 2, error: expect.stringMatching(/holds the group streams.*the group store/) });
 });
 
-it('ends with 1 when its node fails', async () => {
+it('exits with 1 when the Raft node fails', async () => {
   await using member = await startMember(await temporaryDirectory());
   member.node.emit('failed', new Error('the disk is gone') as never);
   expect(await member.code).toBe(1);

@@ -39,7 +39,7 @@ async function stepsAt(place: EngineLocation): Promise<unknown[]> {
 }
 
 it.each(['redis', 'rediss', 'redis+sentinel', 'rediss+cluster'])(
-  '%s gets the prefix and TLS of the address',
+  'a %s URL passes its prefix and TLS options to the engine',
   async (scheme) => {
     const url = `${scheme}://me:pw@a:1,b:2/3`;
     expect(await stepsAt({ url: `${url}?prefix=shop&servername=c`, members: {}, secretFile: null })).toEqual([
@@ -51,7 +51,7 @@ it.each(['redis', 'rediss', 'redis+sentinel', 'rediss+cluster'])(
   },
 );
 
-it('members get the name of the cluster and the secret', async () => {
+it('connects to members with the cluster name and the secret', async () => {
   const given = { members: { a: 'a:1', b: 'b:2' }, cluster: 'shop' };
   const [opened] = await stepsAt({ ...given, url: null, secretFile: await fileWith('word\n') });
   expect(opened).toEqual({ members: { ...given, secret: 'word', timeoutMs: 10_000, callTimeoutMs: 4000 } });
@@ -60,7 +60,7 @@ it('members get the name of the cluster and the secret', async () => {
 it.each([
   [undefined, 'usual'],
   ['shop', 'shop'],
-])('a database without the tables of --prefix %s is not used', async (prefix, used) => {
+])('rejects a database that lacks the tables for --prefix %s', async (prefix, used) => {
   expect(await stepsAt({ database: `sqlite:${await fileWith('')}`, prefix })).toEqual([
     { sql: used },
     'closed',
@@ -73,6 +73,6 @@ it.each([
   ['me:pw@a,b', { username: 'me', password: 'pw' }],
   ['a,b?token=t&replicas=3&tls=true', { token: 't', replicas: 3, tls: {} }],
   ['a,b?credentials=c&nkey=n', { credentials: 'c', nkey: 'n' }],
-])('nats://%s means %j', async (address, options) => {
+])('parses nats://%s as %j', async (address, options) => {
   expect(natsOptions(await urlOf('nats', `nats://${address}`))).toEqual({ servers: ['a', 'b'], ...options });
 });

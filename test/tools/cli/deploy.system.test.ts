@@ -17,7 +17,7 @@ function configure(options: object): { folder: string; path: string } {
 }
 
 describe('the configuration of quorate supervise', () => {
-  it('has its paths from the folder of its file', async () => {
+  it('resolves relative paths against the folder of the config file', async () => {
     const programs = { a: { command }, b: { command, cwd: 'b' }, c: { command, cwd: '/srv' } };
     const { folder, path } = configure({ programs, strategy: 'rest' });
     expect((await readConfig(path, vi.fn())).options).toEqual({
@@ -27,13 +27,13 @@ describe('the configuration of quorate supervise', () => {
     });
   });
 
-  it('leaves a program in the folder of its version', async () => {
+  it('sets no default `cwd` for a program when `versions` is set', async () => {
     const { folder, path } = configure({ programs: { a: { command } }, versions: 'versions' });
     const { options } = await readConfig(path, vi.fn());
     expect([options.versions, options.programs]).toEqual([join(folder, 'versions'), { a: { command } }]);
   });
 
-  it('names each key that stands in the wrong place', async () => {
+  it('warns about each misplaced key', async () => {
     const warn = vi.fn();
     await readConfig(configure({ programs: { a: { command }, b: { command, restarts: 3 } }, canaryMs: 5 }).path, warn);
     expect(warn.mock.calls.flat()).toEqual([
@@ -45,12 +45,12 @@ describe('the configuration of quorate supervise', () => {
   it.each([
     [{}, 'unless fleet is set'],
     [{ programs: {}, fleet: {} }, 'unless fleet is set'],
-  ])('must not be %j', async (options, message) => {
+  ])('rejects %j', async (options, message) => {
     await expect(readConfig(configure(options).path, vi.fn())).rejects.toThrow(message);
   });
 });
 
-describe('a command as a gate', () => {
+describe('commandGate', () => {
   const ask = (script: string, version = '2') =>
     commandGate(shell(script), agents.folder())(version, new AbortController().signal);
 
@@ -58,17 +58,17 @@ describe('a command as a gate', () => {
     ['0', 'good'],
     ['1', 'bad'],
     ['75', 'unknown'],
-  ])('gets the version, and exit code %s means %s', async (code, verdict) => {
+  ])('passes the version to the command and maps exit code %s to %s', async (code, verdict) => {
     expect(await ask('exit $QUORATE_VERSION', code)).toBe(verdict);
   });
 
-  it.each(['exit 2', 'kill -s KILL $$'])('gives no verdict by %s', async (script) => {
+  it.each(['exit 2', 'kill -s KILL $$'])('rejects when the command ends with `%s`', async (script) => {
     await expect(ask(script)).rejects.toThrow('a gate must exit with 0, 1 or 75');
   });
 });
 
 describe('quorate deploy', () => {
-  it('ends with 0 for a good version, and with 1 for a bad one, after which the good one runs', async () => {
+  it('exits with 0 for a good version, and with 1 after rolling back a bad version', async () => {
     const { folder, path } = configure({
       programs: { a: { command } },
       versions: '.',

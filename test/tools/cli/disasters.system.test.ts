@@ -15,8 +15,8 @@ async function takeToken(operator: Operator): Promise<bigint> {
   return BigInt((await operator.run('quorate lock job -- printenv QUORATE_TOKEN')).text);
 }
 
-describe('the commands of the guide', { timeout: 180_000 }, () => {
-  it.runIf(isThorough)('replace a member that lost its disk, under its name and under another', async () => {
+describe('disaster recovery guide', { timeout: 180_000 }, () => {
+  it.runIf(isThorough)('replaces a member that lost its disk, under the same name and under a new name', async () => {
     const operator = await onCall(program('main'));
     const next = operator.read('disasters/lost-disk');
     await operator.kill('c');
@@ -32,7 +32,7 @@ describe('the commands of the guide', { timeout: 180_000 }, () => {
     await expectData(operator);
   });
 
-  it.runIf(isThorough)('found a cluster on the one member that is left', async () => {
+  it.runIf(isThorough)('bootstraps a new cluster from the only surviving member', async () => {
     const operator = await onCall(program('main'));
     const next = operator.read('disasters/lost-majority');
     await operator.kill('b', 'c');
@@ -43,7 +43,7 @@ describe('the commands of the guide', { timeout: 180_000 }, () => {
     await expectData(operator);
   });
 
-  it('restore a backup, after which tokens are above all earlier ones', async () => {
+  it('restores a backup and keeps fencing tokens increasing', async () => {
     const operator = await onCall(program('main'));
     const next = operator.read('disasters/restore');
     await next();
@@ -56,7 +56,7 @@ describe('the commands of the guide', { timeout: 180_000 }, () => {
     expect(await takeToken(operator)).toBeGreaterThan(last);
   });
 
-  it.runIf(isThorough)('bring back a member that could not write, and make room in the store', async () => {
+  it.runIf(isThorough)("recovers a member after a full disk and raises the store's size limit", async () => {
     const operator = await onCall(program('main'));
     const next = operator.read('disasters/full-disk');
     await operator.kill('c');
@@ -72,7 +72,7 @@ describe('the commands of the guide', { timeout: 180_000 }, () => {
     expect((await operator.run('quorate cluster status')).text).toContain('of at most 1000000000');
   });
 
-  it.runIf(isThorough)('notice a member on an old copy, and give it the log anew', async () => {
+  it.runIf(isThorough)('detects a member that runs on a stale copy of its disk, and resyncs its log', async () => {
     const operator = await onCall(program('main'));
     const next = operator.read('disasters/old-copy');
     await operator.kill('c');
@@ -93,7 +93,7 @@ describe('the commands of the guide', { timeout: 180_000 }, () => {
     await operator.expectWell(MEMBERS);
   });
 
-  it.runIf(isThorough)('move one member, and then all', async () => {
+  it.runIf(isThorough)('changes the address of one member, then of all members', async () => {
     const operator = await onCall(program('main'));
     const next = operator.read('disasters/new-addresses');
     await operator.kill('c');
@@ -105,7 +105,7 @@ describe('the commands of the guide', { timeout: 180_000 }, () => {
     await expectData(operator);
   });
 
-  it.runIf(isThorough)('notice a wrong clock, and that it is right again', async () => {
+  it.runIf(isThorough)('detects a wrong clock, and stops reporting it once corrected', async () => {
     const operator = await onCall(program('main'));
     const next = operator.read('disasters/wrong-clock');
     const clock = `const { now } = Date; let ms = 3600000; Date.now = () => now() + ms; process.on('SIGUSR2', () => (ms = 0));`;

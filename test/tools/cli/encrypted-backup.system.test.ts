@@ -17,7 +17,7 @@ describe('the backup of an encrypted journal', () => {
     { get: ({ values }, key: string) => values.get(key) },
   );
 
-  /** A journal that was used without encryption, and then with it; and a file with its key. */
+  /** Creates a journal that was written first without encryption and then with it, and its key file. */
   async function encryptedLater(): Promise<{ root: string; members: Record<string, string>; keyFile: string }> {
     const [root, [port]] = [await temporaryDirectory(), await freePorts(1)];
     const members = { a: `127.0.0.1:${port}` };
@@ -32,7 +32,7 @@ describe('the backup of an encrypted journal', () => {
     return { root, members, keyFile };
   }
 
-  it('founds a new cluster with --accept-plain while part of it is plain; all of the new journals is encrypted', async () => {
+  it('restores a partly plaintext backup with --accept-plain into fully encrypted journals', async () => {
     const { root, members, keyFile } = await encryptedLater();
     await quorate('journal', 'backup', join(root, 'a'), join(root, 'backup'));
     const target = ['--as-new-cluster', 'new', '--member', `a=${members['a']}`, '--key-file', keyFile];
@@ -46,7 +46,7 @@ describe('the backup of an encrypted journal', () => {
     expect(await member.state.get('k')).toBe('secret');
   });
 
-  it('is tried out by --every with --accept-plain, and with keys that came into the file meanwhile', async () => {
+  it('is verified by --every with --accept-plain, rereading the key file on retry', async () => {
     const { root, keyFile } = await encryptedLater();
     const key = await readFile(keyFile);
     await writeFile(keyFile, '02'.repeat(32));
@@ -65,7 +65,7 @@ describe('the backup of an encrypted journal', () => {
     expect(await ended).toBe(0);
   });
 
-  it('founds a new cluster with the keys in --key-file, whose journals are encrypted, too', async () => {
+  it('restores into a new, encrypted cluster with the keys in --key-file', async () => {
     const root = await temporaryDirectory();
     const [port] = await freePorts(1);
     const members = { a: `127.0.0.1:${port}` };

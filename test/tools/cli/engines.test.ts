@@ -4,7 +4,7 @@ import { expect, it, vi } from 'vitest';
 import { withEngine } from '../../../src/tools/cli/engines.js';
 import { temporaryDirectory } from '../../io/storage/temporary-place.js';
 
-it('a command uses a database only if it has the tables of its prefix, and closes the engine after it', async () => {
+it('`withEngine` requires the tables for the prefix, and always closes the engine', async () => {
   const path = join(await temporaryDirectory(), 'shop.db');
   const handle = new Sqlite(path);
   handle.exec('PRAGMA synchronous = OFF; CREATE TABLE shop_jobs (id)');

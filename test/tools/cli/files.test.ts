@@ -39,21 +39,21 @@ describe('the configuration of an agent', () => {
     ['fleet is a text;', '{ "fleet": "etcd://me:hunter2@store" }'],
     ['fleet.members is a text;', '{ "fleet": { "members": "etcd://me:hunter2@store" } }'],
     ['not set with fleet.store', '{ "fleet": { "store": "etcd://store", "cluster": "shop" } }'],
-  ])('is refused: %s', async (message, content) => {
+  ])('rejects an invalid file with "%s"', async (message, content) => {
     await expect(read(content)).rejects.toThrow(message);
   });
 
-  it('may have a key that resembles secretFile, with a warning', async () => {
+  it('warns about `fleet.secret` and suggests `secretFile`', async () => {
     const { warnings } = await read('{ "fleet": { "store": "etcd://store", "secret": "x" } }');
     expect(warnings).toEqual(['fleet.secret is ignored: there is no such option; did you mean secretFile?']);
   });
 
-  it('may have a name twice, with a warning', async () => {
+  it('warns about a duplicate key and uses the last value', async () => {
     const { options, warnings } = await read('{ "keepRuns": 1,\n"keepRuns": 2, "programs": {} }');
     expect([options.keepRuns, warnings]).toEqual([2, [expect.stringContaining('line 2: a name appears twice')]]);
   });
 
-  it('loses unknown keys, each with the nearest name or its place', async () => {
+  it('drops unknown keys and suggests the closest name or the right section', async () => {
     const { options, warnings } = await read('{ "gateMS": 1, "programs": { "a": { "canaryMs": 1, "cwd": "/" } } }');
     expect(options).toEqual({ programs: { a: { cwd: '/' } } });
     expect(warnings).toEqual([
@@ -63,13 +63,13 @@ describe('the configuration of an agent', () => {
   });
 });
 
-describe('a secret', () => {
-  it.each(['utf8', 'utf16le'] as const)('is the same in %s with a byte-order mark', async (encoding) => {
+describe('secretOf', () => {
+  it.each(['utf8', 'utf16le'] as const)('decodes a %s file with a byte-order mark', async (encoding) => {
     const secretFile = fileWith(Buffer.from('\ufeffgrößer\r\n', encoding));
     expect(await secretOf({ secretFile })).toEqual({ secret: 'größer' });
   });
 
-  it('may be random bytes', async () => {
+  it('accepts a file of arbitrary bytes', async () => {
     expect(await secretOf({ secretFile: fileWith(Buffer.from([65, 0, 0xff, 13, 66])) })).toEqual({
       secret: 'A\0\ufffd\rB',
     });

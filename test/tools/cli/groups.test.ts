@@ -21,7 +21,7 @@ async function listen(id = 'a') {
   return { transport, members: { [id]: transport.address! } };
 }
 
-it('each command finds the group of its part', async () => {
+it('each command discovers the Raft group of its component', async () => {
   const place = { ...(await listen()), journal: new MemoryJournal() };
   const run = (line: string) => quorate(...line.split(' '), '--member', `a=${place.transport.address!}`);
   await using _store = await openStoreReplica({ ...place, group: 'settings' });
@@ -48,7 +48,7 @@ it('prefers the default group, even if only one member runs it', async () => {
   expect(await findGroup({ members }, 'state')).toMatchObject({ group: 'raft' });
 });
 
-it('a fleet waits for the default store while its member has opened only another one', async () => {
+it('a fleet waits for the default store when the member has opened only a different store', async () => {
   const place = { ...(await listen()), journal: new MemoryJournal() };
   await using _other = await openStoreReplica({ ...place, group: 'settings' });
   await using client = (await openFleet({ name: 'shop', host: 'one', members: place.members }, {} as never)).store;
@@ -58,7 +58,7 @@ it('a fleet waits for the default store while its member has opened only another
 });
 
 describe('cluster promote', () => {
-  /** Promotes `a`, and returns the steps. A leader that is `null` is elected after the first request. */
+  /** Promotes `a` and returns the steps taken. `leader: null` makes the first status request time out. */
   async function stepsOf({ leader = 'b' as string | null, voter = true, force = false, isBackup = true, next = 'a' }) {
     const { transport, members } = await listen();
     const steps: string[] = [];
@@ -84,11 +84,11 @@ describe('cluster promote', () => {
     [{ leader: 'a' }, ['transfer to a']],
     [{ leader: 'a', force: true }, ['force']],
     [{ leader: null, isBackup: false }, ['transfer to a']],
-  ])('with %j makes the steps %j', async (scene, steps) => {
+  ])('given %j, performs the steps %j', async (scene, steps) => {
     expect(await stepsOf(scene)).toEqual(steps);
   });
 
-  it('fails if another member wins', async () => {
+  it('fails if another member becomes the leader', async () => {
     await expect(stepsOf({ next: 'c' })).rejects.toMatchObject({ code: 'not-promoted' });
   });
 });

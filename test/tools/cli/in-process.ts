@@ -26,7 +26,7 @@ export async function quorate(...args: readonly string[]): Promise<Printed & { c
   return { code: await code, ...printed };
 }
 
-/** Returns what sends SIGHUP to the command that began last to wait for a signal, and to nothing else in this process. */
+/** Returns a function that calls only the most recently registered SIGHUP handler, to stop a single command. */
 export function hangUpOfLast(): () => void {
   const handler = process.listeners('SIGHUP').at(-1)!;
   return () => handler('SIGHUP');

@@ -36,13 +36,13 @@ it.each([
   ['jobs --store etcd://user:hidden@x', 'must name Redis'],
   ['cluster start --group raft --member a=x:1', 'accepts only --group jobs'],
   ['cluster start --group jobs --etcd-port 1 --member a=x:1', '--etcd-port needs a store'],
-])('quorate %s is a wrong call', async (line, message) => {
+])('quorate %s is a usage error', async (line, message) => {
   const [code, text] = await quorate(line);
   expect([code, text]).toEqual([2, expect.stringContaining(message)]);
   expect(text).not.toContain('hidden');
 });
 
-it('takes an option before the environment, and does not guess between two variables', () => {
+it('prefers a flag over the environment, and rejects two conflicting variables', () => {
   const environment = { QUORATE_MEMBERS: 'a=x:1', QUORATE_DATABASE: 'sqlite:x' };
   expect(parseJobsCommand(['--store', 'redis://x'], environment)?.at).toMatchObject({ url: 'redis://x' });
   expect(parseJobsCommand([], { ...environment, QUORATE_MEMBERS: '' })?.at).toEqual({ database: 'sqlite:x' });
@@ -58,6 +58,6 @@ it.each([
   ['--database sqlite:y --prefix p', { at: { database: 'sqlite:y', prefix: 'p' } }],
   ['list mail --state done', { action: { states: ['done'], limit: 100 } }],
   ['add mail --priority=-3', { action: { input: undefined, options: { priority: -3 } } }],
-])('quorate jobs %s means %j', (line, meaning) => {
+])('parses quorate jobs %s as %j', (line, meaning) => {
   expect(parseJobsCommand(line.split(' '), { QUORATE_DATABASE: 'sqlite:x' })).toMatchObject(meaning);
 });

@@ -2,7 +2,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { Jobs, Queue } from '../../../src/entries/jobs.js';
 import { quorate } from './in-process.js';
 
-/** Queues, and the options by which the command reaches them. */
+/** A jobs instance and the CLI flags that connect to it. */
 export interface Place {
   readonly jobs: Jobs;
   readonly flags: readonly string[];
@@ -33,7 +33,7 @@ export function testJobsCommands(start: () => Promise<Place>, { hasTables = fals
     return queue;
   }
 
-  it('refuses a misspelt queue, and creates none', async () => {
+  it('refuses a misspelt queue name without creating the queue', async () => {
     for (const line of [
       'queues',
       'list',
@@ -58,7 +58,7 @@ export function testJobsCommands(start: () => Promise<Place>, { hasTables = fals
       expect(await quorate('jobs', ...args, ...place.flags, '--prefix', 'shpo')).toEqual(refusal);
   });
 
-  it('adds, counts, pauses and resumes', async () => {
+  it('adds and counts jobs, and pauses and resumes a queue', async () => {
     const add = ['add', 'new', '{"a":1}', '--id', 'x', '--key', 'k', '--priority=-5', '--delay', '3600'];
     expect((await call(...add)).error).toContain('add --create');
     expect(await call(...add, '--create')).toMatchObject({ code: 0, out: 'added x\n' });
@@ -86,7 +86,7 @@ export function testJobsCommands(start: () => Promise<Place>, { hasTables = fals
     expect(await mail.counts()).toMatchObject({ waiting: 3, dead: 0 });
   });
 
-  it('changes each job that is named, and no other', async () => {
+  it('retries and removes only the specified jobs', async () => {
     const queue = await withDead('named', [...'abcdefg']);
     expect(await lines('retry', 'named', 'a', 'c', 'e')).toMatchObject([{ retried: 3 }]);
     expect(await lines('remove', 'named', 'b', 'd', 'f')).toMatchObject([{ removed: 3 }]);
@@ -94,7 +94,7 @@ export function testJobsCommands(start: () => Promise<Place>, { hasTables = fals
     expect(await lines('list', 'named', '--limit', '2')).toMatchObject([{ id: 'g' }, { state: 'waiting' }]);
   });
 
-  it('says why jobs wait, and runs, cancels and clears them', async () => {
+  it('shows why jobs are waiting, and runs, cancels and clears them', async () => {
     await place.jobs.queue('held').addMany([...'abc'].map((id) => ({ id, input: id, key: 'k', delayMs: 3_600_000 })));
     await lines('run-now', 'held', 'a', 'b');
     const reasons = ['worker', 'key', 'delay'].map((waitsFor) => ({ waitsFor }));
@@ -104,7 +104,7 @@ export function testJobsCommands(start: () => Promise<Place>, { hasTables = fals
     expect(await lines('check', 'held')).toEqual([]);
   });
 
-  it('lists more than a page', async () => {
+  it('lists more than one page of jobs', async () => {
     await place.jobs.queue('many').addMany(Array.from({ length: 1001 }, (_, input) => ({ input })));
     expect(await lines('list', 'many', '--limit', '2000')).toHaveLength(1001);
   });
@@ -115,7 +115,7 @@ export function testJobsCommands(start: () => Promise<Place>, { hasTables = fals
     expect(await lines('schedules', 'reports')).toMatchObject([{ queue: 'reports', name: 'nightly' }]);
   });
 
-  it('writes out control codes, also into a pipe', async () => {
+  it('escapes control characters, even when the output is piped', async () => {
     const odd = 'a\u001b[2J\u009b\u202e\nforged';
     await withDead('odd', [odd], odd);
     for (const args of [

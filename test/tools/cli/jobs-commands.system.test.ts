@@ -35,7 +35,7 @@ describe.runIf(isInstalled('redis'))('quorate jobs on Redis', () => testJobsComm
 describe('quorate cluster --group jobs', { timeout: 120_000 }, () => {
   const program = bundledForTests(['src/tools/cli/main.ts']);
 
-  it('runs a member with its page, and backs it up and restores it', async () => {
+  it('runs a member with a status page, then backs it up and restores it', async () => {
     const operator = await Operator.open(program('main'));
     await operator.type('export QUORATE_MEMBERS=a=10.0.0.1:4100');
     await operator.type('quorate cluster start --id a --group jobs --directory /var/lib/quorate/a --http-port 0');

@@ -7,10 +7,10 @@ import { ModelEngine } from '../../services/jobs/model-engine.js';
 import { quorate } from './in-process.js';
 import { quiet } from './jobs-command-cases.js';
 
-/** A queue in memory, which the command gets in place of a connection. */
+/** Creates an in-memory queue and mocks the command's connection to use it. */
 async function mailWith(ids: string) {
   const jobs = new Jobs(new ModelEngine(new VirtualClock()), quiet);
-  jobs[Symbol.asyncDispose] = () => Promise.resolve(); // the next command needs them too
+  jobs[Symbol.asyncDispose] = () => Promise.resolve(); // stay open for the next command
   const connect = vi.spyOn(JOB_ENGINES, 'members').mockResolvedValue(jobs);
   onTestFinished(() => {
     connect.mockRestore();
@@ -23,7 +23,7 @@ async function mailWith(ids: string) {
 
 const call = (line: string) => quorate('jobs', ...line.split(' '), '--member', 'a=mock');
 
-it('adds to an unknown queue only with --create, with all options', async () => {
+it('adds a job to an unknown queue only with --create, and applies the job options', async () => {
   await mailWith('a');
   const add = 'add new 7 --id x --key k --priority 5';
   expect((await call(add)).code).toBe(1);
@@ -40,7 +40,7 @@ it('pauses and resumes a queue', async () => {
   expect((await queue.counts()).isPaused).toBe(false);
 });
 
-it('retries and removes the jobs that are named, and lists up to one limit for all states', async () => {
+it('retries and removes the specified jobs, and applies --limit across all states', async () => {
   const queue = await mailWith('abcdefg');
   const worker = queue.work(() => Promise.reject(new Error('no address')));
   await Promise.allSettled([...'abcdefg'].map((id) => queue.result(id)));
@@ -56,7 +56,7 @@ it('retries and removes the jobs that are named, and lists up to one limit for a
   expect((await call('retry mail --all')).out).toBe('retried 1 job\n');
 });
 
-it('shows all queues, or the one that is named', async () => {
+it('shows all queues, or only the specified queue', async () => {
   await mailWith('abc');
   await call('add new 1 --create');
   expect((await call('queues')).out).toMatch(/oldest\nmail +3( +0){4}\nnew +1( +0){4}\n$/);
@@ -68,7 +68,7 @@ it('shows the schedules of a queue', async () => {
   expect((await call('schedules')).out).toMatch(/\nmail +digest +every 60 s +\S+Z +0 +0\n$/);
 });
 
-it('lists page after page, and does not warn of a limit that it did not reach', async () => {
+it('paginates a list, and does not warn when --limit is not reached', async () => {
   const queue = await mailWith('abc');
   const first = await queue.list('waiting', { limit: 2 });
   const list = vi.spyOn(Queue.prototype, 'list').mockResolvedValueOnce(first);
@@ -78,13 +78,13 @@ it('lists page after page, and does not warn of a limit that it did not reach', 
   expect(list.mock.calls.map(([, options]) => options?.limit)).toEqual([1000, 999]);
 });
 
-it('fails to show a job that is not there', async () => {
+it('`jobs show` fails with `not-found` for an unknown job', async () => {
   await mailWith('a');
   const { code, out } = await call('show mail b --json');
   expect([code, JSON.parse(out)]).toMatchObject([1, { ok: false, code: 'not-found' }]);
 });
 
-it('ends with exit code 1 after an error of a driver', async () => {
+it('exits with 1 after a driver error', async () => {
   await mailWith('a');
   vi.mocked(JOB_ENGINES.members).mockRejectedValue(new Error('broken'));
   const { code, out } = await call('queues --json');

@@ -33,7 +33,7 @@ async function spoil(path: string): Promise<void> {
 }
 
 describe('quorate', () => {
-  it('--help says what there is, with exit code 0', async () => {
+  it('--help lists the commands and exits with 0', async () => {
     const { code, out, error } = await quorate('--help');
     expect({ code, error }).toEqual({ code: 0, error: '' });
     for (const verb of ['check', 'backup', 'restore']) expect(out).toContain(`quorate journal ${verb}`);
@@ -63,7 +63,7 @@ describe('quorate', () => {
       args: ['journal', 'restore', 'a', 'b', '--as-new-cluster', 'c', '--member', 'a=1', '--member', 'a=2'],
       why: 'one member twice',
     },
-  ])('$args is a wrong call: exit code 2', async ({ args, why }) => {
+  ])('$args is a usage error and exits with 2', async ({ args, why }) => {
     const { code, out, error } = await quorate(...args);
     expect({ code, out }).toEqual({ code: 2, out: '' });
     expect(error).toContain(why);
@@ -71,7 +71,7 @@ describe('quorate', () => {
 });
 
 describe('quorate journal check', () => {
-  it('prints whose journal it is and what is in it, with exit code 0', async () => {
+  it("prints the journal's cluster, node and groups, and exits with 0", async () => {
     const { directory } = await prepare();
     const { code, out } = await quorate('journal', 'check', directory);
     expect(code).toBe(0);
@@ -87,7 +87,7 @@ describe('quorate journal check', () => {
     expect(JSON.parse(out)).toMatchObject({ ok: true, cluster: 'cluster', groups: [{ group: 'g', lastIndex: 3 }] });
   });
 
-  it('of a damaged journal names file and byte, with exit code 1', async () => {
+  it('reports the file and byte offset of corruption, and exits with 1', async () => {
     const { directory } = await prepare();
     const path = join(directory, 'checkpoint-0000000001-g');
     await spoil(path);
@@ -97,7 +97,7 @@ describe('quorate journal check', () => {
     expect(JSON.parse(out)).toMatchObject({ ok: false, code: 'journal-corrupt', path, offset: 0 });
   });
 
-  it('of what is no journal has exit code 2', async () => {
+  it('exits with 2 for a path that is not a journal', async () => {
     const root = await temporaryDirectory();
     for (const path of [root, join(root, 'missing')]) expect((await quorate('journal', 'check', path)).code).toBe(2);
   });
@@ -114,7 +114,7 @@ describe('quorate journal backup', () => {
     expect(JSON.parse(out)).toMatchObject({ takenAt: expect.any(String), groups: [{ group: 'g', lastIndex: 4 }] });
   });
 
-  it('of a damaged journal has exit code 1 and leaves nothing behind', async () => {
+  it('exits with 1 and leaves no files behind when the journal is damaged', async () => {
     const { root, directory } = await prepare();
     await rm(join(directory, 'checkpoint-0000000001-g'));
     const { code, error } = await quorate('journal', 'backup', directory, join(root, 'backup'));
@@ -128,7 +128,7 @@ describe('quorate journal restore', () => {
   const newCluster = ['--as-new-cluster', 'second', '--member', 'x'];
 
   it.each(['', '127.0.0.1', '::1', '[::1]', 'localhost', 'db.example:', '10.0.0.1:99999'])(
-    'refuses the address "%s", at which no member can be reached',
+    'refuses the unusable member address "%s"',
     async (address) => {
       const { code, error } = await quorate('journal', 'restore', 'b', 't', ...newCluster, '--member', `b=${address}`);
       expect(code).toBe(2);
@@ -136,7 +136,7 @@ describe('quorate journal restore', () => {
     },
   );
 
-  it('warns of an address that only some transports understand, and of no other', async () => {
+  it('warns only about an address that has neither a port nor a scheme', async () => {
     const addresses = ['server-b', '10.0.0.1:4101', '[::1]:4101', 'wss://shop.example/b', 'ipc:b'];
     const warned: string[] = [];
     for (const address of addresses) {
@@ -146,7 +146,7 @@ describe('quorate journal restore', () => {
     expect(warned).toEqual(['server-b']);
   });
 
-  it('refuses a journal, which is no backup', async () => {
+  it('refuses to restore from a journal that is not a backup', async () => {
     const { root, directory } = await prepare();
     const { code, error } = await quorate('journal', 'restore', directory, join(root, 'new'), ...newCluster);
     expect(code).toBe(2);
@@ -163,7 +163,7 @@ describe('quorate journal restore', () => {
     expect((await readdir(root)).sort()).toEqual(['backup', 'journal']);
   });
 
-  it('refuses a target with something in it, and leaves that alone', async () => {
+  it('refuses a non-empty target and leaves it untouched', async () => {
     const { root, directory } = await prepare();
     const [backup, target] = [join(root, 'backup'), join(root, 'new')];
     await quorate('journal', 'backup', directory, backup);
@@ -173,7 +173,7 @@ describe('quorate journal restore', () => {
     expect(await readdir(target)).toEqual(['precious']);
   });
 
-  it('refuses a member whose name is no node id, before it makes the target', async () => {
+  it('refuses an invalid member id before creating the target', async () => {
     const { root, directory } = await prepare();
     const [backup, target] = [join(root, 'backup'), join(root, 'new')];
     await quorate('journal', 'backup', directory, backup);
@@ -182,7 +182,7 @@ describe('quorate journal restore', () => {
     expect(await readdir(root)).not.toContain('new');
   });
 
-  it('gives a member whose name looks like a path a directory of its own in the target', async () => {
+  it('escapes path-like member names in the names of their directories', async () => {
     const root = await temporaryDirectory();
     const [directory, backup, target] = [join(root, 'journal'), join(root, 'backup'), join(root, 'new')];
     await withJournal(journalOptions(directory), async (journal) => {
@@ -208,7 +208,7 @@ describe('quorate journal restore', () => {
 });
 
 describe('quorate journal backup --every', () => {
-  it('says what cannot be restored, removes it, and ends on a signal', async () => {
+  it('reports and deletes a backup that cannot be restored, and exits on SIGTERM', async () => {
     const { root, directory } = await prepare();
     const args = ['journal', 'backup', directory, join(root, 'backups'), '--every', '3600', '--keep', '3'];
     let told = (_: string): void => {};
@@ -225,7 +225,7 @@ it.each([
   ['backup a b --every 90', { regularly: { everyMs: 90_000, keep: 7 } }],
   ['backup a b --every 1 --keep 3 --key-file k', { regularly: { keep: 3, keys: { file: 'k' } } }],
   ['restore a b --as-new-cluster c --member x --key-file k', { keys: { file: 'k', acceptPlain: false } }],
-])('quorate journal %s means %j', (line, meaning) => {
+])('parses quorate journal %s as %j', (line, meaning) => {
   expect(parseCommand(['journal', ...line.split(' ')])).toMatchObject(meaning);
 });
 

@@ -28,7 +28,7 @@ async function quorate(...args: readonly string[]): Promise<string[]> {
 
 const voters = (...ids: string[]) => configurationOf(ids.map((id) => ({ id, address: `${id}.example:4100` })));
 
-/** A journal with a snapshot, and a change of members behind it. */
+/** Writes a journal with a snapshot, followed by a membership change. */
 function fill(directory: string, group = 'store', options = {}): Promise<void> {
   return withJournal(
     journalOptions(directory, { cluster: 'shop-2', segmentBytes: 4096, ...options }),
@@ -47,32 +47,35 @@ function fill(directory: string, group = 'store', options = {}): Promise<void> {
 describe('a truncated last segment', () => {
   const silent = { out() {}, error() {} };
 
-  it.each(['journal', 'backup'])('of a %s is left as it is, and copied only on request', async (name) => {
-    const root = await temporaryDirectory();
-    await fill(join(root, 'journal'));
-    const { takenAt } = await backupFileJournal(join(root, 'journal'), join(root, 'backup'));
-    const directory = join(root, name);
-    const segment = join(directory, (await readdir(directory)).sort().at(-1)!);
-    const rest = (await readFile(segment)).subarray(0, -1);
-    await writeFile(segment, rest);
-    const saved = join(root, 'saved');
-    await expect(inspectFileJournal(directory)).rejects.toThrow('--accept-truncated');
-    expect(await runCommand(['journal', 'backup', directory, saved], silent)).toBe(1);
-    await quorate('journal', 'backup', directory, saved, '--accept-truncated');
-    await quorate('journal', 'restore', saved, join(root, 'new'), '--as-new-cluster', 'new', '--member', 'a');
-    expect(await readFile(segment)).toEqual(rest);
-    expect(await inspectFileJournal(saved)).toMatchObject(name === 'backup' ? { takenAt } : { unfinished: null });
-  });
+  it.each(['journal', 'backup'])(
+    'is left untouched in a %s, and backed up only with --accept-truncated',
+    async (name) => {
+      const root = await temporaryDirectory();
+      await fill(join(root, 'journal'));
+      const { takenAt } = await backupFileJournal(join(root, 'journal'), join(root, 'backup'));
+      const directory = join(root, name);
+      const segment = join(directory, (await readdir(directory)).sort().at(-1)!);
+      const rest = (await readFile(segment)).subarray(0, -1);
+      await writeFile(segment, rest);
+      const saved = join(root, 'saved');
+      await expect(inspectFileJournal(directory)).rejects.toThrow('--accept-truncated');
+      expect(await runCommand(['journal', 'backup', directory, saved], silent)).toBe(1);
+      await quorate('journal', 'backup', directory, saved, '--accept-truncated');
+      await quorate('journal', 'restore', saved, join(root, 'new'), '--as-new-cluster', 'new', '--member', 'a');
+      expect(await readFile(segment)).toEqual(rest);
+      expect(await inspectFileJournal(saved)).toMatchObject(name === 'backup' ? { takenAt } : { unfinished: null });
+    },
+  );
 
-  it.each(['check a', 'backup a b --every 1'])('cannot be accepted by %s', async (command) => {
+  it.each(['check a', 'backup a b --every 1'])('`journal %s` rejects --accept-truncated', async (command) => {
     expect(await runCommand(['journal', ...command.split(' '), '--accept-truncated'], silent)).toBe(2);
   });
 });
 
-describe('the next command', () => {
+describe('suggested next commands', () => {
   const members = '--member a=a.example:4100 --member b=b.example:4100';
 
-  it('after a backup restores it for the last members, under a new name', async () => {
+  it('suggests restoring a backup with the latest members and a new cluster name', async () => {
     const root = await temporaryDirectory();
     await fill(join(root, 'journal'));
     const expected = [`quorate journal restore '${root}/a b'\\''s' shop-3 --as-new-cluster shop-3 ${members}`];
@@ -81,22 +84,25 @@ describe('the next command', () => {
     expect(await quorate('journal', 'check', join(root, 'journal'))).toEqual([]);
   });
 
-  it.each(['store', 'raft'])('after a restore of group %s starts each member of a store', async (group) => {
-    const root = await temporaryDirectory();
-    await fill(join(root, 'journal'), group);
-    await backupFileJournal(join(root, 'journal'), join(root, 'backup'));
-    const paths = [join(root, 'backup'), join(root, 'new')];
-    const lines = await quorate('journal', 'restore', ...paths, '--as-new-cluster', 'next', ...members.split(' '));
-    const start = (id: string) =>
-      `quorate cluster start --id ${id} --directory ${root}/new/${id} --cluster next ${members}`;
-    const expected = [start('a'), start('b'), `quorate cluster status --cluster next ${members}`];
-    expect(lines).toEqual(group === 'store' ? expected : []);
-    expect(await sharedIn(root)).toEqual([]);
-  });
+  it.each(['store', 'raft'])(
+    'suggests `cluster start` for each member only after restoring a store (group %s)',
+    async (group) => {
+      const root = await temporaryDirectory();
+      await fill(join(root, 'journal'), group);
+      await backupFileJournal(join(root, 'journal'), join(root, 'backup'));
+      const paths = [join(root, 'backup'), join(root, 'new')];
+      const lines = await quorate('journal', 'restore', ...paths, '--as-new-cluster', 'next', ...members.split(' '));
+      const start = (id: string) =>
+        `quorate cluster start --id ${id} --directory ${root}/new/${id} --cluster next ${members}`;
+      const expected = [start('a'), start('b'), `quorate cluster status --cluster next ${members}`];
+      expect(lines).toEqual(group === 'store' ? expected : []);
+      expect(await sharedIn(root)).toEqual([]);
+    },
+  );
 });
 
-describe('a disk that is full from any write on', () => {
-  /** Runs an action with room for no write, then for one, and so on until it succeeds. */
+describe('a disk that fills up at each possible write', () => {
+  /** Runs `action` on a disk that allows 0 writes, then 1, and so on until the action succeeds. */
   async function withEachRoom(
     action: (layer: FileLayer, room: number) => Promise<unknown>,
     check: (error: Error, room: number) => Promise<void>,
@@ -120,7 +126,7 @@ describe('a disk that is full from any write on', () => {
     }
   }
 
-  it('leaves a journal without unfinished files, which opens when there is room', async () => {
+  it('leaves no temporary files, and the journal opens once there is free space', async () => {
     const root = await temporaryDirectory();
     await withEachRoom(
       (fileLayer, room) => fill(join(root, `${room}`), 'store', { fileLayer }),
@@ -131,7 +137,7 @@ describe('a disk that is full from any write on', () => {
     );
   });
 
-  it('leaves nothing of a backup', async () => {
+  it('leaves no partial backup behind', async () => {
     const root = await temporaryDirectory();
     await fill(join(root, 'journal'));
     await withEachRoom(
@@ -143,7 +149,7 @@ describe('a disk that is full from any write on', () => {
     );
   });
 
-  it('leaves nothing of a restore', async () => {
+  it('leaves no partial restore behind', async () => {
     const root = await temporaryDirectory();
     const [backup, target] = [join(root, 'backup'), join(root, 'new')];
     await fill(join(root, 'journal'));
@@ -160,7 +166,7 @@ describe('a disk that is full from any write on', () => {
   });
 });
 
-describe('a journal that was encrypted after its start', () => {
+describe('a journal with encryption enabled after its first writes', () => {
   async function prepare() {
     const root = await temporaryDirectory();
     const path = (name: string): string => join(root, name);
@@ -176,7 +182,7 @@ describe('a journal that was encrypted after its start', () => {
     return { path, keys: ['--key-file', path('keys'), '--accept-plain'] };
   }
 
-  it('is restored in encrypted form, for members that start with the key file', async () => {
+  it('is restored encrypted, and the suggested start command includes --key-file', async () => {
     const { path, keys } = await prepare();
     await backupFileJournal(path('journal'), path('backup'));
     const cluster = ['--as-new-cluster', 'next', '--member', 'x'];
@@ -189,7 +195,7 @@ describe('a journal that was encrypted after its start', () => {
     expect([stored.length > 0, stored.includes('secret')]).toEqual([true, false]);
   });
 
-  it('has its regular backups checked with the keys', async () => {
+  it('`backup --every` verifies each backup with the keys', async () => {
     const { path, keys } = await prepare();
     const { printed, code } = start(['journal', 'backup', path('journal'), path('all'), '--every', '3600', ...keys]);
     await expect.poll(() => printed.out + printed.error, { interval: 2 }).not.toBe('');
@@ -197,7 +203,7 @@ describe('a journal that was encrypted after its start', () => {
     expect([await code, printed]).toEqual([0, { out: expect.stringContaining('can be restored'), error: '' }]);
   });
 
-  it('is refused regular backups at once if the key file is wrong', async () => {
+  it('`backup --every` fails immediately if the key file is invalid', async () => {
     const root = await temporaryDirectory();
     const file = join(root, 'keys');
     await writeFile(file, 'no key');

@@ -12,7 +12,7 @@ import { runLocked } from '../../../src/tools/cli/store/locked-command.js';
 import { freePorts } from '../../e2e/process/free-ports.js';
 import { hangUpOfLast, quorate as run } from './in-process.js';
 
-describe('the commands that run another one', () => {
+describe('quorate lock and quorate elect', () => {
   let member: string;
   let store: StoreMember;
   let folder: string;
@@ -36,7 +36,7 @@ describe('the commands that run another one', () => {
 
   const quorate = (...[noun, ...others]: readonly string[]) => run(noun!, '--member', member, ...others);
 
-  it('run a command under a lock, with its token, and end as it does', async () => {
+  it('runs a command under a lock, passes the fencing token and forwards the exit code', async () => {
     const file = join(folder, 'token');
     const { code } = await quorate('lock', 'job', '--', 'sh', '-c', `echo $QUORATE_TOKEN > ${file}; exit 3`);
     expect(code).toBe(3);
@@ -44,20 +44,20 @@ describe('the commands that run another one', () => {
     expect((await store.list('locks/')).entries).toEqual([]);
   });
 
-  it.each(['lock', 'elect'])('do not take exit code 75 of the command for a lost lock: %s', async (verb) => {
+  it.each(['lock', 'elect'])("%s does not mistake the command's exit code 75 for a lost lock", async (verb) => {
     expect(await quorate(verb, 'mailer', '--', 'sh', '-c', 'exit 75')).toEqual({ code: 75, out: '', error: '' });
   });
 
   it.each([
     new Error('the store is away'),
     new QuorateError('timeout', 'the store is away', { cause: new Error('refused') }),
-  ])('do not take a failure of the store for a busy lock: %s', async (failure) => {
+  ])('does not mistake a store failure for a busy lock: %s', async (failure) => {
     const lock = vi.spyOn(Mutex.prototype, 'lock').mockRejectedValue(failure);
     onTestFinished(() => lock.mockRestore());
     expect((await quorate('lock', 'away', '--', 'true')).error).toContain('the store is away');
   });
 
-  it('stop waiting for the lock on a signal, and end with 128 plus its number', async () => {
+  it('stops waiting for the lock on a signal, and exits with 128 plus the signal number', async () => {
     await new Mutex(store, 'queue').run(async () => {
       const waiting = quorate('lock', 'queue', '--', 'true');
       await expect.poll(async () => (await store.list('locks/queue/')).entries, { interval: 2 }).toHaveLength(2);
@@ -66,7 +66,7 @@ describe('the commands that run another one', () => {
     });
   });
 
-  it('end a command at once whose lock was lost before it began', async () => {
+  it('kills the command immediately if the lock was lost before it started', async () => {
     const grant = { token: 1n, signal: AbortSignal.abort(), release: vi.fn() };
     const lock = vi.spyOn(Mutex.prototype, 'lock').mockResolvedValue(grant as never);
     onTestFinished(() => lock.mockRestore());
@@ -75,11 +75,11 @@ describe('the commands that run another one', () => {
     await expect(readFile(file)).rejects.toThrow('ENOENT');
   });
 
-  it('run a command with --wait 0 when the lock is free', async () => {
+  it('runs a command with --wait 0 when the lock is free', async () => {
     expect((await quorate('lock', 'free', '--wait', '0', '--', 'sh', '-c', 'exit 3')).code).toBe(3);
   });
 
-  it('skip a command with --wait 0 when another process holds the lock', async () => {
+  it('skips a command with --wait 0 when another process holds the lock', async () => {
     const attempt = () => quorate('lock', 'held', '--wait', '0', '--', 'sh', '-c', 'exit 3');
     expect(await new Mutex(store, 'held').run(attempt)).toMatchObject({
       code: 1,
@@ -87,7 +87,7 @@ describe('the commands that run another one', () => {
     });
   });
 
-  it('end a command with all that it has started when the lock is lost', async () => {
+  it('kills the command and its child processes when the lock is lost', async () => {
     const file = join(folder, 'started');
     const running = quorate('lock', 'lost', '--ttl', '1', '--', 'sh', '-c', `sleep 60 & echo $! > ${file}; wait`);
     await expect.poll(() => readFile(file, 'utf8').catch(() => '')).toMatch(/\d/);
@@ -97,15 +97,15 @@ describe('the commands that run another one', () => {
     expect(await running).toMatchObject({ code: 75, error: expect.stringContaining('lost was lost') as string });
     const pid = (await readFile(file, 'utf8')).trim();
     const commandOf = (): Promise<string> => readFile(`/proc/${pid}/cmdline`, 'utf8').catch(() => '');
-    await expect.poll(commandOf).toBe(''); // gone, or dead and not yet forgotten by its parent
+    await expect.poll(commandOf).toBe(''); // gone, or a zombie that its parent has not yet reaped
   });
 
-  it('end with 128 plus the signal that ended the command, and with 127 if there is none to run', async () => {
+  it('exits with 128 plus the signal that killed the command, or 127 if it is not found', async () => {
     expect((await quorate('lock', 'codes', '--', 'sh', '-c', 'kill -s TERM $$')).code).toBe(143);
     expect((await quorate('lock', 'codes', '--', join(folder, 'missing'))).code).toBe(127);
   });
 
-  it('run the command of a lost election again with a higher token, until a signal comes', async () => {
+  it('restarts the command with a higher token after losing and regaining leadership', async () => {
     const file = join(folder, 'terms');
     const script = `echo $QUORATE_TOKEN >> ${file}; exec sleep 60`;
     const tokens = async () => (await readFile(file, 'utf8')).match(/\d+/g)!.map(BigInt);
@@ -121,13 +121,13 @@ describe('the commands that run another one', () => {
     expect(second).toBeGreaterThan(first!);
   });
 
-  it('run nothing on an engine without fencing tokens, unless --unsafe is given', async () => {
+  it('requires --unsafe on an engine without fencing tokens', async () => {
     const unfenced = { engine: 'redis', caps: { fencing: 'none' } };
     const call = parseStoreCommand(['lock', 'job', '--member', member, '--', 'true'], {});
     await expect(runLocked(unfenced as never, call as never, () => {})).rejects.toThrow('add --unsafe');
   });
 
-  it('kill a command that ignores SIGTERM when its grace period is over', async () => {
+  it('kills a command that ignores SIGTERM once the grace period expires', async () => {
     const file = join(folder, 'stubborn');
     const script = `trap '' TERM; echo > ${file}; sleep 4; echo late > ${file}`;
     const running = quorate('lock', 'stubborn', '--ttl', '1', '--grace', '0', '--', 'sh', '-c', script);

@@ -13,7 +13,7 @@ const dialects = budget(
   dialectsHere,
 );
 
-it.runIf(isInstalled('redis')).each(dialects)('moves an app from %s to Redis, and one back', async (dialect) => {
+it.runIf(isInstalled('redis')).each(dialects)('moves apps between %s and Redis in both directions', async (dialect) => {
   const host = await startDatabase(dialect);
   onTestFinished(() => host.stop());
   const server = await startRedis();
@@ -27,17 +27,17 @@ it.runIf(isInstalled('redis')).each(dialects)('moves an app from %s to Redis, an
   expect((await runAt(redis, 'transactions')).error).toContain('Redis cannot keep sagas');
 });
 
-it.runIf(isInstalled('postgres'))('moves open work between two schemas of one database', async () => {
+it.runIf(isInstalled('postgres'))('moves unfinished jobs between two schemas of one database', async () => {
   const server = await startPostgres();
   onTestFinished(() => server.stop());
   await administer(server.port, 'CREATE SCHEMA other');
   await expectOpenWorkMoves(`${postgresUrl(server.port)}?schema=public`, `${postgresUrl(server.port)}?schema=other`);
 });
 
-it('moves open work from a member to SQLite', async () =>
+it('moves unfinished jobs from an embedded member to SQLite', async () =>
   expectOpenWorkMoves(await memberUrl(), `sqlite:${await temporaryDirectory()}/shop.db`));
 
-it('moves an app from a member to SQLite, where a misspelt URL creates nothing', async () => {
+it('moves an app from an embedded member to SQLite, and creates nothing for a misspelt URL', async () => {
   const folder = await temporaryDirectory();
   const url = `sqlite:${folder}/shop.db`;
   expect([(await runAt(url, 'kv list')).code, await readdir(folder)]).toEqual([2, []]);

@@ -9,7 +9,7 @@ import { moveJobs } from '../../../src/tools/cli/move/jobs.js';
 import { copyKeys } from '../../../src/tools/cli/move/keys.js';
 import { Remarks, printMoveReport } from '../../../src/tools/cli/move/report.js';
 
-/** Each remark as its names and the first words of its reason. */
+/** Summarizes each remark as its names and the first clause of its reason. */
 const brief = (remarks: Remarks) =>
   remarks.list().map(({ names, reason }) => `${names.join()} ${reason.split(/[;,]/)[0]}`);
 
@@ -27,7 +27,7 @@ describe('jobs move', () => {
   const waiting = async (queue: Queue) => (await queue.list('waiting')).jobs.map(({ id }) => id).join('');
   const jobsOf = (ids: string, key?: string) => [...ids].map((id) => ({ id, input: id, key }));
 
-  it('keeps the order of a key over pages, and finishes a move that broke off', async () => {
+  it('preserves per-key order across pages, and resumes an interrupted move', async () => {
     const { from, old, fresh, move, claim } = engines();
     await old.addMany(jobsOf('ecadb', 'ann'));
     const list = from.engine.list.bind(from.engine);
@@ -40,7 +40,7 @@ describe('jobs move', () => {
     expect(await old.counts()).toMatchObject({ waiting: 0, isPaused: true });
   });
 
-  it('leaves no pause after a stop between pages, or after a whole move', async () => {
+  it('leaves both queues unpaused after a cancelled move and a completed move', async () => {
     const { old, fresh, move } = engines();
     await old.addMany(jobsOf('abc'));
     await expect(move({ signal: AbortSignal.abort() })).rejects.toThrow('stopped');
@@ -48,7 +48,7 @@ describe('jobs move', () => {
     expect([await old.counts(), await fresh.counts()]).toMatchObject([{ isPaused: false }, { isPaused: false }]);
   });
 
-  it('names what must stay, and keeps the jobs of a key together', async () => {
+  it('reports the jobs that cannot move, and keeps the jobs of a key together', async () => {
     const { from, old, fresh, move, claim } = engines();
     await old.addMany([...jobsOf('ab', 'ann'), ...jobsOf('cd')]);
     await claim('first');
@@ -78,7 +78,7 @@ describe('jobs move', () => {
     expect(brief((await move()).left)).toEqual(['a has a checkpoint']);
   });
 
-  it('lets no worker start a copied job, and names a job that comes late', async () => {
+  it('stops workers from claiming copied jobs, and reports a job added during the move', async () => {
     const { to, old, move, claim } = engines();
     await old.addMany(jobsOf('abc'));
     vi.spyOn(to.engine, 'states').mockImplementationOnce(async () => {
@@ -89,7 +89,7 @@ describe('jobs move', () => {
     expect(brief((await move()).left)).toEqual(['d changed during the move']);
   });
 
-  it('carries over a pause and schedules, but keeps a schedule of the new engine', async () => {
+  it('moves the paused state and schedules, without overwriting a schedule in the target', async () => {
     const { to, old, fresh, move } = engines();
     for (const name of 'abc') await old.schedule(name, { everyMs: 3_600_000, runBy: 'workers' });
     await (await fresh.schedule('c', { everyMs: 7_200_000 })).close();
@@ -101,7 +101,7 @@ describe('jobs move', () => {
     expect([await old.counts(), await fresh.counts()]).toMatchObject([{ isPaused: true }, { isPaused: true }]);
   });
 
-  it('moves nothing to the same engine, to one with lower tokens, or after a signal', async () => {
+  it('moves nothing if the target is the source, its tokens are lower, or the move is aborted', async () => {
     const { from, old, fresh, move } = engines();
     await old.addMany(jobsOf('abc'));
     await expect(move({ target: from })).rejects.toThrow('names the engine that has the data');
@@ -124,7 +124,7 @@ describe('kv copy', () => {
       .map(({ key, text }) => `${key}=${text}`)
       .join(' ');
 
-  it('copies in the order of the writes, and changes a value only to raise a counter', async () => {
+  it('copies keys in write order, and overwrites a value only to raise a counter', async () => {
     const from = await storeWith({ z: '1', a: '2', m: '3', n: '4', 'ids/a': '10', 'ids/b': '10', 'ids/c': '10' });
     const to = await storeWith({ m: '3', n: '1', 'ids/a': '9', 'ids/b': '10', 'ids/c': '11' });
     const { counts, left, notes } = await copyKeys(from, to, true);
@@ -136,7 +136,7 @@ describe('kv copy', () => {
     ]);
   });
 
-  it('fails for a key that was deleted since an earlier copy', async () => {
+  it('reports a key that was deleted from the source since an earlier copy', async () => {
     const from = await storeWith({ a: '1', b: '1', c: '1' });
     const to = await storeWith({ 'ids/own': '5', lock: '' }, { sessionKeys: async () => ['lock'] });
     await copyKeys(from, to, true);
@@ -145,7 +145,7 @@ describe('kv copy', () => {
   });
 
   it.each<Record<string, string>>([{}, { 'ids/a': '5' }])(
-    'keeps a write to the new store during the copy: %j',
+    'does not overwrite a concurrent write to the target: %j',
     async (values) => {
       const from = await storeWith({ 'ids/a': '10' });
       const to = await storeWith(values);
@@ -156,7 +156,7 @@ describe('kv copy', () => {
     },
   );
 
-  it('names the keys that change meanwhile, and copies none that may have a session', async () => {
+  it('reports keys that change during the copy, and skips new keys that may have a session', async () => {
     const sessionKeys = vi.fn();
     const from = await storeWith({ a: '1', b: '1', c: '1' }, { sessionKeys });
     sessionKeys.mockImplementationOnce(() => from.put('new', '1').then(() => []));
@@ -179,7 +179,7 @@ describe('kv copy', () => {
     expect(await contents(to)).toBe(`ids/a=${expected}`);
   });
 
-  it('refuses the same store, lower tokens, and an engine that cannot tell the keys of sessions', async () => {
+  it('refuses the same store, lower tokens, and an engine that cannot list session keys', async () => {
     const from = await storeWith({ a: '1', b: '1' });
     await expect(copyKeys(from, await storeWith({ x: '' }), false)).rejects.toThrow('tokens would go back');
     await copyKeys(from, await storeWith({ x: '', y: '' }), false);
@@ -190,7 +190,7 @@ describe('kv copy', () => {
   });
 });
 
-it('a report names 20 of what is left, and counts the rest', () => {
+it('a move report lists the first 20 items left behind and counts the rest', () => {
   const report = { counts: {}, summary: 'moved', left: new Remarks(), notes: new Remarks() };
   for (let n = 1; n <= 23; n++) report.left.add('is dead', String(n));
   const out = vi.fn();

@@ -6,19 +6,19 @@ import { expect, onTestFinished } from 'vitest';
 import { temporaryDirectory } from '../../io/storage/temporary-place.js';
 import { freePorts } from '../../e2e/process/free-ports.js';
 
-/** A command that was started. */
+/** A command running as a child process. */
 export interface Started {
   readonly child: ChildProcess;
-  /** All that it has printed so far. */
+  /** The stdout and stderr printed so far. */
   text: string;
-  /** Its exit code, once its output has ended. */
+  /** Resolves to the exit code once the output streams have closed. */
   readonly ended: Promise<number | null>;
 }
 
-/** For what takes an election or two, on a busy machine. */
+/** Poll options that allow for an election or two on a busy machine. */
 export const PATIENCE = { timeout: 60_000, interval: 100 };
 
-/** A shell with the command `quorate`. The machines of the guide are ports of this one, and their folders are temporary. */
+/** A shell with `quorate` on its PATH. Maps the guide's hosts to local ports, and its folders to temporary folders. */
 export class Operator {
   readonly members = new Map<string, Started>();
   readonly #environment: NodeJS.ProcessEnv;
@@ -40,7 +40,7 @@ export class Operator {
     this.#environment = { PATH: `${root}/bin:${process.env['PATH']}` };
   }
 
-  /** A text of the guide, with the addresses and folders of this machine. */
+  /** Replaces the guide's addresses and folders in `text` with their local equivalents. */
   here(text: string): string {
     const addressOf = (machine: string): string => {
       if (!this.#machines.includes(machine)) this.#machines.push(machine);
@@ -61,13 +61,16 @@ export class Operator {
     return started;
   }
 
-  /** Runs a command line to its end. */
+  /** Runs a command line to completion. */
   async run(line: string): Promise<{ code: number | null; text: string }> {
     const started = this.start(line);
     return { code: await started.ended, text: started.text };
   }
 
-  /** Types a line of the guide. Members run on; a status is asked for until it is as the comment says. */
+  /**
+   * Executes a line from the guide. Members keep running in the background. `cluster status` is polled until its exit
+   * code matches the line's trailing comment.
+   */
   async type(line: string, before = ''): Promise<void> {
     const [, name, value] = /^export (\w+)=(\S+)$/.exec(line) ?? [];
     if (name !== undefined) {
@@ -85,7 +88,10 @@ export class Operator {
     else expect(await this.run(line)).toEqual(expected);
   }
 
-  /** Returns a function that types the next block of commands of a page. The test fails if it leaves one out. */
+  /**
+   * Returns a function that executes the next command block of a guide page. The test fails if any block is left
+   * unused.
+   */
   read(page: string, adapt = (block: string) => block): () => Promise<void> {
     const text = readFileSync(new URL(`../../../docs/guide/${page}.md`, import.meta.url), 'utf8');
     const blocks = Array.from(text.matchAll(/^```bash\n([^]*?)\n```$/gm), ([, block]) => adapt(block!));
@@ -95,13 +101,16 @@ export class Operator {
     };
   }
 
-  /** Ends members as a power cut does. */
+  /** Kills members with SIGKILL to simulate a power failure. */
   async kill(...ids: readonly string[]): Promise<void> {
     for (const id of ids) this.members.get(id)!.child.kill('SIGKILL');
     for (const id of ids) await this.members.get(id)!.ended;
   }
 
-  /** Waits until the members are these, all vote, and nothing is wrong. @param members - each as `ID=HOST:PORT` */
+  /**
+   * Waits until the cluster has exactly these members, all of them voters, and reports no problems.
+   * @param members - comma-separated `ID=HOST:PORT` entries
+   */
   async expectWell(members: string): Promise<void> {
     const found = async (): Promise<string> => {
       const { code, text } = await this.run('quorate cluster status --json');

@@ -39,7 +39,7 @@ class Shops {
     return response.json();
   }
 
-  /** Places 12 orders, at all processes in turn. */
+  /** Places 12 orders, round-robin across the processes. */
   async sell(): Promise<void> {
     await this.listening();
     for (let n = 0; n < 12; n++) this.confirmed.push(String(await this.call('order', { user: `user-${n % 5}` }, n)));
@@ -59,7 +59,7 @@ class Shops {
 }
 
 it.runIf(isInstalled('postgres'))(
-  'the shop grows, is restored and moves as the guide says',
+  'the example shop scales out, is restored and moves to PostgreSQL by following the guide',
   { timeout: 240_000 },
   async () => {
     const postgres = await startPostgres();
@@ -80,7 +80,7 @@ it.runIf(isInstalled('postgres'))(
     await shops.sell();
     await shops.expectAllMailedOnce();
 
-    // From here on mails wait, so the backup and the move must carry them.
+    // Mail jobs pile up from here on, so the backup and the move must preserve them.
     await operator.type('quorate jobs pause mails');
     await shops.sell();
     await next();

@@ -34,7 +34,7 @@ async function startCluster(ids: readonly string[], openNode: OpenNode) {
 it.each<[string, OpenNode]>([
   ['Raft', (parts) => RaftNode.open(parts)],
   ['Zab', (parts) => ZabNode.open(parts)],
-])('on %s a learner is promoted, and a member that rejoins is ready as a voter', async (_, openNode) => {
+])('promotes a learner on %s, and a rejoining member is a voter once ready', async (_, openNode) => {
   const { open, promote, running } = await startCluster(['a', 'b', 'c'], openNode);
   const [a, , c] = running;
   await promote('a');
@@ -45,7 +45,7 @@ it.each<[string, OpenNode]>([
   expect((await open('a', true)).status().members).toContain('a');
 });
 
-it('a backup is promoted while its primary runs, and after it is gone', async () => {
+it('promotes a backup both while the primary is running and after it has stopped', async () => {
   const settings = { store: memoryStore(), key: 'primary', failover: 'manual' } as const;
   const { promote, running } = await startCluster(['a', 'b'], (parts) =>
     PrimaryBackupNode.open({ ...parts, ...settings }),

@@ -39,11 +39,11 @@ it.each<[string, object]>([
   ['cluster add d=d:4 --learner', { operation: { learner: true, force: false } }],
   ['cluster transfer c --group jobs', { store: { group: 'jobs' }, operation: { to: 'c' } }],
   ['cluster remove b --force', { operation: { id: 'b', force: true } }],
-])('quorate %s means %j', (line, meaning) => {
+])('parses quorate %s as %j', (line, meaning) => {
   expect(parseStoreCommand(line.split(' '), { QUORATE_MEMBERS: 'a=a:1,b=b:2,c=c:3' })).toMatchObject(meaning);
 });
 
-it('the name of the cluster comes from the environment, unless an option gives it', () => {
+it('reads the cluster name from QUORATE_CLUSTER unless --cluster is given', () => {
   const parse = (...flags: string[]) =>
     parseStoreCommand(['kv', 'list', ...flags], { QUORATE_MEMBERS: 'a=a:1', QUORATE_CLUSTER: 'x' });
   expect([parse(), parse('--cluster', 'y')]).toMatchObject([{ store: { cluster: 'x' } }, { store: { cluster: 'y' } }]);
@@ -65,11 +65,11 @@ it.each([
   [`${START} --token-file t`, 'need --http-port or --etcd-port'],
   [`${START} --allow-host x`, 'need --http-port or --etcd-port'],
   [`${START} --http-host x`, '--http-host needs --http-port'],
-])('quorate %s is a wrong call', (line, message) => {
+])('quorate %s is a usage error', (line, message) => {
   expect(() => parseStoreCommand(line.split(' '), { QUORATE_MEMBERS: 'a=a:1' })).toThrow(message);
 });
 
-it('a pod finds its id and the founders, and keeps its secret', async () => {
+it('`resolvePod` derives the id and the initial members, and keeps the secret file', async () => {
   const call = parseStoreCommand(`${POD} app.test --secret-file s`.split(' '), {}) as StartCommand;
   expect(await resolvePod({ ...call, statefulSet: { ...call.statefulSet, pod: 'app-4' } })).toMatchObject({
     id: 'app-4',

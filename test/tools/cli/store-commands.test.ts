@@ -9,7 +9,7 @@ import { runCommand } from '../../../src/tools/cli/run.js';
 import { freePorts } from '../../e2e/process/free-ports.js';
 import { quorate as run, start } from './in-process.js';
 
-describe('the commands that use a store', () => {
+describe('store commands', () => {
   let member: string;
   let store: StoreMember;
   let folder: string;
@@ -33,7 +33,7 @@ describe('the commands that use a store', () => {
 
   const quorate = (...[noun, ...others]: readonly string[]) => run(noun!, '--member', member, ...others);
 
-  it('store, read, list and delete keys', async () => {
+  it('`kv` puts, gets, lists and deletes keys', async () => {
     expect(await quorate('kv', 'put', 'greeting', 'hello')).toEqual({ code: 0, out: '', error: '' });
     expect(await quorate('kv', 'get', 'greeting')).toEqual({ code: 0, out: 'hello\n', error: '' });
     expect((await quorate('kv', 'list')).out).toBe('greeting\thello\n');
@@ -48,12 +48,12 @@ describe('the commands that use a store', () => {
     [['n', '--json', '-.5'], 'n', '-.5'],
     [['n', '--', '--help'], 'n', '--help'],
     [['--', '-n', '--'], '-n', '--'],
-  ])('store what begins with a dash: %j', async (args, key, value) => {
+  ])('`kv put` accepts keys and values that start with a dash: %j', async (args, key, value) => {
     expect((await quorate('kv', 'put', ...args)).code).toBe(0);
     expect((await store.get(key))?.text).toBe(value);
   });
 
-  it('show keys and values as text on a terminal, and exactly in a pipe', async () => {
+  it('escapes control characters in keys and values on a terminal, but not in a pipe', async () => {
     const [key, value] = ['users/ann\t', 'Ann\x1b[2J\nusers/root\tadmin'];
     await store.put(key, value);
     const onTerminal = async (...args: readonly string[]): Promise<string> => {
@@ -68,20 +68,20 @@ describe('the commands that use a store', () => {
     expect((await quorate('kv', 'get', key)).out).toBe(`${value}\n`);
   });
 
-  it('show the owner of a lock as text', async () => {
+  it("escapes control characters in the name of a lock's owner", async () => {
     const mutex = new Mutex(store, 'owned', { owner: 'ann\x1b[2J\nquorate: done' });
     const { error } = await mutex.run(() => quorate('lock', 'owned', '--wait', '0', '--', 'true'));
     expect(error).toBe('quorate: another process holds owned: ann\\u001b[2J\\nquorate: done\n');
   });
 
-  it('list all keys of a prefix, and delete only the key that is named', async () => {
+  it('`kv list` matches by prefix, while `kv delete` removes only the exact key', async () => {
     for (const key of ['p/a', 'p/ab', 'p/b', 'p/c', 'q']) await store.put(key, '1');
     expect((await quorate('kv', 'delete', 'p/a')).code).toBe(0);
     expect((await quorate('kv', 'delete', 'p/a')).code).toBe(1);
     expect((await quorate('kv', 'list', 'p/')).out).toBe('p/ab\t1\np/b\t1\np/c\t1\n');
   });
 
-  it('watch a prefix until their output is closed', async () => {
+  it('`kv watch` prints changes under a prefix until its output is closed', async () => {
     for (const key of ['w/a', 'w/b']) await store.put(key, '1');
     const closed = new AbortController();
     const { printed, code } = start(['kv', 'watch', 'w/', '--member', member], closed.signal);
@@ -93,23 +93,23 @@ describe('the commands that use a store', () => {
     expect(await code).toBe(0);
   });
 
-  it('fail when a watch fails', async () => {
+  it('`kv watch` exits with 2 when the prefix is too long', async () => {
     expect(await quorate('kv', 'watch', 'k'.repeat(4097))).toMatchObject({ code: 2, out: '' });
   });
 
-  it('tell an empty value from a missing key', async () => {
+  it('`kv get` distinguishes an empty value from a missing key', async () => {
     await store.put('empty', '');
     expect(await quorate('kv', 'get', 'empty')).toEqual({ code: 0, out: '\n', error: '' });
   });
 
-  it('give up when another process holds the lock for too long', async () => {
+  it('`lock` gives up when the lock is held for longer than --wait', async () => {
     const grant = await new Mutex(store, 'busy').lock();
     const { code, error } = await quorate('lock', 'busy', '--wait', '0.1', '--', 'true');
     expect({ code, error }).toEqual({ code: 1, error: 'quorate: another process holds busy\n' });
     await grant.release();
   });
 
-  it('say which process holds the lock', async () => {
+  it('`lock` reports which process holds the lock', async () => {
     const file = join(folder, 'holder');
     const held = quorate('lock', 'held', '--', 'sh', '-c', `echo > ${file}; while [ -e ${file} ]; do sleep 0.05; done`);
     await expect.poll(() => readFile(file, 'utf8').catch(() => null)).not.toBeNull();
@@ -119,7 +119,7 @@ describe('the commands that use a store', () => {
     expect((await held).code).toBe(0);
   });
 
-  it('close a member whose gateway cannot listen', async () => {
+  it('`cluster start` closes the member when the etcd port is in use', async () => {
     const [port] = await freePorts(1);
     const taken = member.split(':')[1]!;
     const args = ['cluster', 'start', '--id', 'b', '--directory', join(folder, 'b'), '--member', `b=127.0.0.1:${port}`];
@@ -130,18 +130,18 @@ describe('the commands that use a store', () => {
     }
   });
 
-  it('say how the store is', async () => {
+  it('`cluster status` prints the leader, the revision and the key count', async () => {
     const { out } = await quorate('cluster', 'status');
     expect(out).toMatch(/^a {2}leads {2}127\.0\.0\.1:\d+\nrevision \d+, \d+ keys/);
     expect(JSON.parse((await quorate('cluster', 'status', '--json')).out)).toMatchObject({ leader: 'a', problems: [] });
   });
 
-  it('refuse to remove a name that is no member', async () => {
+  it('`cluster remove` refuses an id that is not a member', async () => {
     const { code, error } = await quorate('cluster', 'remove', 'A');
     expect([code, error]).toEqual([1, 'quorate: A is not a member; the members are a [not-found]\n']);
   });
 
-  it('operate the members of another group', async () => {
+  it('`cluster status --group` prints only the members of the group', async () => {
     expect((await quorate('cluster', 'status', '--group', 'store')).out).toMatch(/^a {2}leads {2}\S+\n$/);
   });
 
@@ -167,13 +167,13 @@ describe('the commands that use a store', () => {
     [['cluster', 'start', '--id', 'a', '--directory', 'a', '--http-port', '1', '--http-host', '::'], '--token-file'],
     [['cluster', 'status', '--cluster', ''], '--cluster'],
     [['kv', 'get', 'a', '--store', 'x:'], 'give one of them'],
-  ])('refuse %j, and say why', async (args, why) => {
+  ])('rejects %j with an explanation', async (args, why) => {
     const { code, error } = await quorate(...args);
     expect(code).toBe(2);
     expect(error).toContain(why);
   });
 
-  it('take options before the command as well', async () => {
+  it('accepts options before the command name', async () => {
     let out = '';
     const streams = { out: (text: string) => void (out += text), error: () => {} };
     expect(await runCommand(['--json', '--member', member, 'cluster', 'status'], streams)).toBe(0);
@@ -186,27 +186,27 @@ describe('the commands that use a store', () => {
     [['elect', '-h'], 'quorate elect', 'quorate kv'],
     [['cluster', 'start', '--help'], 'quorate cluster start', 'quorate journal'],
     [['journal', '--help'], 'quorate journal check', 'quorate lock'],
-  ])('explain with %j only themselves', async (args, own, other) => {
+  ])('%j prints help for that command only', async (args, own, other) => {
     let out = '';
     expect(await runCommand(args, { out: (text) => void (out += text), error: () => {} })).toBe(0);
     expect(out).toContain(own);
     expect(out).not.toContain(other);
   });
 
-  it('say that a command is wrong before they ask for the store', async () => {
+  it('reports an unknown subcommand before requiring a store address', async () => {
     let error = '';
     await runCommand(['cluster', 'stop'], { out: () => {}, error: (text) => void (error += text) });
     expect(error).toContain('cluster needs one of start, status, add, remove, transfer, promote, backup, found stop');
   });
 
-  it('say that cluster status is not for other engines, before they connect', async () => {
+  it('`cluster status` rejects an external engine before connecting', async () => {
     let error = '';
     const streams = { out: () => {}, error: (text: string) => void (error += text) };
     expect(await runCommand(['cluster', 'status', '--store', `etcd://${member.slice(2)}`], streams)).toBe(2);
     expect(error).toContain('give the members with --member');
   });
 
-  it('name the ways to say where the store is', async () => {
+  it('explains how to specify the store when no address is given', async () => {
     let error = '';
     const code = await runCommand(['kv', 'get', 'a'], { out: () => {}, error: (text) => void (error += text) });
     expect(code).toBe(2);

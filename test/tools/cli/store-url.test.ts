@@ -12,8 +12,8 @@ async function fileWith(text: string): Promise<string> {
   return path;
 }
 
-describe('the address of a store', () => {
-  it('has several hosts, and an encoded user and password', async () => {
+describe('store URLs', () => {
+  it('parses multiple hosts and a percent-encoded user and password', async () => {
     expect(await readStoreUrl('etcd://a%40b:p%2Fw@one:2379,[::1]:2379?prefix=shop/', ['prefix'])).toMatchObject({
       hosts: ['one:2379', '[::1]:2379'],
       username: 'a@b',
@@ -23,13 +23,13 @@ describe('the address of a store', () => {
     });
   });
 
-  it('takes secrets from files as Windows saves them', async () => {
+  it('strips the byte-order mark and CRLF from secret files', async () => {
     const file = await fileWith('\uFEFFs3 cret\r\n');
     const url = await readStoreUrl(`nats://me@one?password-file=${file}&token-file=${file}`, ['token']);
     expect([url.password, url.parameters['token']]).toEqual(['s3 cret', 's3 cret']);
   });
 
-  it('turns TLS on with a file of authorities', async () => {
+  it('enables TLS when `ca-file` is set', async () => {
     expect((await readStoreUrl(`etcd://one?ca-file=${await fileWith('PEM')}`, [])).tls).toEqual({ ca: 'PEM' });
   });
 
@@ -38,11 +38,11 @@ describe('the address of a store', () => {
     'postgres:///shop?host=/run/postgresql',
     'postgres://one/shop?application_name=a@b',
     'redis://:secret@one/2',
-  ])('reaches a driver as it is: %s', async (url) => {
+  ])('passes %s to the driver unchanged', async (url) => {
     expect(driverUrl(await readStoreUrl(url, ['prefix']))).toBe(url);
   });
 
-  it('reaches a driver with the password of its file, and without our parameters', async () => {
+  it("inserts the password from `password-file` and strips quorate's parameters for the driver", async () => {
     const url = `redis://me@one?prefix=a&db=1&tls=true&password-file=${await fileWith('p@ss\n')}`;
     expect(driverUrl(await readStoreUrl(url, ['prefix']))).toBe('redis://me:p%40ss@one?db=1');
   });
@@ -57,7 +57,7 @@ describe('the address of a store', () => {
     ['constructor://127.0.0.1:1?token=hidden', 'must begin with'],
     ['etdc://127.0.0.1:1?password=a@hidden', 'found etdc://'],
     ['me:hidden', 'found none of them'],
-  ])('is refused without showing a secret: %s', async (url, said) => {
+  ])('rejects %s without leaking its secret', async (url, said) => {
     const error = (await connectTo({ url, members: {}, secretFile: null }).catch((error: unknown) => error)) as Error;
     expect(error.message).toContain(said);
     expect(error.message).not.toMatch(/hid|den/);
@@ -67,7 +67,7 @@ describe('the address of a store', () => {
 it.each([
   ['etcd:one', 'must be like ENGINE://'],
   ['etcd://me:100%@one', 'write it as %25'],
-])('%s is not an address', async (url, message) => {
+])('rejects the malformed URL %s', async (url, message) => {
   await expect(readStoreUrl(url, [])).rejects.toThrow(message);
 });
 
@@ -79,7 +79,7 @@ it.each([
   ['etcd://me:word@HOST/proxy', ['/proxy/v3/', '"me"', '"word"']],
   ['etcd://HOST?prefix=shops/', [btoa('shops/')]],
   ['consul://HOST/proxy?prefix=shops/&token=word', ['/proxy/v1/', 'shops', 'word']],
-])('the server at %s is sent %j', async (address, parts) => {
+])('connecting to %s sends %j', async (address, parts) => {
   let sent = '';
   const server = await serve(async (request) => {
     sent += [request.url, ...request.headers.values(), await request.text()].join(' ');

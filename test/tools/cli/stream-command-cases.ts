@@ -2,12 +2,12 @@ import { expect, onTestFinished } from 'vitest';
 import type { StreamRecord, Streams } from '../../../src/entries/stream.js';
 import { quorate, start } from './in-process.js';
 
-/** Streams, and the options by which the command reaches them. */
+/** A streams instance and the CLI flags that connect to it. */
 export type Place = readonly [streams: Streams, flags: string];
 
 export const quiet = { onError: () => {}, log: () => {} };
 
-/** Shows and steers a stream and its group with `quorate stream`, which must create nothing. */
+/** Inspects and controls a stream and its consumer group with `quorate stream`, which must not create either. */
 export async function showAndSteer([streams, flags]: Place): Promise<void> {
   onTestFinished(() => streams.close());
   const call = (text: string): ReturnType<typeof quorate> => quorate(...`stream ${text} ${flags}`.split(' '));

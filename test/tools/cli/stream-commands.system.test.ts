@@ -40,14 +40,14 @@ const places: (readonly [string, () => Promise<Place>])[] = [
   ...(isInstalled('nats') ? [['NATS', nats] as const] : []),
 ];
 
-it.each(places)('quorate stream shows and steers streams on %s, and creates none', async (_, open) => {
+it.each(places)('quorate stream inspects and controls streams on %s without creating any', async (_, open) => {
   await showAndSteer(await open());
 });
 
 describe('quorate cluster start --group streams', { timeout: 120_000 }, () => {
   const program = bundledForTests(['src/tools/cli/main.ts']);
 
-  it('runs a member with its page', async () => {
+  it('runs a member that serves status and metrics', async () => {
     const operator = await Operator.open(program('main'));
     await operator.type('export QUORATE_MEMBERS=a=10.0.0.1:4100');
     await operator.type('quorate cluster start --id a --group streams --directory /var/lib/quorate/a --http-port 0');

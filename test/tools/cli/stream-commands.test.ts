@@ -6,21 +6,21 @@ import { quiet, showAndSteer } from './stream-command-cases.js';
 
 const call = (line: string) => quorate(...`stream ${line} --member a=mock`.split(' '));
 
-/** Streams in memory, which commands get in place of members. */
+/** Creates in-memory streams and mocks the command's connection to use them. */
 function mockStreams(): Streams {
   const streams = memoryStreams(quiet);
-  streams[Symbol.asyncDispose] = () => Promise.resolve(); // the next command needs them too
+  streams[Symbol.asyncDispose] = () => Promise.resolve(); // stay open for the next command
   const connect = vi.spyOn(STREAM_ENGINES, 'members').mockResolvedValue(streams);
   onTestFinished(() => connect.mockRestore());
   onTestFinished(() => streams.close());
   return streams;
 }
 
-it('quorate stream shows and steers streams in memory', async () => {
+it('quorate stream inspects and controls in-memory streams', async () => {
   await showAndSteer([mockStreams(), '--member a=mock']);
 });
 
-it('lists only the stream that is named, with its limits and partitions', async () => {
+it('lists only the specified stream, with its limits and partitions', async () => {
   const streams = mockStreams();
   for (const name of ['a', 'b', 'c'])
     await streams.stream(name, { partitions: 1, maxAgeMs: 900_000 }).append([{ data: 1 }, { data: 2 }]);
@@ -28,7 +28,7 @@ it('lists only the stream that is named, with its limits and partitions', async 
   expect(await call('list d')).toMatchObject({ code: 1, out: '' });
 });
 
-it('says when --limit leaves out dead letters', async () => {
+it('warns when --limit omits dead letters', async () => {
   const orders = mockStreams().stream('orders', { partitions: 1 });
   await orders.append([1, 2, 3].map((data) => ({ data })));
   await using consumer = orders.consume('mail', () => Promise.reject(new Error('no')), { maxAttempts: 1 });

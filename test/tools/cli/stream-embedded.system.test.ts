@@ -19,11 +19,11 @@ async function embedded(directory = folder(), cluster = 'shop', at?: string): Pr
   return [streams, `--member a=${a} --cluster ${cluster}`];
 }
 
-it('quorate stream shows and steers embedded streams, and creates none', async () => {
+it('quorate stream inspects and controls embedded streams without creating any', async () => {
   await showAndSteer(await embedded());
 });
 
-it('quorate cluster backs up members of streams, and a restored cluster has their records', async () => {
+it('a streams cluster restored from `cluster backup` keeps its records', async () => {
   const [root, address] = [folder(), `127.0.0.1:${(await freePorts(1))[0]}`];
   const [streams, flags] = await embedded(join(root, 'a'), 'shop', address);
   onTestFinished(() => streams.close());

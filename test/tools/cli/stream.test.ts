@@ -28,18 +28,18 @@ it.each([
   ['stream list --store etcd://x', 'must be redis://HOST or nats://HOST'],
   ['cluster start --max-keys 1 --member a=x:1', '--max-keys needs --group streams'],
   ['cluster start --group streams --max-bytes 1 --member a=x:1', 'give each stream its maxBytes'],
-])('quorate %s is a wrong call', async (call, message) => {
+])('quorate %s is a usage error', async (call, message) => {
   expect(await quorate(call)).toEqual([2, expect.stringContaining(message)]);
 });
 
-it('has help, and understands places', async () => {
+it('prints help, and parses timestamps and stream positions', async () => {
   expect(await quorate('stream --help')).toEqual([0, expect.stringContaining('quorate stream seek')]);
   expect(actionOf('seek a b 2030-01-31T12:00+01:00')).toMatchObject({ to: new Date('2030-01-31T11:00Z') });
   expect(actionOf('tail a --from x-1:0.5,1.7 -f')).toMatchObject({ from: 'x-1:0.5,1.7', follow: true });
 });
 
 describe('tail', () => {
-  /** A record for each key, one each millisecond. Its data is its number. */
+  /** Creates a stream with a record per key, 1 ms apart. Each record's data is its index. */
   async function filled(keys: string): Promise<Stream> {
     const clock = new VirtualClock();
     const streams = memoryStreams({ clock });
@@ -57,7 +57,7 @@ describe('tail', () => {
 
   const dataOf = (records: readonly StreamRecord[]): unknown[] => records.map(({ data }) => data);
 
-  it('has the last records of all partitions by time, each with the position of the rest', async () => {
+  it('returns the latest records of all partitions in time order, with resumable positions', async () => {
     const stream = await filled('abcdefghijkl');
     const last = await read(stream, '--last 5');
     expect(dataOf(last)).toEqual([7, 8, 9, 10, 11]);
@@ -76,7 +76,7 @@ describe('tail', () => {
     await expect(read(await filled('a'), '--partition 3')).rejects.toThrow('--partition is 3');
   });
 
-  it('prints a record once that is appended while it looks for the last ones', async () => {
+  it('does not duplicate a record appended while the latest records are being read', async () => {
     const stream = await filled('aaa');
     const earlier = await stream.status();
     await stream.append({ key: 'a', data: 3 });
@@ -87,7 +87,7 @@ describe('tail', () => {
     await batches.return();
   });
 
-  it('looks behind a gap in the offsets', async () => {
+  it('finds earlier records across a gap in the offsets', async () => {
     const stream = await filled(`abcdefghijkl${'z'.repeat(20)}`);
     await stream.erase('z');
     expect(dataOf(await read(stream, '--last 12'))).toEqual([...Array(12).keys()]);

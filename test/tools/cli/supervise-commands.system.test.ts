@@ -74,7 +74,7 @@ describe('quorate supervise', () => {
     for (const { pid } of programs) expect(() => process.kill(pid, 0)).toThrow('ESRCH');
   });
 
-  it('reads its programs again at SIGHUP', async () => {
+  it('reloads the programs from the configuration on SIGHUP', async () => {
     const { config } = configure();
     const { child, said } = supervise(config);
     await said('a is ready');
@@ -84,7 +84,7 @@ describe('quorate supervise', () => {
     await said('c is ready');
   });
 
-  it('leaves its programs to the next agent at SIGUSR2', async () => {
+  it('exits on SIGUSR2 and leaves the programs running for the next agent', async () => {
     const { config } = configure();
     const pids = async (): Promise<unknown> => {
       const { out } = await quorate('deploy', 'status', '--config', config, '--json');
@@ -101,8 +101,8 @@ describe('quorate supervise', () => {
     expect(await pids()).toEqual(before);
   });
 
-  // The command is a fake that writes down how it is called.
-  it('tells systemd when it is ready, that it lives, and when it stops', async () => {
+  // `systemd-notify` is replaced by a script that logs its arguments.
+  it('sends READY, WATCHDOG and STOPPING notifications to systemd', async () => {
     const { folder, config } = configure();
     const fake = join(folder, 'systemd-notify');
     writeFileSync(fake, `#!/bin/sh\necho "$@" >>${folder}/told\n`);
@@ -127,7 +127,7 @@ describe('quorate supervise', () => {
     expect({ code, error }).toEqual({ code: 2, error: expect.stringContaining(message) });
   });
 
-  it.runIf(isThorough)('names what it ignores in a configuration, and where it belongs', async () => {
+  it.runIf(isThorough)('warns about ignored configuration keys and says where they belong', async () => {
     const a = { command: ['sleep', '1000'], outputBytes: 100, restarts: 3, retries: 3 };
     const { config } = configure({ programs: { a }, canaryMs: 5 });
     const child = spawn(process.execPath, [program('main'), 'supervise', config], {
@@ -146,7 +146,7 @@ describe('quorate supervise', () => {
       ]);
   });
 
-  it('stops the programs that it has started when its fleet is wrong', async () => {
+  it('stops the programs it has started when the fleet configuration is invalid', async () => {
     const fleet = { name: 'shop', host: 'h1', members: { s: '127.0.0.1:1' }, secretFile: '/none' };
     const { folder, config } = configure({ programs: undefined, fleet });
     mkdirSync(join(folder, 'state'));
@@ -155,14 +155,14 @@ describe('quorate supervise', () => {
     expect(new AgentClient(join(folder, 'state')).status()).toMatchObject({ running: false, programs: [] });
   });
 
-  it('has help', async () => {
+  it('prints help with --help', async () => {
     expect((await quorate('supervise', '--help')).out).toContain('quorate deploy VERSION');
   });
 });
 
 describe('quorate deploy', () => {
-  it.runIf(isThorough)('upgrades the programs and shows how', async () => {
-    // The command looks now and then, and can miss a short step: this one lasts until it was shown.
+  it.runIf(isThorough)('upgrades the programs and prints the progress', async () => {
+    // The command polls and can miss a short step, so the gate blocks until this step has been printed.
     const shown = join(agents.folder(), 'shown');
     const { config } = configure({ gate: ['sh', '-c', 'test -e "$0" || exit 75', shown] });
     await supervise(config).said('b is ready');
@@ -184,7 +184,7 @@ describe('quorate deploy', () => {
     expect(await once(child, 'exit')).toEqual([0, null]);
   });
 
-  it('ends with 1 when the gate says that the version is bad, and the programs are back', async () => {
+  it('rolls back and exits with 1 when the gate reports a bad version', async () => {
     const { config } = configure({ gate: ['sh', '-c', 'exit 1'] });
     await supervise(config).said('b is ready');
     const { code, out } = await quorate('deploy', '2', '--config', config);
@@ -203,7 +203,7 @@ describe('quorate deploy', () => {
   });
 
   const ends = ['its answer', 'SIGTERM', 'SIGKILL'] as const;
-  it.each(ends.slice(0, budget(1, 3)))('leaves nothing of a gate after %s', async (end) => {
+  it.each(ends.slice(0, budget(1, 3)))('leaves no gate processes running after %s', async (end) => {
     const check = `sh -c 'trap "" TERM; echo $$ >>pids; exec sleep 1000' &`;
     const wait = end === 'its answer' ? 'until [ -e go ]; do sleep 0.05; done; exit 75' : 'wait';
     const gate = ['sh', '-c', `env -i ${check} setsid ${check} ${wait}`];
@@ -217,10 +217,10 @@ describe('quorate deploy', () => {
     if (end === 'its answer') writeFileSync(join(folder, 'go'), '');
     else child.kill(end);
     await expect.poll(() => pids().filter((pid) => (readProcess(pid)?.state ?? 'Z') !== 'Z')).toEqual([]);
-    if (end === 'SIGKILL') await supervise(config).said('b is ready'); // which stops the programs
+    if (end === 'SIGKILL') await supervise(config).said('b is ready'); // the new agent stops the programs after the test
   });
 
-  it('shows a change of options, and aborts it', async () => {
+  it('shows an options change in progress, and aborts it', async () => {
     const { config } = configure({ gate: ['sh', '-c', 'exit 75'] });
     const { child, said } = supervise(config);
     await said('b is ready');
@@ -233,14 +233,14 @@ describe('quorate deploy', () => {
     expect(await quorate('deploy', 'abort', '--config', config)).toMatchObject({ code: 0, out });
   });
 
-  it('shows what a program says as text', async () => {
+  it("escapes control characters in a program's status message", async () => {
     const script = String.raw`printf 'READY=1\nSTATUS=\033[2J\r\n' >"$QUORATE_NOTIFY"; exec sleep 1000`;
     const { config } = configure({ programs: { a: { command: ['sh', '-c', script], ready: 'message' } } });
     await supervise(config).said('a is ready');
     expect((await quorate('deploy', 'status', '--config', config)).out).toContain(String.raw`\u001b[2J\r`);
   });
 
-  it('abort undoes an upgrade, here one whose gate cannot say anything', async () => {
+  it('`abort` rolls back an upgrade that is waiting for the gate', async () => {
     const { config } = configure({ gate: ['sh', '-c', 'exit 75'] });
     await supervise(config).said('b is ready');
     const deployed = quorate('deploy', '2', '--config', config);
@@ -251,7 +251,7 @@ describe('quorate deploy', () => {
   });
 
   it.runIf(isThorough)(
-    'shows an upgrade as standing still when its agent was killed, and goes on with the next one',
+    'shows an upgrade as paused when the agent is killed, and resumes with the next agent',
     async () => {
       const { config } = configure({ rollout: { canaryMs: 1500, settleMs: 0, watchMs: 0 } });
       const first = supervise(config);
@@ -289,7 +289,7 @@ describe('quorate deploy', () => {
     });
   });
 
-  it.runIf(isThorough)('says of an agent that has ended only that', async () => {
+  it.runIf(isThorough)('`status` prints only `NO AGENT RUNS` after the agent has stopped', async () => {
     const { config } = configure();
     const { child, said } = supervise(config);
     await said('a is ready');
@@ -299,7 +299,7 @@ describe('quorate deploy', () => {
     expect(out).toBe('NO AGENT RUNS: start it with quorate supervise\n');
   });
 
-  it('says that an agent must run', async () => {
+  it('fails with an explanation when no agent is running', async () => {
     const { config } = configure();
     expect((await quorate('deploy', '2', '--config', config)).error).toContain(
       'start one with openAgent or quorate supervise',
@@ -312,8 +312,8 @@ describe('quorate deploy', () => {
   });
 });
 
-describe('quorate deploy of a fleet', () => {
-  it('says what runs where, and upgrades it', async () => {
+describe('quorate deploy with a fleet', () => {
+  it('applies a plan, upgrades the programs and shows their status per host', async () => {
     const [port] = await freePorts(1);
     const members = { s: `127.0.0.1:${port}` };
     const { folder, config } = configure({

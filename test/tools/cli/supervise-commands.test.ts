@@ -28,7 +28,7 @@ it.each([
   ['deploy 7 --json', { type: 'deploy', version: '7', config: 'supervisor.json', json: true }],
   ['deploy 7 --url u --sha256 s', { version: '7', source: { url: 'u', sha256: 's' } }],
   ['deploy plan p --config c', { type: 'plan', file: 'p', config: 'c' }],
-])('quorate %s means %j', (line, meaning) => {
+])('parses quorate %s as %j', (line, meaning) => {
   expect(parseSuperviseCommand(line.split(' '))).toMatchObject(meaning);
 });
 
@@ -41,18 +41,21 @@ it.each([
   'deploy plan',
   'deploy plan a b',
   'supervise a --config b',
-])('quorate %s is a wrong call', (line) => {
+])('quorate %s is a usage error', (line) => {
   expect(() => parseSuperviseCommand(line.split(' '))).toThrow('see quorate --help');
 });
 
-it.each([undefined, 'releases'])('paths begin at the configuration file, with versions in %s', async (versions) => {
-  const { folder, path } = configWith({ versions, programs: { a: {}, b: { cwd: 'own' } } });
-  expect((await readConfig(path, () => {})).options).toEqual({
-    directory: join(folder, 'state'),
-    versions: versions && join(folder, versions),
-    programs: { a: versions ? {} : { cwd: folder }, b: { cwd: join(folder, 'own') } },
-  });
-});
+it.each([undefined, 'releases'])(
+  'resolves paths relative to the config file when `versions` is %s',
+  async (versions) => {
+    const { folder, path } = configWith({ versions, programs: { a: {}, b: { cwd: 'own' } } });
+    expect((await readConfig(path, () => {})).options).toEqual({
+      directory: join(folder, 'state'),
+      versions: versions && join(folder, versions),
+      programs: { a: versions ? {} : { cwd: folder }, b: { cwd: join(folder, 'own') } },
+    });
+  },
+);
 
 it.each([
   ['status', { running: true }, 0],
@@ -61,7 +64,7 @@ it.each([
   ['7', { rollout: { phase: 'reverted' } }, 1],
   ['abort', { rollout: { phase: 'done' }, change: { phase: 'reverted' } }, 0],
   ['abort', { rollout: { phase: 'reverted' }, change: { phase: 'done' } }, 1],
-])('quorate deploy %s ends for an agent with %j with code %i', async (word, status, code) => {
+])('quorate deploy %s with agent status %j exits with %i', async (word, status, code) => {
   const { folder, path } = configWith({ programs: {} });
   mkdirSync(join(folder, 'state'));
   writeFileSync(join(folder, 'state/status.json'), '');
@@ -73,7 +76,7 @@ it.each([
   expect(abort).toHaveBeenCalledTimes(word === 'abort' ? 1 : 0);
 });
 
-it('a gate gets the version and its folder, and answers by its exit code', async () => {
+it('a gate command gets the version and working directory, and its exit code is the verdict', async () => {
   const gate = commandGate(shell('test -e config.json && exit $QUORATE_VERSION'), configWith({}).folder);
   const { signal } = new AbortController();
   for (const [measure, code] of Object.entries({ good: '0', bad: '1', unknown: '75' }))
@@ -81,12 +84,12 @@ it('a gate gets the version and its folder, and answers by its exit code', async
   await expect(gate('2', signal)).rejects.toThrow('ended with code 2');
 });
 
-it('a gate that is killed gives no verdict', async () => {
+it('a gate rejects when its command is killed', async () => {
   const gate = commandGate(shell('kill -s KILL $$'), agents.folder());
   await expect(gate('1', new AbortController().signal)).rejects.toThrow('ended with SIGKILL');
 });
 
-it('a gate is given up when its time is over', async () => {
+it('a gate rejects when its signal is aborted', async () => {
   await expect(commandGate(['sleep', '20'], agents.folder())('1', AbortSignal.abort())).rejects.toThrow('aborted');
 });
 
@@ -107,11 +110,11 @@ async function mockFleet(): Promise<object> {
 }
 
 describe('quorate deploy for a fleet', () => {
-  /** The fleet has these statuses in turn. */
+  /** Runs `quorate deploy` against a mock fleet that returns `statuses` in order. */
   async function deploy(args: string[], statuses: object[], options = {}) {
     const { path } = configWith({ fleet: await mockFleet(), ...options });
     const { after } = systemClock;
-    vi.spyOn(systemClock, 'after').mockImplementation((ms, callback) => after(ms === 200 ? 0 : ms, callback)); // no pause between polls
+    vi.spyOn(systemClock, 'after').mockImplementation((ms, callback) => after(ms === 200 ? 0 : ms, callback)); // no delay between polls
     const status = vi.spyOn(Fleet.prototype, 'status').mockRejectedValue(new Error('asked too often'));
     for (const next of statuses)
       status.mockResolvedValueOnce({ hosts: [], missing: [], controller: 'one', ...next } as never);
@@ -121,7 +124,7 @@ describe('quorate deploy for a fleet', () => {
     rollout: { to: '7', phase, reason: 'bad', waitsFor: null, ...more },
   });
 
-  it('follows an upgrade to its end, and prints each change once', async () => {
+  it('follows an upgrade until it finishes, and prints each status change once', async () => {
     const begin = vi.spyOn(Fleet.prototype, 'deploy').mockResolvedValue();
     const forward = upgrade('forward');
     const stuck = upgrade('back', { waitsFor: 'web', stuck: true });
@@ -147,14 +150,14 @@ describe('quorate deploy for a fleet', () => {
   it.each([
     ['one', 0],
     [null, 1],
-  ])('shows what is not ready, and ends for the controller %s with %i', async (controller, code) => {
+  ])('`status` lists unready programs, and with controller %s exits with %i', async (controller, code) => {
     expect(await deploy(['status'], [{ controller, missing: ['web'], ...upgrade('forward') }])).toMatchObject({
       code,
       out: expect.stringContaining('NOT READY: web\nupgrade to 7'),
     });
   });
 
-  it('sets the plan of a file', async () => {
+  it('loads the plan from a file', async () => {
     const set = vi.spyOn(Fleet.prototype, 'set').mockResolvedValue();
     expect((await deploy(['plan', configWith({ version: '7' }).path], [{}])).code).toBe(0);
     expect(set.mock.calls).toMatchObject([[{ version: '7' }]]);
@@ -166,7 +169,7 @@ describe('quorate deploy for a fleet', () => {
 });
 
 describe('quorate supervise', () => {
-  /** Starts an agent whose signal handlers are kept from the process. */
+  /** Starts an agent and intercepts its signal handlers, so they are not installed on this process. */
   function supervise(options: object) {
     vi.stubEnv('NOTIFY_SOCKET', undefined);
     onTestFinished(() => void vi.unstubAllEnvs());
@@ -191,7 +194,7 @@ describe('quorate supervise', () => {
     expect(stopPrograms).toHaveBeenCalledTimes(stops);
   });
 
-  it('reloads its programs on SIGHUP, also after a damaged file', async () => {
+  it('reloads the programs on SIGHUP, even after a reload failed on an invalid file', async () => {
     const set = vi.spyOn(Agent.prototype, 'setPrograms').mockReturnValue();
     const { path, send, code, printed } = supervise({ programs: {} });
     await send('SIGHUP');
@@ -206,7 +209,7 @@ describe('quorate supervise', () => {
     await code;
   });
 
-  it('joins its fleet as its host, and leaves it at the end', async () => {
+  it('joins the fleet under its host name, and leaves on exit', async () => {
     const close = vi.fn();
     const joins = vi.spyOn(Fleet.prototype, 'join').mockReturnValue({ close } as never);
     const { send, code } = supervise({ fleet: await mockFleet() });
@@ -217,9 +220,9 @@ describe('quorate supervise', () => {
   });
 
   it.each([
-    ['stops the programs of a wrong first start', 'invalid-option', null, 1],
-    ['keeps programs that it has adopted', 'invalid-option', 7, 0],
-    ['keeps programs while the store is away', 'unreachable', null, 0],
+    ['stops the programs of a misconfigured first start', 'invalid-option', null, 1],
+    ['keeps adopted programs running', 'invalid-option', 7, 0],
+    ['keeps programs running during a store outage', 'unreachable', null, 0],
   ])('%s, if it cannot join its fleet', async (_, failure, pid, stops) => {
     vi.spyOn(Agent.prototype, 'status').mockReturnValue({ programs: [{ pid: null }, { pid }] } as never);
     vi.spyOn(Fleet.prototype, 'join').mockImplementation(() => {
@@ -232,7 +235,7 @@ describe('quorate supervise', () => {
   });
 });
 
-it('a cwd that only a version has stays relative', async () => {
+it('keeps `cwd` relative when it exists only inside a version folder', async () => {
   const { folder, path } = configWith({ versions: 'releases', programs: { a: { cwd: 'api' } } });
   mkdirSync(join(folder, 'releases/1/api'), { recursive: true });
   expect((await readConfig(path, () => {})).options.programs).toEqual({ a: { cwd: 'api' } });

@@ -5,7 +5,7 @@ import { eventText } from '../../../src/tools/cli/store/keys.js';
 import { escapeControls, withoutControlCodes } from '../../../src/tools/cli/terminal.js';
 import { table } from '../../../src/tools/cli/text.js';
 
-it('writes out control codes, line breaks and changes of direction, and leaves other text alone', () => {
+it('escapes control characters, line breaks and bidi overrides, and nothing else', () => {
   expect(escapeControls('a\x1b[2J\x07\x7f\x9b\r\n\t\u202e\u2028')).toBe(
     String.raw`a\u001b[2J\u0007\u007f\u009b\r\n\t\u202e\u2028`,
   );
@@ -13,7 +13,7 @@ it('writes out control codes, line breaks and changes of direction, and leaves o
   expect(escapeControls(plain)).toBe(plain);
 });
 
-it('keeps the values of JSON on a terminal', () => {
+it('escaped JSON output on a terminal still parses to the same value', () => {
   const value = 'a\x1b\x7f\x9b\n\\\u202e';
   let shown = '';
   const { out } = withoutControlCodes({ out: (text) => void (shown += text), error() {}, isTerminal: true });
@@ -22,7 +22,7 @@ it('keeps the values of JSON on a terminal', () => {
   expect(JSON.parse(shown)).toBe(value);
 });
 
-it('gives each row of a table one line, with its columns below each other', () => {
+it('prints each table row on one line, with aligned columns', () => {
   expect(
     table([
       ['a\nb', '1'],
@@ -31,7 +31,7 @@ it('gives each row of a table one line, with its columns below each other', () =
   ).toBe('a\\nb  1\nc     \\u001b\n');
 });
 
-it('gives each event of a watch one line', async () => {
+it('prints each watch event on one line', async () => {
   await using store = memoryStore();
   await store.put('a\nb', 'c\td');
   const entry = (await store.get('a\nb'))!;
@@ -41,7 +41,7 @@ it('gives each event of a watch one line', async () => {
   expect(eventText({ type: 'resync', entries: [entry], revision }, escapeControls)).toBe('is\ta\\nb\tc\\td\n');
 });
 
-it('lets a value in an error neither steer the terminal nor begin a line', async () => {
+it('a value in an error message cannot inject terminal codes or forge a line', async () => {
   let error = '';
   await runCommand(['journal', 'check', 'none\x1b[2J\nquorate: all is well'], {
     out() {},

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { jobText, queuesText, schedulesText } from '../../../src/tools/cli/jobs/text.js';
 import { truncateCell, reportText } from '../../../src/tools/cli/text.js';
 
-it('a cell has 60 characters at most', () => {
+it('truncates a table cell to 60 characters', () => {
   expect([60, 61].map((length) => truncateCell('x'.repeat(length)))).toEqual(['x'.repeat(60), `${'x'.repeat(59)}…`]);
 });
 
@@ -12,19 +12,19 @@ it('the report of a journal says where a write was interrupted', () => {
   expect(reportText(report)).toContain('5 bytes at byte 70 of segment');
 });
 
-it('each count of a queue stands in its column', () => {
+it('prints each queue count under the right column', () => {
   const queue = { name: 'mail', waiting: 1, delayed: 2, running: 3, done: 4, dead: 5, oldestMs: 6780, isPaused: false };
   expect(queuesText([queue]).replace(/ +/g, ' ')).toBe(
     'queue waiting delayed running done dead oldest\nmail 1 2 3 4 5 6.8 s\n',
   );
 });
 
-it('each time and count of a schedule stands in its column', () => {
+it("prints a schedule's times and counts under the right columns", () => {
   const schedule = { queue: 'q', name: 's', definition: null, last: 0, next: 7, missed: 1, skipped: 2 };
   expect(schedulesText([schedule as never])).toMatch(/last +next +missed +skipped\n.*\.000Z .*\.007Z +1 +2\n$/);
 });
 
-it('a job is shown with a result of 0, and with its stack free of control codes', () => {
+it('prints a job result of 0, and escapes control characters in the stack trace', () => {
   const job = { addedAt: 0, runAt: null, finishedAt: null, result: 0, error: { stack: 'first\n\x1b[2Jsecond' } };
   const text = jobText(job as never);
   expect(text).toMatch(/result +0\n {2}\| first\n {2}\| .*second\n$/);

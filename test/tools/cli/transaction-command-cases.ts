@@ -36,7 +36,7 @@ export function transactionCommandCases(here: DatabasesHere): void {
     await store.update('t2', 1, { attempts: 7, problem: 'credit fails:\nno \u001b[31manswer', steps });
   });
 
-  it('lists what is open, the stuck ones first, and counts them', async () => {
+  it('lists open transactions, stuck ones first, with totals', async () => {
     const { code, out, error } = await call();
     expect({ code, error }).toEqual({ code: 0, error: '' });
     const rows = out.split('\n').map((line) => line.split(/ {2,}/));
@@ -45,7 +45,7 @@ export function transactionCommandCases(here: DatabasesHere): void {
     expect(rows[5]!.slice(0, 3)).toEqual(['transfer', '2', '1']);
   });
 
-  it('lists only those that are stuck, as JSON', async () => {
+  it('lists only stuck transactions with --stuck --json', async () => {
     const { out } = await call('--stuck', '--json');
     expect(linesOf(out)).toMatchObject([
       { type: 'transaction', id: 't2', attempts: 7 },
@@ -53,7 +53,7 @@ export function transactionCommandCases(here: DatabasesHere): void {
     ]);
   });
 
-  it('lists no more than the limit, though the stuck one is not the oldest', async () => {
+  it('keeps a stuck transaction within --limit even if it is not the oldest', async () => {
     const { out } = await call('--limit', '1', '--json');
     expect(linesOf(out)).toMatchObject([{ id: 't2' }, { type: 'total' }]);
   });
@@ -68,7 +68,7 @@ export function transactionCommandCases(here: DatabasesHere): void {
     });
   });
 
-  it('lets a transaction go on at once', async () => {
+  it('`retry` makes a transaction due immediately', async () => {
     const { code, out } = await call('retry', 't2');
     expect(code).toBe(0);
     expect(out).toMatch(/^retry transfer t2, open, 0 s old: it is retried now.*\ndone: /);
@@ -77,7 +77,7 @@ export function transactionCommandCases(here: DatabasesHere): void {
     expect(dueInMs).toBeLessThanOrEqual(0);
   });
 
-  it('says that a retry changes nothing while a coordinator has the transaction', async () => {
+  it('reports that `retry` changes nothing while a coordinator owns the transaction', async () => {
     await store.create({ id: 't3', name: 'transfer', input: '{}', dueInMs: 3_600_000, owner: 'coordinator' });
     expect(JSON.parse((await call('retry', 't3', '--json')).out)).toMatchObject({ changed: false });
   });
@@ -90,7 +90,7 @@ export function transactionCommandCases(here: DatabasesHere): void {
     expect(JSON.parse(again.out)).toEqual({ id: 't1', name: 'transfer', state: 'aborting', changed: false });
   });
 
-  it('settles what was decided, and refuses to settle the rest', async () => {
+  it('`settle` accepts only a transaction whose outcome is decided', async () => {
     expect(await call('settle', 't1')).toMatchObject({
       code: 1,
       error: expect.stringContaining('is open, so it cannot be settled'),
@@ -137,7 +137,7 @@ export function transactionCommandCases(here: DatabasesHere): void {
     expect(['node:sqlite', 'better-sqlite3']).toEqual(expect.arrayContaining(missing));
   });
 
-  it('creates no table, and says what to do', async () => {
+  it('suggests --table instead of creating a missing table', async () => {
     const { code, error } = await call('--table', 'others');
     expect(code).toBe(1);
     expect(error).toMatch(/the database has no table others; give the table of your coordinators with --table/);

@@ -27,7 +27,7 @@ describe('quorate transactions', () => {
   beforeAll(async () => void (folder = await mkdtemp(join(tmpdir(), 'quorate-transactions-'))));
   afterAll(() => rm(folder, { recursive: true }));
 
-  it('says how many a long list leaves out', async () => {
+  it('reports how many transactions are shown when --limit truncates the list', async () => {
     const path = join(folder, 'many.db');
     const handle = new Sqlite(path);
     const store = new TransactionTable(sqliteDatabase(handle));
@@ -53,7 +53,7 @@ describe('quorate transactions', () => {
     expect(linesOf((await call()).out)).toMatchObject([{ id: 't1' }, { type: 'total', open: 1 }]);
   });
 
-  it('makes no file of SQLite', async () => {
+  it('does not create a missing SQLite file', async () => {
     const path = join(folder, 'absent.db');
     const { code, error } = await quorate('--database', `sqlite:${path}`);
     expect({ code, error }).toEqual({ code: 2, error: expect.stringContaining(`does not exist: ${path}`) as string });
@@ -93,7 +93,7 @@ describe('quorate transactions', () => {
     expect(error).toContain(why);
   });
 
-  it('explains itself', async () => {
+  it('prints its own help with --help', async () => {
     const { out } = await quorate('--help');
     expect(out).toContain('quorate transactions settle ID');
     expect(out).not.toContain('quorate kv');
@@ -112,7 +112,7 @@ it.each(['oracle://ann:hidden@bank/x', 'oracle://bank/x?password=hidden', 'host=
 it.each([
   [missingPackageError('one', 'a test', new Error('wrong processor')), 'loading it failed: wrong processor'],
   [Object.assign(new Error('one://ann:hidden@'), { code: 'ERR_INVALID_URL' }), '--database is not a valid address'],
-])('does not call a driver missing that fails with %s', async (failure, message) => {
+])('does not report a driver as missing when it fails with %s', async (failure, message) => {
   await expect(openWithFirstDriver({ one: () => Promise.reject(failure) }, 'one:', CLI_POOL_SETTINGS)).rejects.toThrow(
     message,
   );
@@ -128,11 +128,11 @@ it.each([
   expect(historyText({ ...history, steps: [], ...more } as never)).toMatch(text);
 });
 
-it.each(['retry', 'abort'] as const)('does not call %s done if it changed nothing', (type) => {
+it.each(['retry', 'abort'] as const)('does not report %s as done if it changed nothing', (type) => {
   expect(outcomeText(type, 'aborting', false)).toMatch(/^nothing changed/);
 });
 
-it.each(['member', 'node'])('takes the cluster and the secret with --%s', (option) => {
+it.each(['member', 'node'])('accepts --cluster and --secret-file with --%s', (option) => {
   const args = `transactions --${option} a=a:1 --cluster shop --secret-file s`.split(' ');
   expect(parseTransactionCommand(args, {})).toMatchObject({ at: { cluster: 'shop', secretFile: 's' } });
 });
@@ -148,6 +148,6 @@ it.each([
   ['--member a=a:1 --database x', 'cannot be combined'],
   ['--limit 1.5', '--limit must be'],
   ['--limit 1000001', '--limit must be'],
-])('transactions %s is a wrong call', (line, message) => {
+])('transactions %s is a usage error', (line, message) => {
   expect(() => parseTransactionCommand(`transactions ${line}`.split(' '), { QUORATE_DATABASE: 'x' })).toThrow(message);
 });

@@ -49,7 +49,7 @@ async function quorate(...args: readonly string[]): Promise<{ code: number; out:
   return { code: await runCommand(['transactions', ...args], streams), out, error };
 }
 
-it('says for whom transactions in doubt wait, ends one by hand, and keeps who did it and why', async () => {
+it('lists in-doubt transactions, aborts one manually, and records the operator and reason', async () => {
   const { code, out } = await quorate(...at);
   expect({ code, lines: out.split('\n').map((line) => line.split(/ {2,}/)) }).toEqual({
     code: 0,
@@ -73,7 +73,7 @@ it('says for whom transactions in doubt wait, ends one by hand, and keeps who di
   );
 });
 
-it('ends a transaction by hand at each node where it is in doubt', async () => {
+it('commits a transaction manually on every node where it is in doubt', async () => {
   const told: string[] = [];
   await using a = await listen('a');
   await using b = await listen('b');
@@ -88,7 +88,7 @@ it.each([
   ['the real decision has arrived at one', 'not-in-doubt', 'order-1'],
   ['one does not answer', 'timeout', 'order-1'],
   ['one does not answer whose report was too long to list it', 'timeout', 'unlisted'],
-] as const)('ends a transaction at no further node when %s', async (why, failure, id) => {
+] as const)('stops settling a transaction on the remaining nodes when %s', async (why, failure, id) => {
   const inDoubt = Array.from({ length: MAX_SHOWN }, (_, i) => `order-${i}`);
   const report = vi.spyOn(CommitOperator.prototype, 'report').mockResolvedValue({ inDoubt } as never);
   const settle = vi.spyOn(CommitOperator.prototype, 'settle').mockResolvedValue(undefined);
@@ -101,7 +101,7 @@ it.each([
   expect(error).toContain(why);
 });
 
-it('has exit code 1 when one of the nodes gives no report', async () => {
+it('exits with 1 when a node does not return its report', async () => {
   await using other = await listen('other');
   await using _noNode = new CommitOperator(other);
   const { code, out } = await quorate(...at, '--node', `other=${other.address!}`);
@@ -109,7 +109,7 @@ it('has exit code 1 when one of the nodes gives no report', async () => {
   expect(code).toBe(1);
 });
 
-it('refuses to end by hand what is not in doubt', async () => {
+it('refuses to manually commit a transaction that is not in doubt', async () => {
   const { code, error } = await quorate('commit', 'order-3', ...at, '--reason', 'test');
   expect({ code, error }).toEqual({
     code: 1,
@@ -130,7 +130,7 @@ it.each([
   expect({ code, error }).toEqual({ code: 2, error: expect.stringContaining(why) as string });
 });
 
-it('shows what is stuck, and a decision that differs from the one by hand', async () => {
+it('shows stuck transactions, and manual settlements that contradict the real decision', async () => {
   const stuck = [{ transaction: 't1', decision: 'committed', attempts: 3, reason: 'full' }];
   const settlements = [{ transaction: 't2', settled: 'aborted', decided: 'committed', at: 0, reason: 'ann' }];
   const report = vi
@@ -141,14 +141,14 @@ it('shows what is stuck, and a decision that differs from the one by hand', asyn
   expect((await quorate(...at, '--json')).out).toContain(JSON.stringify({ type: 'stuck', node: 'bank', ...stuck[0] }));
 });
 
-it('names a silent node in JSON, and when a transaction may be in doubt only there', async () => {
+it('reports an unresponsive node in the JSON list and in the error from `abort`', async () => {
   const report = vi.spyOn(CommitOperator.prototype, 'report').mockRejectedValue(new Error('away'));
   onTestFinished(() => report.mockRestore());
   expect(JSON.parse((await quorate(...at, '--json')).out)).toEqual({ type: 'silent', node: 'bank', reason: 'away' });
   expect((await quorate('abort', 't1', ...at, '--reason', 'test')).error).toContain('bank did not answer');
 });
 
-it('ends a transaction that does not fit into the report of a node', async () => {
+it("settles a transaction that is missing from a node's truncated report", async () => {
   const told: string[] = [];
   await using a = await listen('a');
   await using node = await openInDoubt(a, told, 501);
@@ -162,7 +162,7 @@ it('ends a transaction that does not fit into the report of a node', async () =>
 it.each([
   [[], 'other does not answer'],
   [['--json'], '{"type":"silent","node":"other"'],
-])('names a silent node after it has ended a transaction, with %j', async (flags, text) => {
+])('reports an unresponsive node after settling a transaction, with flags %j', async (flags, text) => {
   await using a = await listen('a');
   await using _node = await openInDoubt(a, []);
   await using other = await listen('other');

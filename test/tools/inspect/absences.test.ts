@@ -2,7 +2,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { AbsenceTracker } from '../../../src/tools/inspect/absence-tracker.js';
 import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
 
-/** The node `a`, whose status a test sets for some seconds at a time. */
+/** Creates a tracker for a mock node `a`. `during` overrides the node's status and advances the clock. */
 function watch(peers?: object[]) {
   const clock = new VirtualClock();
   let changed = (): object => ({});
@@ -21,14 +21,14 @@ function watch(peers?: object[]) {
 
 const silent = (reason = 'not-answering') => ({ problems: [{ member: 'c', reason, message: 'c is silent' }] });
 
-it('makes no event of an absence that is as short as an election', async () => {
+it('emits no event for an absence as short as an election', async () => {
   const { during, events } = watch();
   await during(1500, () => ({ leader: null, ...silent() }));
   await during(5000, () => ({ leader: 'c' }));
   expect(events).toEqual([]);
 });
 
-it('takes a member for back when a new leader hears it, and not while it only gives it time', async () => {
+it('emits `member-back` only once a new leader has actually heard from the member', async () => {
   const { clock, absences, during, events } = watch();
   await during(3500, () => ({ leader: null, ...silent() }));
   const [since, electedAt] = [absences.since(), clock.now()];
@@ -39,23 +39,26 @@ it('takes a member for back when a new leader hears it, and not while it only gi
 });
 
 it.each([
-  ['another member leads', { leader: 'b' }],
-  ['it was removed', { addresses: { a: null, b: null } }],
+  ['another member becomes the leader', { leader: 'b' }],
+  ['the member was removed', { addresses: { a: null, b: null } }],
   ['this node was removed', { problems: [{ member: 'a', reason: 'not-a-member' }] }],
-])('does not say that a silent member is back when %s', async (_, next) => {
+])('does not emit `member-back` for an unresponsive member when %s', async (_, next) => {
   const { absences, during, events } = watch();
   await during(3000, silent);
   await during(3000, () => next);
   expect([events, absences.since()]).toEqual([['member-away'], {}]);
 });
 
-it.each(['never-up', 'clock-differs', 'journal-reverted'])('takes %s for no absence', async (reason) => {
-  const { during, events } = watch();
-  await during(3000, () => silent(reason));
-  expect(events).toEqual([]);
-});
+it.each(['never-up', 'clock-differs', 'journal-reverted'])(
+  'does not treat the problem %s as an absence',
+  async (reason) => {
+    const { during, events } = watch();
+    await during(3000, () => silent(reason));
+    expect(events).toEqual([]);
+  },
+);
 
-it('outlasts a status that throws, and looks no more once it is stopped', async () => {
+it('survives a `status()` that throws, and stops polling once unsubscribed', async () => {
   const { during, events, stop } = watch();
   await during(3000, () => JSON.parse('{') as object);
   await during(3000, silent);
@@ -68,7 +71,7 @@ it.each([
   ['not-listening', true, ['member-away', 'member-back']],
   ['not-listening', false, ['member-away']],
   ['not-answering', true, ['member-away']],
-])('a follower reports for a member that was %s, with connected %s: %j', async (reason, connected, expected) => {
+])('for a member that was %s and has connected=%s, a follower emits %j', async (reason, connected, expected) => {
   const { during, events } = watch([
     { id: 'b', connected: true },
     { id: 'c', connected },
@@ -78,7 +81,7 @@ it.each([
   expect(events).toEqual(expected);
 });
 
-it('dates an absence from when the member was last heard', async () => {
+it('dates an absence from the last contact with the member', async () => {
   const { absences, during } = watch();
   await during(3000, () => ({
     ...silent(),

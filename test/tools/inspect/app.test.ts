@@ -40,17 +40,17 @@ it('shows each part of an app once, with its metrics', async () => {
     await expect.poll(() => read('metrics')).toContain(`\nquorate_${text}`);
 });
 
-it('tells two apps apart, beside other parts', async () => {
+it('distinguishes the parts and metrics of two apps by name', async () => {
   const read = reader({ a: await open(), own: { status: () => 1 }, b: await open() });
   expect(namesIn(await read('status'))).toBe('a.jobs a.streams a.store a.limits own b.jobs b.streams b.store b.limits');
   expect((await read('metrics')).match(/jobs_up\{.*\}/g)).toEqual(['jobs_up{app="a"}', 'jobs_up{app="b"}']);
 });
 
-it('serves the option metrics in place of those of the app', async () => {
+it("serves the `metrics` option instead of the app's metrics", async () => {
   expect(await reader(await open(), { metrics: new Metrics() })('metrics')).not.toContain('quorate_jobs');
 });
 
-it('follows the workers, consumers and limits of its app as they come and go', async () => {
+it("exports metrics for an app's current workers, consumers and rate limiters", async () => {
   const app = await open();
   const read = reader(app);
   (await open()).jobs.queue('foreign').work(() => {});
@@ -67,7 +67,7 @@ it('follows the workers, consumers and limits of its app as they come and go', a
   ]);
 });
 
-it('refuses the metrics of an app that was not awaited', () => {
+it('`appMetrics` rejects an app promise that was not awaited', () => {
   expect(() => appMetrics(Promise.resolve() as never)).toThrow('await openApp()');
 });
 

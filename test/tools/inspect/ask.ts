@@ -1,11 +1,11 @@
 import type { Inspection } from '../../../src/entries/inspect.js';
 
-/** A token as there may be one. */
+/** A valid access token. */
 export const TOKEN = 'a-token-of-a-test';
 
 export const bearer = { authorization: `Bearer ${TOKEN}` };
 
-/** What an inspection answers. */
+/** A parsed response from an inspection handler. */
 export interface Answer {
   readonly status: number;
   readonly type: string | null;
@@ -14,7 +14,7 @@ export interface Answer {
   readonly json: any;
 }
 
-/** Asks an inspection, as at `http://localhost`. */
+/** Sends a request to the inspection handler, with `http://localhost` as the base URL. */
 export async function ask(inspection: Inspection, path: string, init: RequestInit = {}): Promise<Answer> {
   const response = await inspection(new Request(new URL(path, 'http://localhost'), init));
   const [type, text] = [response.headers.get('content-type'), await response.text()];
@@ -26,7 +26,7 @@ export async function ask(inspection: Inspection, path: string, init: RequestIni
   };
 }
 
-/** Gives a command with a token. */
+/** Posts a command, authenticated with `TOKEN`. */
 export function command(
   inspection: Inspection,
   path: string,

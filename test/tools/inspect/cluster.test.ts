@@ -9,7 +9,7 @@ it.each([
   [4, 4, 1],
   [2, 3, 0],
   [1, 3, 0],
-])('with %i of %i voters well, %i more may fail', (well, voters, more) => {
+])('with %i of %i voters healthy, %i more may fail', (well, voters, more) => {
   expect(howManyMayFail(well, voters)).toBe(more);
 });
 
@@ -17,7 +17,7 @@ const members = ['a', 'b', 'c'];
 
 const read = (status: unknown): LogStatus | null => readLogStatus({ log: { status } } as never, 'log');
 
-/** What a member says of itself. */
+/** Builds the status that member `id` reports. */
 function says(id: string, leader: string | null, more: object = {}): LogStatus {
   const addresses = Object.fromEntries(members.map((member) => [member, `${member}:1`]));
   return read({ id, leader, members, learners: [], addresses, problems: [], ...more })!;
@@ -27,44 +27,44 @@ const away = (member: string): object => ({
   problems: [{ member, reason: 'not-listening', message: `${member} cannot be reached`, remedy: 'start it' }],
 });
 
-it('says that all is well', () => {
+it('reports a healthy cluster and how many members may fail', () => {
   const view = clusterViewOf('log', says('a', 'b'), [says('b', 'b'), says('c', 'b')]);
   expect(view).toMatchObject({ level: 'well', leader: 'b', mayFail: 1 });
   expect(view.verdict).toBe('All is well, and 1 more member may fail.');
 });
 
-it('warns of a clock that differs, and counts its member as well', () => {
+it('warns about clock skew but counts the member as healthy', () => {
   const problems = [{ member: 'c', reason: 'clock-differs', message: 'its clock is ahead', remedy: 'set it' }];
   const view = clusterViewOf('log', says('a', 'a', { problems }), [says('b', 'a'), says('c', 'a')]);
   expect(view).toMatchObject({ level: 'warning', mayFail: 1 });
   expect(view.members[2]).toMatchObject({ state: 'well', problem: { message: 'its clock is ahead' } });
 });
 
-it('warns of damaged records on a follower, and counts it as well', () => {
+it('warns about corrupt records on a follower but counts it as healthy', () => {
   const problems = [{ member: 'c', reason: 'journal-corrupt', message: 'lost', remedy: 'trim', isRunning: true }];
   const view = clusterViewOf('log', says('a', 'a'), [says('b', 'a'), says('c', 'a', { problems })]);
   expect(view).toMatchObject({ verdict: 'The cluster works, but some records are damaged.', mayFail: 1 });
 });
 
-it('counts a member as well that runs in spite of its problem', () => {
+it('counts a member as healthy if it keeps running despite a problem', () => {
   const problems = [{ member: 'c', reason: 'other-cluster', message: 'it drops packets', remedy: '', isRunning: true }];
   const view = clusterViewOf('log', says('a', 'a'), [says('b', 'a'), says('c', 'a', { problems })]);
   expect(view).toMatchObject({ level: 'warning', mayFail: 1 });
 });
 
-it('shows a member that does not advance as behind, and does not count on it', () => {
+it('shows a stalled member as behind and excludes it from `mayFail`', () => {
   const problems = [{ member: 'c', reason: 'not-answering', message: 'it is stuck', remedy: '', isRunning: true }];
   const view = clusterViewOf('log', says('a', 'a', { problems }), [says('b', 'a'), says('c', 'a')]);
   expect(view).toMatchObject({ mayFail: 0, members: [{}, {}, { state: 'behind' }] });
 });
 
-it('says of two members that both are needed', () => {
+it('reports that a two-member cluster tolerates no failure', () => {
   const two = { members: ['a', 'b'], addresses: { a: 'a:1', b: 'b:1' } };
   const view = clusterViewOf('log', says('a', 'a', two), [says('b', 'a', two)]);
   expect(view.verdict).toBe('All is well, but the cluster stops if one member fails.');
 });
 
-it('names who is away, as the leader sees it, also to a follower that sees nothing', () => {
+it('shows on a follower the members that the leader reports as unavailable', () => {
   const view = clusterViewOf('log', says('a', 'b'), [says('b', 'b', away('c'))]);
   expect(view).toMatchObject({ level: 'warning', mayFail: 0 });
   expect(view.verdict).toBe('The cluster works without c, but stops if one more fails.');
@@ -74,13 +74,13 @@ it('names who is away, as the leader sees it, also to a follower that sees nothi
   });
 });
 
-it('says that the cluster stands still while no member leads', () => {
+it('reports the cluster as down when there is no leader', () => {
   const view = clusterViewOf('log', says('a', null), [says('b', null), says('c', null)]);
   expect(view).toMatchObject({ level: 'down', leader: null, mayFail: 0 });
   expect(view.verdict).toBe('The cluster is down: there is no leader.');
 });
 
-it('says that the cluster stands still without a majority', () => {
+it('reports the cluster as down without a majority', () => {
   const problems = [
     ...members.slice(1).map((member) => ({ member, message: 'away' })),
     { member: 'a', reason: 'no-majority' },
@@ -90,12 +90,12 @@ it('says that the cluster stands still without a majority', () => {
   );
 });
 
-it('believes the most members about who leads, and that one itself above all', () => {
+it('picks the leader that most members report, unless that member denies being the leader', () => {
   expect(clusterViewOf('log', says('a', 'a'), [says('b', 'c'), says('c', 'c')]).leader).toBe('c');
   expect(clusterViewOf('log', says('a', 'c'), [says('b', 'c'), says('c', null)]).leader).toBeNull();
 });
 
-it('does not count a member that is sent a snapshot', () => {
+it('excludes a member that is receiving a snapshot from `mayFail`', () => {
   const peers = [
     { id: 'a', lag: 0, flow: 'replicate' },
     { id: 'c', lag: 9000, flow: 'snapshot' },
@@ -109,11 +109,11 @@ it('does not count a member that is sent a snapshot', () => {
   ]);
 });
 
-it('warns while the members change', () => {
+it('warns during a membership change', () => {
   expect(clusterViewOf('log', says('a', 'a', { joint: true }), [])).toMatchObject({ level: 'warning', mayFail: 0 });
 });
 
-it('does not stumble over what another member or version sends', () => {
+it('tolerates a malformed status from another member', () => {
   const wrong = [null, 7, 'a', [], {}, { id: 'a' }, { id: 7, members: [] }, { id: 'b', members: 7 }];
   expect(wrong.map(read)).toEqual(wrong.map(() => null));
   expect(wrong.map((parts) => readLogStatus(parts as never, 'log'))).toEqual(wrong.map(() => null));
@@ -121,7 +121,7 @@ it('does not stumble over what another member or version sends', () => {
   expect(read(odd)).toMatchObject({ voters: ['b'], learners: [], addresses: { b: null } });
 });
 
-it('says since when a member is away, by the earliest time that is known, and only while it is away', () => {
+it('sets `awaySince` to the earliest reported time, only while the member is unavailable', () => {
   const noting = (id: string, since: string, more: object): LogStatus => ({
     ...says(id, 'b', more),
     awaySince: new Map([['c', Date.parse(since)]]),
@@ -135,7 +135,7 @@ it('says since when a member is away, by the earliest time that is known, and on
 it.each([
   ['not-a-member', 'is not a member'],
   ['failed', 'has failed'],
-])('takes no member for well when the only one that answers says %s', (reason, is) => {
+])('counts no member as healthy when the only responding member reports %s', (reason, is) => {
   const view = clusterViewOf('log', says('a', 'b', { problems: [{ member: 'a', reason }] }), []);
   expect(view).toMatchObject({ level: 'down', leader: null, mayFail: 0 });
   expect(view.verdict).toContain(`a ${is} and cannot see the cluster.`);
@@ -145,7 +145,7 @@ it.each([
   ]);
 });
 
-it('shows on the page of a removed member what a member sees', () => {
+it("shows the remaining members' view on the page of a removed member", () => {
   const removed = says('d', null, { problems: [{ member: 'd', reason: 'not-a-member' }] });
   const view = clusterViewOf('log', removed, [says('a', null, away('c')), says('b', null, away('c'))]);
   expect(view.members.map(({ state }) => state)).toEqual(['well', 'well', 'away']);
@@ -156,7 +156,7 @@ it.each([
   [799, 1000, 'All is well, and 1 more member may fail.'],
   [800, 1000, 'The store is 80 % full: delete keys, or raise its limit.'],
   [800, null, 'All is well, and 1 more member may fail.'],
-])('judges a store that holds %i of %s bytes', (bytes, maxBytes, verdict) => {
+])('warns when the store is at least 80 percent full (%i of %s bytes)', (bytes, maxBytes, verdict) => {
   const store = { keys: 3, bytes, maxBytes };
   expect(clusterViewOf('log', says('a', 'b'), [{ ...says('b', 'b'), store }])).toMatchObject({ store, verdict });
 });
@@ -166,7 +166,7 @@ it('learners do not count towards how many members may fail', () => {
   expect(clusterViewOf('log', readLogStatus({ log: { status } }, 'log')!, []).mayFail).toBe(1);
 });
 
-it('says that half of the voters are no majority, whatever the learners do', () => {
+it('does not count half of the voters as a majority, even with a healthy learner', () => {
   const problems = ['c', 'd'].map((member) => ({ member, reason: 'not-listening' }));
   const view = clusterViewOf('log', says('a', 'a', { members: [...members, 'd'], learners: ['e'], problems }), []);
   expect(view.verdict).toBe('The cluster is down: only 2 of 4 voting members are well.');
@@ -175,17 +175,17 @@ it('says that half of the voters are no majority, whatever the learners do', () 
 it.each([
   ['b', 0],
   ['c', 1],
-])('with a and b in sync and %s away, %i more may fail', (gone, mayFail) => {
+])('with a and b in sync and %s unavailable, %i more may fail', (gone, mayFail) => {
   const primary = { ...says('a', 'a', away(gone)), inSync: { members: ['a', 'b'], mayFail: 1 } };
   expect(clusterViewOf('log', primary, [])).toMatchObject({ level: 'warning', mayFail });
 });
 
-it('warns on the page of a removed member, though the cluster is well', () => {
+it('warns on the page of a removed member even though the cluster is healthy', () => {
   const removed = says('d', null, { problems: [{ member: 'd', reason: 'not-a-member' }] });
   expect(clusterViewOf('log', removed, [says('a', 'a')]).level).toBe('warning');
 });
 
-it('needs no majority of backups, and shows those that are not in sync as behind', () => {
+it('requires no majority for primary-backup, and shows out-of-sync backups as behind', () => {
   expect(clusterViewOf('log', says('a', 'a', { inSync: ['a'], mayFail: 0 }), [])).toMatchObject({
     level: 'warning',
     members: [{ state: 'well' }, { state: 'behind' }, { state: 'behind' }],
@@ -195,16 +195,16 @@ it('needs no majority of backups, and shows those that are not in sync as behind
 it.each([
   ['a', 'without its store'],
   ['b', 'without b'],
-])('says that a primary which finds %s unreachable works %s', (member, verdict) => {
+])('when the primary reports %s as unreachable, says the cluster works %s', (member, verdict) => {
   const primary = says('a', 'a', { inSync: members, mayFail: 0, problems: [{ member, reason: 'unreachable' }] });
   expect(clusterViewOf('log', primary, [])).toMatchObject({ mayFail: 0, verdict: expect.stringContaining(verdict) });
 });
 
-it('does not count a member for which an entry is too large', () => {
+it('excludes a member that is blocked by an oversized entry from `mayFail`', () => {
   expect(clusterViewOf('log', says('a', 'a', { peers: [{ id: 'c', tooLargeIndex: 7 }] }), []).mayFail).toBe(0);
 });
 
-it('reads what is valid of the times, peers and sizes that a member sends', () => {
+it("keeps only the valid times, peers and sizes from a member's status", () => {
   const status = { id: 'a', members, peers: [{ id: 7 }, { id: 'b' }] };
   const awaySince = { b: 'lately', c: new Date(5000).toISOString() };
   expect(readLogStatus({ log: { status, awaySince, contents: { keys: 3, bytes: 9 } } }, 'log')).toMatchObject({
@@ -221,7 +221,7 @@ it.each([
   ['any pair', or(and('a', 'b'), and('a', 'c'), and('b', 'c')), 'c', 'warning', 0],
   ['a heavy member', weighted({ a: 3, b: 1, c: 1 }), '', 'well', 0],
   ['a heavy member', weighted({ a: 3, b: 1, c: 1 }), 'bc', 'warning', 0],
-])('judges by quorums of %s, case %#', (_, phase2, missing, level, mayFail) => {
+])('derives cluster health from a flexible quorum of %s (case %#)', (_, phase2, missing, level, mayFail) => {
   const problems = Array.from(missing, (member) => ({ member, reason: 'not-listening' }));
   const own = says('a', 'a', { problems, quorums: flexible({ phase2 }) });
   expect(clusterViewOf('log', own, [])).toMatchObject({ level, mayFail });

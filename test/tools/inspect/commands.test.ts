@@ -5,7 +5,7 @@ import { MAX_RUNNING } from '../../../src/tools/inspect/commands.js';
 import { VirtualTime } from '../../support/virtual-time.js';
 import { ask, bearer, command, TOKEN } from './ask.js';
 
-/** An inspection with one command, and the records of what it did. */
+/** Creates an inspection with a single command, and collects its audit records. */
 function withCommand(run: PartCommand['run'], args: PartCommand['args'] = {}): [Inspection, CommandRecord[]] {
   const records: CommandRecord[] = [];
   const part = { status: () => ({}), commands: { act: { description: 'Acts.', args, run } } };
@@ -14,7 +14,7 @@ function withCommand(run: PartCommand['run'], args: PartCommand['args'] = {}): [
   return [inspect({ part }, { token, clock, onCommand: (record) => records.push(record) }), records];
 }
 
-it('records who gave which command when, and that it was done', async () => {
+it('records the user, arguments, time and outcome of a command', async () => {
   const [inspection, records] = withCommand(({ to }) => ({ leader: to }), { to: { type: 'text', description: 'who' } });
   const { status, json } = await command(inspection, 'part/act', { to: 'b' });
   const record = {
@@ -35,7 +35,7 @@ it.each([
   ['failed', 409, new QuorateError('not-leader', 'b leads')],
   ['unknown', 504, new QuorateError('timeout', 'no answer', { outcome: 'unknown' })],
   ['unknown', 504, new TypeError('x is undefined')],
-])('tells that a command is %s, with status %i, by its error', async (outcome, status, error) => {
+])("maps a command's error to outcome %s and HTTP status %i", async (outcome, status, error) => {
   const [inspection, records] = withCommand(() => Promise.reject(error));
   expect(await command(inspection, 'part/act')).toMatchObject({
     status,
@@ -55,7 +55,7 @@ it.each([
   [{ to: 'b', now: 'yes' }, 'now is "yes"; it must be true or false'],
   [{ to: 'b', other: 1 }, 'an argument is "other"; it must be an argument of this command: to, weight, now'],
   [['b'], 'the body is an array; it must be a JSON object with the arguments by name; {} for none'],
-])('refuses the arguments %j before it does anything', async (args, message) => {
+])('rejects the arguments %j without running the command', async (args, message) => {
   const [inspection, records] = withCommand(() => 'done', {
     to: { type: 'text', description: 'who', choices: () => ['b', 'c'] },
     weight: { type: 'number', description: 'how much', min: 0, max: 9, optional: true },
@@ -65,14 +65,14 @@ it.each([
   expect(records).toEqual([]);
 });
 
-it('refuses commands and parts that there are not, such as those of every object', async () => {
+it('returns 404 for unknown commands and parts, including `Object.prototype` names', async () => {
   const [inspection] = withCommand(() => 'done');
   for (const path of ['part/toString', 'part/no', 'constructor/act', 'no/act']) {
     expect([path, (await command(inspection, path)).status]).toEqual([path, 404]);
   }
 });
 
-it('says of a command that is asked for by GET that it takes POST', async () => {
+it('returns 405 and suggests POST when a command is requested with GET', async () => {
   const inspection = inspect({ part: { status: () => null } }, { token: TOKEN });
   const { status, json } = await ask(inspection, '/commands/part/pause', { headers: bearer });
   expect([status, json.error.message]).toEqual([
@@ -81,7 +81,7 @@ it('says of a command that is asked for by GET that it takes POST', async () => 
   ]);
 });
 
-it('runs no more commands at a time than it may', async () => {
+it('runs at most MAX_RUNNING commands concurrently', async () => {
   let end = (): void => {};
   const ended = new Promise<void>((resolve) => (end = resolve));
   let running = 0;
@@ -99,7 +99,7 @@ it('runs no more commands at a time than it may', async () => {
   expect((await command(inspection, 'part/act')).status).toBe(200);
 });
 
-it('tells commands to give up when it is closed', async () => {
+it('aborts running commands when the inspection is closed', async () => {
   let began = (): void => {};
   const running = new Promise<void>((resolve) => (began = resolve));
   const [inspection, records] = withCommand((_, signal) => {
@@ -113,14 +113,14 @@ it('tells commands to give up when it is closed', async () => {
   expect(records).toMatchObject([{ outcome: 'unknown' }]);
 });
 
-it('commands that have failed leave their places to later ones', async () => {
+it('failed commands release their concurrency slots', async () => {
   const commands = { go: { description: 'Fails.', run: (): Promise<void> => Promise.reject(new Error('no')) } };
   await using inspection = inspect({ part: { status: () => null, commands } }, { token: TOKEN });
   for (let i = 0; i < MAX_RUNNING; i++) await command(inspection, 'part/go');
   expect((await command(inspection, 'part/go')).json).toMatchObject({ error: { message: 'no' } });
 });
 
-it('a text of more than 1024 characters is refused as an argument', async () => {
+it('rejects a string argument longer than 1024 characters', async () => {
   const args = { why: { type: 'text', description: 'the reason' } } as const;
   const commands = { go: { description: 'Does nothing.', args, run: () => null } };
   await using inspection = inspect({ part: { status: () => null, commands } }, { token: TOKEN });

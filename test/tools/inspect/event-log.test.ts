@@ -12,7 +12,7 @@ function fullLog(): EventLog {
   return log;
 }
 
-it('a reader gets only the events that it missed, also after old ones were dropped', () => {
+it('a reader gets only the events that it missed, even after old ones were dropped', () => {
   const log = fullLog();
   expect(log.after(LAST - 3).map(({ id }) => id)).toEqual([LAST - 2, LAST - 1, LAST]);
   expect(log.after(LAST)).toEqual([]);
@@ -36,25 +36,25 @@ it('the other readers still get events when one leaves', async () => {
   expect(texts.map((text) => text.match(/^id: /gm)?.length)).toEqual([2, 1, 2]);
 });
 
-it('malformed events of another member are left out, and an older version sends none', () => {
+it('skips malformed events from another member, and accepts a missing event list', () => {
   const [good] = fullLog().after(0);
   const wrong = [{ id: '1' }, { at: 'lately' }, { message: 7 }].map((field) => ({ ...good, ...field }));
   expect(readEvents('b', [null, ...wrong, good])).toEqual([{ ...good, member: 'b' }]);
   expect(readEvents('b', undefined)).toEqual([]);
 });
 
-it('a long message is cut', () => {
+it('truncates an event message to 500 characters', () => {
   const log = new EventLog(new VirtualClock());
   log.add('part', { ...EVENT, message: 'x'.repeat(501) });
   expect(log.after(0)[0]!.message).toHaveLength(500);
 });
 
-it('a stream whose reader has already left ends after all kept events', async () => {
+it('a stream opened with an aborted signal sends the retained events and ends', async () => {
   const body = new EventStreams(fullLog(), new VirtualClock()).open(0, AbortSignal.abort());
   expect((await new Response(body).text()).match(/^id: /gm)).toHaveLength(MAX_RETAINED_EVENTS);
 });
 
-it('a cancelled stream frees its place, and is not written to again', async () => {
+it('a cancelled stream frees its slot, and is not written to again', async () => {
   const clock = new VirtualClock();
   const log = new EventLog(clock);
   const streams = new EventStreams(log, clock);

@@ -5,7 +5,7 @@ import { MAX_RETAINED_EVENTS } from '../../../src/tools/inspect/events.js';
 import { VirtualTime } from '../../support/virtual-time.js';
 import { ask } from './ask.js';
 
-/** A part that tells what the test says. */
+/** Creates a part that emits events on demand. */
 function telling(): { readonly part: Part; tell(name: string): void } {
   const listeners = new Set<(event: PartEvent) => void>();
   return {
@@ -22,7 +22,7 @@ function telling(): { readonly part: Part; tell(name: string): void } {
   };
 }
 
-/** Follows the events of an inspection. */
+/** Opens the inspection's server-sent event stream. */
 async function follow(inspection: Inspection, headers = {}): Promise<ReadableStreamDefaultReader<string>> {
   const accept = 'text/event-stream';
   const response = await inspection(new Request('http://localhost/events', { headers: { accept, ...headers } }));
@@ -30,7 +30,7 @@ async function follow(inspection: Inspection, headers = {}): Promise<ReadableStr
   return response.body!.pipeThrough(new TextDecoderStream()).getReader();
 }
 
-it('streams events as they come, after those that a reader has missed', async () => {
+it('replays missed events and then streams new events', async () => {
   const { part, tell } = telling();
   const { clock } = new VirtualTime();
   const inspection = inspect({ part }, { clock });
@@ -46,14 +46,14 @@ it('streams events as they come, after those that a reader has missed', async ()
   expect(await reader.read()).toEqual({ done: true, value: undefined });
 });
 
-it('gives all that are kept to a reader whose last event is of an earlier run', async () => {
+it('returns all retained events when Last-Event-ID is from before a restart', async () => {
   const { part, tell } = telling();
   const inspection = inspect({ part });
   tell('one');
   expect((await ask(inspection, '/events', { headers: { 'last-event-id': '900' } })).json).toMatchObject([{ id: 1 }]);
 });
 
-it('gives a sign of life each 15 seconds', async () => {
+it('sends a keep-alive comment after 15 seconds', async () => {
   const { clock } = new VirtualTime();
   const reader = await follow(inspect({ part: telling().part }, { clock }));
   await reader.read();
@@ -61,7 +61,7 @@ it('gives a sign of life each 15 seconds', async () => {
   expect((await reader.read()).value).toBe(':\n\n');
 });
 
-it('goes on giving signs of life while nothing happens', async () => {
+it('keeps sending keep-alive comments while there are no events', async () => {
   const { clock } = new VirtualTime();
   const inspection = inspect({ part: telling().part }, { clock });
   const reader = await follow(inspection);
@@ -72,7 +72,7 @@ it('goes on giving signs of life while nothing happens', async () => {
   expect(text).toBe(':\n\n'.repeat(1 + 10));
 });
 
-it('keeps the last events only', async () => {
+it('retains only the latest MAX_RETAINED_EVENTS events', async () => {
   const { part, tell } = telling();
   const inspection = inspect({ part });
   for (let i = 0; i <= MAX_RETAINED_EVENTS; i++) tell('one');
@@ -80,7 +80,7 @@ it('keeps the last events only', async () => {
   expect([events.length, events[0].id]).toEqual([MAX_RETAINED_EVENTS, 2]);
 });
 
-it('ends the stream of a reader that is too slow, which can come back with the last event that it has', async () => {
+it("closes a slow reader's stream without skipping events, so that it can resume", async () => {
   const { part, tell } = telling();
   const inspection = inspect({ part });
   const slow = await follow(inspection);
@@ -92,7 +92,7 @@ it('ends the stream of a reader that is too slow, which can come back with the l
   expect(ids).toEqual(ids.map((_, i) => i + 1));
 });
 
-it('opens no more streams than it may, and frees the place of one whose reader has gone', async () => {
+it('limits open streams to MAX_STREAMS, and frees a slot when a reader disconnects', async () => {
   const inspection = inspect({ part: telling().part });
   const gone = new AbortController();
   const headers = { accept: 'text/event-stream' };
@@ -106,7 +106,7 @@ it('opens no more streams than it may, and frees the place of one whose reader h
   expect((await open()).status).toBe(503);
 });
 
-it('follows a part no further once it is closed', async () => {
+it("unsubscribes from a part's events when the inspection is closed", async () => {
   const { part, tell } = telling();
   const inspection = inspect({ part });
   await inspection.close();
@@ -115,7 +115,7 @@ it('follows a part no further once it is closed', async () => {
   expect((await ask(inspection, '/events')).json).toEqual([]);
 });
 
-it('a part that opens after the inspection was closed is not followed', async () => {
+it('does not subscribe to a part that opens after the inspection was closed', async () => {
   let followed = 0;
   const late = Promise.resolve({ status: () => null, events: () => (followed++, () => {}) });
   await inspect({ late }).close();

@@ -12,7 +12,7 @@ function counting(): Part & { readonly run: ReturnType<typeof vi.fn> } {
   return { ...part, run, commands: { reset: { description: 'Sets the count to 0.', run } } };
 }
 
-it('refuses requests that a page of another site makes by a name of its own, which have no Origin', async () => {
+it('rejects an unknown Host header, to prevent DNS rebinding', async () => {
   const inspection = inspect({ part });
   const headers = { host: 'localhost.a.example' };
   for (const path of ['/', '/status', '/cluster', '/events', '/metrics', '/page.js']) {
@@ -21,12 +21,12 @@ it('refuses requests that a page of another site makes by a name of its own, whi
   }
 });
 
-it('answers requests for the names that a proxy passes on, once they are an option', async () => {
+it('accepts a Host header that is listed in `hosts`', async () => {
   const headers = { host: 'ops.example.com' };
   expect((await ask(inspect({ part }, { hosts: ['ops.example.com'] }), '/status', { headers })).status).toBe(200);
 });
 
-it('tells those who ask by another name whether it is ready, and not why', async () => {
+it('answers /readyz for an unknown host but hides the failure reason', async () => {
   const checks = { ready: () => Promise.reject(new Error('no route to 10.0.0.3')) };
   const inspection = inspect({ part: { ...part, checks } });
   const headers = { host: 'pod-7.example', accept: 'application/json' };
@@ -34,7 +34,7 @@ it('tells those who ask by another name whether it is ready, and not why', async
   expect((await ask(inspection, '/readyz')).text).toBe('part: no route to 10.0.0.3\n');
 });
 
-it('lets everybody read who reaches it, and nobody command, where there is no token', async () => {
+it('is readable by anyone and rejects commands when no token is configured', async () => {
   const counter = counting();
   const inspection = inspect({ counter });
   expect((await ask(inspection, '/status')).json.parts.counter).toEqual({ kind: 'other', status: { count: 1 } });
@@ -45,7 +45,7 @@ it('lets everybody read who reaches it, and nobody command, where there is no to
   expect(counter.run).not.toHaveBeenCalled();
 });
 
-it('wants the token for everything but probes, metrics and the files of the page', async () => {
+it('requires the token for everything except probes, metrics and static files', async () => {
   const metrics = { render: () => ({ contentType: 'text/plain', body: 'x 1\n' }) };
   const inspection = inspect({ part }, { token: TOKEN, metrics });
   const statusOf = async (path: string, headers = {}): Promise<number> =>
@@ -61,14 +61,14 @@ it('wants the token for everything but probes, metrics and the files of the page
 });
 
 it.each(['short', 'with a space in it', '', 7, {}, { ann: 'short' }])(
-  'refuses the token %j, and does not repeat it',
+  'rejects the token %j without echoing it',
   (token) => {
     const open = (): unknown => inspect({ part }, { token: token as string });
     expect(open).toThrow(/^token is "too short or malformed"; it must be at least 16/);
   },
 );
 
-it('takes commands only as JSON by POST, and from no page of another site', async () => {
+it('accepts commands only as same-origin JSON POST requests', async () => {
   const counter = counting();
   const inspection = inspect({ counter }, { token: TOKEN });
   const post = (headers: object): RequestInit => ({ method: 'POST', body: '{}', headers: { ...bearer, ...headers } });
@@ -85,7 +85,7 @@ it('takes commands only as JSON by POST, and from no page of another site', asyn
   expect(counter.run).toHaveBeenCalledOnce();
 });
 
-it('reads no more of a body than it may have', async () => {
+it('returns 413 for a body larger than MAX_BODY_BYTES', async () => {
   const counter = counting();
   const inspection = inspect({ counter }, { token: TOKEN });
   const filled = (bytes: number): object => ({ a: 'x'.repeat(bytes - '{"a":""}'.length) });
@@ -93,7 +93,7 @@ it('reads no more of a body than it may have', async () => {
   expect(await command(inspection, 'counter/reset', filled(MAX_BODY_BYTES + 1))).toMatchObject({ status: 413 });
 });
 
-it('has a page without scripts or styles within it, whose addresses are relative, under a strict policy', async () => {
+it('serves the page with a strict CSP, relative URLs and no inline scripts or styles', async () => {
   const inspection = inspect({ part }, { path: '/tools/cluster' });
   const response = await inspection(new Request('http://localhost/tools/cluster/'));
   const html = await response.text();
@@ -109,7 +109,7 @@ it('has a page without scripts or styles within it, whose addresses are relative
   }
 });
 
-it('leads from its path without a slash to the one with it, so that relative addresses work', async () => {
+it('redirects to the path with a trailing slash, so that relative URLs work', async () => {
   const inspection = inspect({ part }, { path: '/tools/cluster' });
   const response = await inspection(new Request('http://localhost/tools/cluster'));
   expect([response.status, response.headers.get('location')]).toEqual([308, 'cluster/']);
@@ -120,18 +120,18 @@ it('answers HEAD as GET, without a body', async () => {
   expect(await ask(inspect({ part }), '/status', { method: 'HEAD' })).toMatchObject({ status: 200, text: '' });
 });
 
-it('a token that is too short is refused also beside a good one', () => {
+it('rejects a short token even if another token is valid', () => {
   expect(() => inspect({ part }, { token: { ann: TOKEN, bob: 'short' } })).toThrow('at least 16');
 });
 
-it('runs nothing for a path with more behind the command', async () => {
+it('does not run a command when its path has extra segments', async () => {
   const counter = counting();
   await using inspection = inspect({ counter }, { token: TOKEN });
   expect((await command(inspection, 'counter/reset/more')).json).toMatchObject({ outcome: 'failed' });
   expect(counter.run).not.toHaveBeenCalled();
 });
 
-it.each(['/other/part', '/status/part/more', '/status/%', '/commands/part'])('has nothing at %s', async (path) => {
+it.each(['/other/part', '/status/part/more', '/status/%', '/commands/part'])('returns 404 for %s', async (path) => {
   expect((await ask(inspect({ part }), path)).status).toBe(404);
 });
 

@@ -34,8 +34,8 @@ class Inspected extends Queues {
   }
 }
 
-describe('the status of a Jobs', () => {
-  it('has the counts and the dead letters of each queue', async () => {
+describe('jobs status', () => {
+  it('includes the counts and the dead letters of each queue', async () => {
     const scene = new Inspected();
     expect(await scene.look()).toMatchObject({ kind: 'jobs', status: { queues: [] }, verdict: { level: 'well' } });
     await scene.kill('mail', [{ to: 'ann' }]);
@@ -52,7 +52,7 @@ describe('the status of a Jobs', () => {
     expect(verdict).toEqual({ level: 'warning', verdict: sentences });
   });
 
-  it('has 50 queues and 50 dead letters, 10 of a queue, with 2,000 characters of each text', async () => {
+  it('is capped at 50 queues, 50 dead letters (10 per queue) and 2,000 characters per string', async () => {
     const scene = new Inspected();
     const inputs = Array.from({ length: 11 }, () => 'x'.repeat(3000));
     await scene.kill('z0', inputs, new Error('y'.repeat(3000)));
@@ -66,7 +66,7 @@ describe('the status of a Jobs', () => {
     expect([queues.length, moreQueues, queues.flatMap(({ deadLetters }) => deadLetters).length]).toEqual([50, 1, 50]);
   });
 
-  it('has the first 10 schedules of a queue', async () => {
+  it('includes the first 10 schedules of a queue', async () => {
     const scene = new Inspected();
     const mail = scene.jobs.queue('mail');
     const defined = Array.from({ length: 11 }, (_, i) => mail.schedule(`s${i}`, { cron: '0 9 * * *' }));
@@ -76,19 +76,22 @@ describe('the status of a Jobs', () => {
     expect(schedules[0]).toMatchObject({ name: 's0', when: '0 9 * * * (UTC)', next: Date.UTC(2027, 0, 15, 9) });
   });
 
-  it.each(['as it is', 'as a promise', 'beside its member'])('has the embedded member, given %s', async (how) => {
-    const transport = new MemoryNetwork().transport('a');
-    await using jobs = await openJobsReplica({ transport, journal: new MemoryJournal(), members: { a: null } });
-    await jobs.member.ready();
-    const parts = how === 'beside its member' ? { jobs, own: jobs.member } : { jobs };
-    await using inspection = inspect(how === 'as a promise' ? { jobs: Promise.resolve(jobs) } : parts);
-    await jobs.queue('mail').add(1);
-    const { clusters } = (await ask(inspection, '/overview')).json;
-    expect(clusters).toMatchObject([{ part: 'own' in parts ? 'own' : 'jobs.member', leader: 'a' }]);
-    expect((await ask(inspection, '/readyz')).status).toBe(200);
-  });
+  it.each(['as it is', 'as a promise', 'beside its member'])(
+    'includes the embedded member when `jobs` is passed %s',
+    async (how) => {
+      const transport = new MemoryNetwork().transport('a');
+      await using jobs = await openJobsReplica({ transport, journal: new MemoryJournal(), members: { a: null } });
+      await jobs.member.ready();
+      const parts = how === 'beside its member' ? { jobs, own: jobs.member } : { jobs };
+      await using inspection = inspect(how === 'as a promise' ? { jobs: Promise.resolve(jobs) } : parts);
+      await jobs.queue('mail').add(1);
+      const { clusters } = (await ask(inspection, '/overview')).json;
+      expect(clusters).toMatchObject([{ part: 'own' in parts ? 'own' : 'jobs.member', leader: 'a' }]);
+      expect((await ask(inspection, '/readyz')).status).toBe(200);
+    },
+  );
 
-  it('says how old the counts of a slow engine are, and lets it rest', async () => {
+  it('reports the age of the counts and polls less often when the engine is slow', async () => {
     const scene = new Inspected();
     scene.before = () => pause(scene.clock, 1000);
     const [first] = await Promise.all([scene.look(), ask(scene.inspection, '/status')]);
@@ -109,7 +112,7 @@ describe('the status of a Jobs', () => {
   it.each([
     ['refuses', () => Promise.reject(new QuorateError('unavailable', 'connection refused')), 'connection refused'],
     ['hangs', () => new Promise(() => {}), '10000 ms'],
-  ])('has no counts, and is not ready, while the engine %s', async (_, before, problem) => {
+  ])('shows no counts and fails readiness while the engine %s', async (_, before, problem) => {
     const scene = new Inspected();
     const probe = async (path: string): Promise<number> =>
       (await scene.within(1000, ask(scene.inspection, path))).status;
@@ -129,8 +132,8 @@ describe('the status of a Jobs', () => {
   });
 });
 
-describe('the commands of a Jobs', () => {
-  it('pause, resume, retry and remove', async () => {
+describe('jobs commands', () => {
+  it('pauses and resumes a queue, and retries and removes dead jobs', async () => {
     const scene = new Inspected({ token: TOKEN });
     const mail = await scene.kill('mail', [0, 1, 2, 3]);
     const give = async (name: string, id?: string): Promise<unknown> =>
@@ -151,7 +154,7 @@ describe('the commands of a Jobs', () => {
     ['pause', { queue: 'mial' }, 'there is no queue mial; known names: mail'],
     ['remove', { queue: 'mail', id: 'b' }, 'has no job b'],
     ['retry', { queue: 'mail', id: 'a' }, 'that job is waiting'],
-  ])('refuse to %s %j', async (name, args, message) => {
+  ])('refuses to %s %j', async (name, args, message) => {
     const scene = new Inspected({ token: TOKEN });
     await scene.within(1, scene.jobs.queue('mail').add(1, { id: 'a' }));
     const { json } = await command(scene.inspection, `jobs/${name}`, args);
@@ -159,7 +162,7 @@ describe('the commands of a Jobs', () => {
     expect(await scene.jobs.queues()).toEqual(['mail']);
   });
 
-  it('need the token, as do the dead letters', async () => {
+  it('requires the token for commands and for reading dead letters', async () => {
     const [open, guarded] = [new Inspected(), new Inspected({ token: TOKEN })];
     expect((await command(open.inspection, 'jobs/pause', { queue: 'mail' })).json.error.code).toBe('read-only');
     expect((await ask(guarded.inspection, '/status/jobs')).status).toBe(401);

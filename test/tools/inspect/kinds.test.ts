@@ -45,7 +45,7 @@ it.each([
   ['RaftNode', (options: Parameters<typeof RaftNode.open>[0]) => RaftNode.open(options), 'transfer'],
   ['ZabNode', (options: Parameters<typeof ZabNode.open>[0]) => ZabNode.open(options), 'transfer'],
   ['MultiPaxosNode', (options: Parameters<typeof RaftNode.open>[0]) => MultiPaxosNode.open(options), 'snapshot'],
-])('shows a %s as a log, with its commands and events', async (_, openNode, name) => {
+])('shows a %s as a log and exposes its commands', async (_, openNode, name) => {
   const transport = new MemoryNetwork().transport('a');
   const node = await openNode({ transport, journal: new MemoryJournal(), stateMachine, members: { a: null, b: null } });
   onTestFinished(() => node.close());
@@ -53,10 +53,10 @@ it.each([
   expect(await statusOf(inspection, 'node')).toMatchObject({ kind: 'log', status: { id: 'a', members: ['a', 'b'] } });
   const { status, json } = await command(inspection, `node/${name}`);
   expect(['done', 'failed']).toContain(json.outcome);
-  expect(status).not.toBe(404); // it knows the command, whatever comes of it without a majority
+  expect(status).not.toBe(404); // the command exists, though it may fail without a majority
 });
 
-it('shows a member of a store as a log, and asks the others by its transport', async () => {
+it('shows a store member as a log, with its other parts in the cluster view', async () => {
   const transport = new MemoryNetwork().transport('a');
   const store = await openStoreReplica({ transport, journal: new MemoryJournal(), members: { a: null }, ...HASTY });
   onTestFinished(() => store.close());
@@ -69,7 +69,7 @@ it('shows a member of a store as a log, and asks the others by its transport', a
   expect(json[0].members[0].parts.locks.status).toEqual({ locks: [], services: [] });
 });
 
-it('shows who has a lock and who waits, and who offers a service', async () => {
+it('shows lock owners, waiter counts and registered services', async () => {
   const store = memoryStore();
   onTestFinished(() => store.close());
   const held = await new Mutex(store, 'reports', { owner: 'ann' }).lock();
@@ -92,7 +92,7 @@ it('shows the names of locks without percent-encoding', async () => {
   expect(status).toMatchObject({ locks: [{ name: 'locks/100%' }, { name: 'locks/für ann' }] });
 });
 
-it('takes the oldest entry of each lock and election for its owner, whatever its key is', async () => {
+it('treats the oldest entry of a lock or election as its owner, regardless of key order', async () => {
   await using store = memoryStore();
   for (const key of ['locks/a/2', 'locks/a/3', 'locks/a/1', 'locks/b/4', 'elections/c/5'])
     await store.put(key, key.at(-1)!);
@@ -105,7 +105,7 @@ it('takes the oldest entry of each lock and election for its owner, whatever its
   });
 });
 
-it('shows a membership with its members, and has it leave', async () => {
+it('shows a `Membership` with its members, and runs the `leave` command', async () => {
   const group = new Membership({
     transport: new MemoryNetwork().transport('a'),
     gpid: parseGpid('127.0.0.1:4100:1700000000000000:7'),
@@ -152,7 +152,7 @@ it('changes the weights of a balancer, adds servers and removes them', async () 
   ]);
 });
 
-it('shows transactions, and lets operators settle them', async () => {
+it("shows a coordinator's transactions and forwards operator commands to it", async () => {
   const coordinator = openCoordinator({ store: new MemoryTransactionStore(), transactions: [] });
   onTestFinished(() => coordinator.close());
   const inspection = open({ sagas: coordinator });
@@ -161,7 +161,7 @@ it('shows transactions, and lets operators settle them', async () => {
   expect(json).toMatchObject({ outcome: 'failed', error: { code: 'unknown-transaction' } });
 });
 
-it('retries, aborts and settles the transaction that is named', async () => {
+it('retries, aborts and settles the specified transaction', async () => {
   const operator = { retry: vi.fn(), abort: vi.fn(), settle: vi.fn() };
   const sagas = { status: () => ({}), operator };
   const inspection = open({ sagas });
@@ -171,7 +171,7 @@ it('retries, aborts and settles the transaction that is named', async () => {
   expect(Object.values(operator).map(({ mock }) => mock.calls)).toEqual([[['1']], [['2', 'sold out']], [['3']]]);
 });
 
-it('gives a commit node the decision of the operator, and only a valid one', async () => {
+it('forwards only valid operator decisions to a commit node', async () => {
   const node = { status: () => ({}), settle: vi.fn(), settlements: vi.fn() };
   const inspection = open({ node });
   for (const decision of ['abort', 'maybe', 'commit'])
@@ -182,7 +182,7 @@ it('gives a commit node the decision of the operator, and only a valid one', asy
   ]);
 });
 
-it('shows policies such as a circuit breaker by their status', async () => {
+it('shows the status of a circuit breaker', async () => {
   const { kind, status, commands } = await statusOf(open({ breaker: new CircuitBreaker() }), 'breaker');
   expect({ kind, commands, state: (status as { state: string }).state }).toEqual({
     kind: 'breaker',
@@ -191,7 +191,7 @@ it('shows policies such as a circuit breaker by their status', async () => {
   });
 });
 
-it('tells of a node that fails, and the error is uncaught all the same where nobody else listens', async () => {
+it('records a node failure as an event without swallowing the uncaught error', async () => {
   const journal = new MemoryJournal();
   const transport = new MemoryNetwork().transport('a');
   const node = await RaftNode.open({ transport, journal, stateMachine, members: { a: null }, ...HASTY });
@@ -225,20 +225,20 @@ it.each([
     'well',
     'All programs are ready. Version 2 was rolled back.',
   ],
-])('says of a supervisor with %j that it is %s', async (status, level, verdict) => {
+])('rates a supervisor with status %j as %s', async (status, level, verdict) => {
   const agent = { status: () => ({ problem: null, ...status }), deploy: () => {} };
   const { json } = await ask(open({ agent }), '/status', { headers: bearer });
   expect(json.parts.agent.verdict).toEqual({ level, verdict });
 });
 
-describe('a log of your own', () => {
+describe('a custom log', () => {
   function logWith(status: object) {
     const methods = { propose() {}, async read() {}, snapshot() {}, changeMembers: vi.fn(), unheard: vi.fn() };
     const now = { id: 'a', leader: 'a', members: ['a', 'b'], learners: [], failed: null, ...status };
     return Object.assign(new EventEmitter(), methods, { status: () => now });
   }
 
-  it('gets the changes of members that are asked for, and none for a stranger', async () => {
+  it('receives membership changes, except the removal of an unknown member', async () => {
     const node = logWith({});
     const inspection = open({ node });
     await command(inspection, 'node/add-member', { id: 'c', role: 'learner' });
@@ -254,7 +254,7 @@ describe('a log of your own', () => {
     ['add-member', { id: 'c' }, 'a'],
     ['remove-member', { id: 'b' }, 'a'],
     ['promote', {}, 'b'],
-  ])('is forced to %s only when that is asked for', async (name, args, leader) => {
+  ])('receives `force` for %s only when the operator sets it', async (name, args, leader) => {
     const run = vi.fn();
     const inspection = open({ node: Object.assign(logWith({ leader }), { changeMembers: run, promote: run }) });
     for (const more of [{ force: true }, {}, { force: false }])
@@ -262,7 +262,7 @@ describe('a log of your own', () => {
     expect(run.mock.calls.map((call): unknown => call.at(-1).force)).toEqual([true, false, false]);
   });
 
-  it('gets the address of a new voter, and the name of the next leader', async () => {
+  it('receives the address of a new voter and the target of a leadership transfer', async () => {
     const node = Object.assign(logWith({ members: ['a', 'b', 'c'] }), { transferLeadership: vi.fn() });
     const inspection = open({ node });
     await command(inspection, 'node/add-member', { id: 'd', address: 'd:4' });
@@ -278,14 +278,14 @@ describe('a log of your own', () => {
   const partOf = (node: object, more = {}) => logKind.extend(Object.assign(node, more), new VirtualClock())!;
   const { signal } = new AbortController();
 
-  it('is ready as a pod once it has its role, even that of a learner', async () => {
+  it('is ready in a StatefulSet once it has its assigned role, even as a learner', async () => {
     const ready = (hasRole: boolean) =>
       partOf(logWith({ learners: ['a'] }), { steward: { hasRole: () => hasRole } }).checks!.ready!(signal);
     await expect(ready(false)).rejects.toMatchObject({ code: 'not-ready' });
     await expect(ready(true)).resolves.toBeUndefined();
   });
 
-  it.each(['read', 'ready'])('is not ready when its %s fails, which gets the signal', async (name) => {
+  it.each(['read', 'ready'])("is not ready when `%s` rejects, and receives the probe's abort signal", async (name) => {
     const check = vi.fn().mockRejectedValue(new Error('away'));
     const part = partOf(logWith({}), { read: undefined, promote() {}, [name]: check });
     await expect(part.checks!.ready!(signal)).rejects.toThrow('away');
@@ -296,12 +296,12 @@ describe('a log of your own', () => {
     [{}, ['transfer', 'snapshot', 'add-member', 'remove-member']],
     [{ members: ['a'] }, ['snapshot', 'add-member', 'remove-member']],
     [{ leader: 'b' }, ['promote', 'snapshot']],
-  ])('with %j offers %j', (status, names) => {
+  ])('with status %j, offers the commands %j', (status, names) => {
     const { commands = {} } = partOf(logWith(status), { promote() {}, transferLeadership() {} });
     expect(Object.keys(commands).filter((name) => commands[name]!.isAvailable?.() !== false)).toEqual(names);
   });
 
-  it('has its events told until the end, and only a fatal error thrown', () => {
+  it('forwards events until unsubscribed, and rethrows only a fatal error', () => {
     const node = logWith({});
     const names: string[] = [];
     const end = partOf(node, { unheard: undefined }).events!(({ name }) => names.push(name));
@@ -316,7 +316,7 @@ describe('a log of your own', () => {
     expect([status, text]).toEqual([503, expect.stringContaining('a is a learner')]);
   });
 
-  it('still reports a failed snapshot while only the inspection listens', () => {
+  it('still reports a failed snapshot when the inspection is the only listener', () => {
     const node = logWith({});
     open({ node });
     node.emit('snapshotFailed', 'first');
@@ -325,7 +325,7 @@ describe('a log of your own', () => {
   });
 });
 
-it('a part that throws hides no other, and a body that is not JSON runs no command', async () => {
+it('isolates a part whose status throws, and rejects a command with invalid JSON', async () => {
   const run = vi.fn();
   const fine = { status: () => 1, commands: { go: { description: 'Goes.', run } } };
   const inspection = open({ broken: { status: (): unknown => JSON.parse('{') }, fine });
@@ -351,7 +351,7 @@ it('gives no verdict on a fleet that has not read its store', () => {
   expect(supervisorKind.extend({ status: () => null, deploy() {} }, new VirtualClock())!.verdict!()).toBeNull();
 });
 
-it('shows 500 members of a group, tells who has failed, and is not live after its own failure', () => {
+it('a membership part lists up to 500 members, reports failures, and fails liveness when broken', () => {
   const methods = { join() {}, leave() {}, setMetadata() {}, members: () => Array(501).fill({}) };
   const group = Object.assign(new EventEmitter(), methods, { status: () => ({ failed: new Error('broken') }) });
   const part = membershipKind.extend(group, new VirtualClock())!;

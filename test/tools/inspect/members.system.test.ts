@@ -36,9 +36,9 @@ async function start(): Promise<{
   return { cluster, inspections };
 }
 
-it('shows what each member says of itself, whichever is asked', async () => {
+it("every member's cluster view includes the status reported by each member", async () => {
   const { cluster, inspections } = await start();
-  await cluster.clock.run(3000); // members announce their programs at first
+  await cluster.clock.run(3000); // wait for the members' initial program announcements
   for (const inspection of inspections.values()) {
     const [view] = (await cluster.settled(ask(inspection, '/cluster'))).json;
     expect(view).toMatchObject({ part: 'member', level: 'well', mayFail: 1, leader: cluster.leader!.transport.id });
@@ -49,7 +49,7 @@ it('shows what each member says of itself, whichever is asked', async () => {
   }
 });
 
-it('names the new leader as soon as there is one, since it reads the machine and no copy', async () => {
+it('shows a new leader immediately, without a stale cache', async () => {
   const { cluster, inspections } = await start();
   const old = cluster.leader!.transport.id;
   const [other] = [...inspections.keys()].filter((id) => id !== old);
@@ -63,7 +63,7 @@ it('names the new leader as soon as there is one, since it reads the machine and
   expect(view).toMatchObject({ leader, mayFail: 0 });
 });
 
-it('says since when a member is away, and makes events of its going and its return', async () => {
+it('reports `awaySince` and emits events when a member goes down and comes back', async () => {
   const { cluster, inspections } = await start();
   const leader = cluster.leader!.transport.id;
   const gone = [...inspections.keys()].find((id) => id !== leader)!;
@@ -78,7 +78,7 @@ it('says since when a member is away, and makes events of its going and its retu
   await inspections.get(gone)!.close();
   const crashedAt = cluster.clock.wall();
   await cluster.crash(gone);
-  await cluster.clock.run(15_000); // nobody looks at the page
+  await cluster.clock.run(15_000); // no requests to the page during this time
   expect(await told()).toEqual([`member-away ${gone}`]);
   expect(Math.abs(Date.parse((await member()).awaySince!) - crashedAt)).toBeLessThan(1000);
   await cluster.open(gone, state);
@@ -87,7 +87,7 @@ it('says since when a member is away, and makes events of its going and its retu
   expect(await member()).not.toHaveProperty('awaySince');
 });
 
-it('says the version of the package that each member runs', async () => {
+it('reports the package version of each member', async () => {
   const { cluster, inspections } = await start();
   const { version } = JSON.parse(readFileSync('package.json', 'utf8')) as { readonly version: string };
   const [view] = (await cluster.settled(ask(inspections.get('a')!, '/cluster'))).json as ClusterView[];
@@ -97,7 +97,7 @@ it('says the version of the package that each member runs', async () => {
   ).toEqual([version, version, version]);
 });
 
-it('removes a member that the majority needs only by force', async () => {
+it('requires `force` to remove a member that is needed for the majority', async () => {
   const cluster = await StateCluster.start(state);
   const member = cluster.leader!;
   const command = logKind.extend(member, cluster.clock)!.commands!['remove-member']!;
@@ -110,7 +110,7 @@ it('removes a member that the majority needs only by force', async () => {
   expect(member.status().members).not.toContain(id);
 });
 
-it('passes requests on to another member, which checks them itself', async () => {
+it('proxies requests to another member, which does its own authorization', async () => {
   const { cluster, inspections } = await start();
   const { json } = await cluster.settled(ask(inspections.get('a')!, '/members/c/status/member'));
   expect(json).toMatchObject(JSON.parse(JSON.stringify(toJson({ id: 'c', term: cluster.leader!.status().term }))));
@@ -119,7 +119,7 @@ it('passes requests on to another member, which checks them itself', async () =>
   expect([refused.status, refused.json.error.code]).toEqual([403, 'read-only']);
 });
 
-it('says so when the other member is not there, or there are members in a row', async () => {
+it('returns 502 for an unreachable member and 404 for a chained proxy path', async () => {
   const { cluster, inspections } = await start();
   const away = await cluster.settled(ask(inspections.get('a')!, '/members/d/status'));
   expect([away.status, away.json.outcome, away.json.error.code]).toEqual([502, 'failed', 'unreachable']);
@@ -127,7 +127,7 @@ it('says so when the other member is not there, or there are members in a row', 
   expect(row.status).toBe(404);
 });
 
-it('gives the clusters and its own status in one answer', async () => {
+it('/overview returns the clusters and the local status together', async () => {
   const { cluster, inspections } = await start();
   const { json } = await cluster.settled(ask(inspections.get('a')!, '/overview'));
   expect(json).toMatchObject({
@@ -154,13 +154,13 @@ const event = { id: 1, at: '2026-01-01T00:00:00.000Z', part: 'member', name: 'sn
 
 it.each([
   ['none, as older versions do', undefined, 0],
-  ['what is not an event', [null, { ...event, at: 'now' }, { ...event, message: 1 }, event], 1],
+  ['malformed events', [null, { ...event, at: 'now' }, { ...event, message: 1 }, event], 1],
   ['too many', Array.from({ length: SHARED_EVENTS + 1 }, () => event), SHARED_EVENTS],
 ])('reads the events of a member that sends %s', (_, sent, count) => {
   expect(readEvents('b', sent)).toEqual(Array.from({ length: count }, () => ({ member: 'b', ...event })));
 });
 
-it('an inspection with a wrong part leaves the transport and the other parts alone', async () => {
+it('`inspect` releases the transport and its subscriptions when a part is invalid', async () => {
   const [transport, unfollow] = [new MemoryNetwork().transport('a'), vi.fn()];
   const right = { status: () => null, events: () => unfollow };
   expect(() => inspect({ right, wrong: {} as never }, { transport })).toThrow('parts.wrong');

@@ -6,7 +6,7 @@ import { ask } from './ask.js';
 it.each([
   ['text/plain;version=0.0.4', 'text/plain; version=0.0.4; charset=utf-8'],
   ['application/openmetrics-text;version=1.0.0', 'application/openmetrics-text; version=1.0.0; charset=utf-8'],
-])('answers a scrape that wants %s as that', async (accept, type) => {
+])('serves metrics in the format requested by `Accept: %s`', async (accept, type) => {
   const metrics = new Metrics();
   metrics.add({ metrics: [counter('looks_total', 'Looks at the page.', () => 3)], read: () => null });
   const answer = await ask(inspect({}, { metrics }), '/metrics', { headers: { accept } });
@@ -14,6 +14,6 @@ it.each([
   expect(answer.text).toContain('looks_total 3');
 });
 
-it('says which option is missing where there are no metrics', async () => {
+it('suggests the `metrics` option when no metrics are configured', async () => {
   expect((await ask(inspect({}), '/metrics')).json.error.message).toBe('there are no metrics; set the option metrics');
 });

@@ -19,20 +19,20 @@ async function open(options?: OpenInspectionOptions): Promise<string> {
   return inspection.url;
 }
 
-it('listens on this machine alone, and shows the process besides the parts', async () => {
+it('listens on loopback by default, and adds a `process` part', async () => {
   const url = await open();
   expect(url).toMatch(/^http:\/\/127\.0\.0\.1:\d+\/$/);
   const { parts } = (await (await fetch(`${url}status`)).json()) as { parts: Record<string, Part> };
   expect(parts).toMatchObject({ part: { status: { count: 1 } }, process: { status: { pid: process.pid } } });
 });
 
-it('wants a token before it listens for other machines', async () => {
+it('requires a token to listen on a non-loopback address', async () => {
   await expect(openInspection({ part }, { host: '0.0.0.0' })).rejects.toThrow(
     'token is undefined; it must be set, because other machines can reach the inspection at 0.0.0.0',
   );
 });
 
-it('takes all options of `inspect`, also `path`', async () => {
+it('accepts all options of `inspect`, including `path`', async () => {
   const options: Required<InspectOptions> = {
     onError: () => {},
     log: () => {},
@@ -48,7 +48,7 @@ it('takes all options of `inspect`, also `path`', async () => {
   expect((await fetch(`${url}cluster/metrics`)).status).toBe(200);
 });
 
-it('says which port is taken, and what to do', async () => {
+it('rejects with `address-in-use` and a hint when the port is taken', async () => {
   const port = Number(new URL(await open()).port);
   await expect(openInspection({ part }, { port })).rejects.toMatchObject({
     code: 'address-in-use',
@@ -56,7 +56,7 @@ it('says which port is taken, and what to do', async () => {
   });
 });
 
-it('closes at once, though event streams are open, which `close` of a server would wait for', async () => {
+it('closes without waiting for open event streams', async () => {
   const inspection = await openInspection({ part });
   const { body } = await fetch(`${inspection.url}events`, { headers: { accept: 'text/event-stream' } });
   const reader = body!.getReader();
@@ -64,15 +64,15 @@ it('closes at once, though event streams are open, which `close` of a server wou
   await inspection.close();
   await inspection.close();
   await expect(fetch(inspection.url)).rejects.toThrow();
-  await reader.cancel().catch(() => {}); // whether it ended or broke off
+  await reader.cancel().catch(() => {}); // the stream may have ended or been reset
 });
 
-it('refuses headers that are longer than any of the page', async () => {
+it('returns 431 for oversized headers', async () => {
   const url = await open();
   expect((await fetch(url, { headers: { 'x-long': 'x'.repeat(9000) } })).status).toBe(431);
 });
 
-it('looks at the header Host, and not at where the connection leads', async () => {
+it('rejects a foreign Host header even on a loopback connection', async () => {
   const { hostname, port } = new URL(await open());
   const asked = request({ hostname, port, path: '/status', headers: { host: 'evil.example' } }).end();
   const [response] = (await once(asked, 'response')) as [IncomingMessage];
@@ -82,7 +82,7 @@ it('looks at the header Host, and not at where the connection leads', async () =
 
 type FrameworkRequest = IncomingMessage & { originalUrl?: string; body?: unknown };
 
-/** Cuts off a path and reads the body before the listener has its turn, as Express does with `express.json()`. */
+/** Strips the mount path and parses the body before calling the listener, like Express with `express.json()`. */
 function mounted(path: string, listener: RequestListener): RequestListener {
   const pass = async (incoming: FrameworkRequest, outgoing: ServerResponse): Promise<void> => {
     incoming.originalUrl = incoming.url!;
@@ -95,7 +95,7 @@ function mounted(path: string, listener: RequestListener): RequestListener {
   return (incoming, outgoing) => void pass(incoming, outgoing);
 }
 
-it('works below a path of a framework that has read the body already', async () => {
+it('works when mounted under a path by a framework that has already parsed the body', async () => {
   const counter = {
     ...part,
     commands: {
@@ -112,12 +112,12 @@ it('works below a path of a framework that has read the body already', async () 
   expect(await (await fetch(`${url}/tools/commands/counter/add`, given)).json()).toMatchObject({ result: 3 });
 });
 
-it('does not redirect the page where no framework has mounted it', async () => {
+it('does not redirect when served at the root without a framework', async () => {
   await using inspection = inspect({ part });
   expect((await fetch(await listen(inspectionListener(inspection)), { redirect: 'manual' })).status).toBe(200);
 });
 
-it('shows the space that this process may use on the disk of each journal', async () => {
+it('shows the disk space available to this process for each journal', async () => {
   const statfs = vi.spyOn(fs, 'statfs').mockResolvedValue({ bsize: 10, blocks: 9, bfree: 5, bavail: 3 } as never);
   syncBuiltinESMExports();
   onTestFinished(() => {
@@ -131,15 +131,15 @@ it('shows the space that this process may use on the disk of each journal', asyn
   expect(await disks.status()).toEqual([...'abc'].map((directory) => ({ directory, bytes: 90, freeBytes: 30 })));
 });
 
-/** The invalid transport ends the call after the check of the host, so that no name is resolved. */
+/** The invalid transport makes the call fail right after host validation, so no DNS lookup happens. */
 const checkHost = (host: string) => openInspection({ part }, { host, transport: 5 as never });
 
 it.each(['localhost.example.com', 'localhost-2', '127.example.com', '127.0.0.1.example.com', '127.0.0.256'])(
-  'wants a token for %s, which only begins like loopback',
+  'requires a token for %s, which only resembles a loopback address',
   (host) => expect(checkHost(host)).rejects.toMatchObject({ option: 'token' }),
 );
 
 it.each(['localhost', 'localhost.', 'localhost.localdomain', 'localhost6', '127.0.0.255', '127.1', '::1'])(
-  'wants no token for %s',
+  'requires no token for the loopback host %s',
   (host) => expect(checkHost(host)).rejects.toMatchObject({ option: 'transport' }),
 );

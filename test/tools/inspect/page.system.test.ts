@@ -17,7 +17,7 @@ import { serve } from './serve.js';
 const state = defineState({ values: map<string, number>() }, {}, {});
 const ids = ['a', 'b', 'c'];
 
-/** Three members in this process, on real time. */
+/** Starts three members in this process, on the real clock. */
 async function startMembers(): Promise<Map<string, Replica>> {
   const network = new MemoryNetwork();
   const members = { a: null, b: null, c: null };
@@ -42,7 +42,7 @@ async function open(
   return inspection;
 }
 
-describe.runIf(isInstalled('chromium'))('the page', () => {
+describe.runIf(isInstalled('chromium'))('inspection page', () => {
   let browser: Browser;
   const mistakes: string[] = [];
 
@@ -62,7 +62,7 @@ describe.runIf(isInstalled('chromium'))('the page', () => {
 
   const heading = (page: Page, text: string): Promise<unknown> => page.waitForSelector(`h1:text-is("${text}")`);
 
-  it('shows queues and dead letters as text, and retries one', async () => {
+  it('shows queues and dead letters with HTML escaped, and retries a job', async () => {
     const scene = new Queues();
     const mail = await scene.kill('mail', [{ to: '<b>ann</b>' }], new Error('<i>no</i> such address'));
     const page = await visit(`${(await open({ jobs: scene.jobs }, { token: TOKEN })).url}#token=${TOKEN}`);
@@ -79,7 +79,7 @@ describe.runIf(isInstalled('chromium'))('the page', () => {
     expect([(await mail.counts()).waiting, mistakes]).toEqual([1, []]);
   });
 
-  it('has one headline, for the worst problem', async () => {
+  it('shows only the worst problem in the headline', async () => {
     const scene = new Queues();
     await scene.kill('mail', [1], new Error('no'));
     const parts = { idle: new Queues().jobs, jobs: scene.jobs, sagas: (await waitingSagas()).coordinator };
@@ -99,7 +99,7 @@ describe.runIf(isInstalled('chromium'))('the page', () => {
     expect(mistakes).toEqual([]);
   });
 
-  it('shows what holds up queues, and clears one', async () => {
+  it('shows why queues are stalled, and clears a queue', async () => {
     const { jobs } = await stalledQueues();
     const page = await visit(`${(await open({ jobs }, { token: TOKEN })).url}#token=${TOKEN}`);
     await page.waitForSelector('td:text-is("an earlier job of its key")');
@@ -111,7 +111,7 @@ describe.runIf(isInstalled('chromium'))('the page', () => {
     expect([(await jobs.queue('mail').counts()).waiting, mistakes]).toEqual([0, []]);
   });
 
-  it.runIf(isThorough)('shows streams, groups and dead letters as text, and pauses a group', async () => {
+  it.runIf(isThorough)('shows streams, groups and dead letters with HTML escaped, and pauses a group', async () => {
     const scene = new Logs();
     const group = await scene.kill('orders', 'mail', [{ to: '<b>ann</b>' }], new Error('<i>no</i> such address'));
     const page = await visit(`${(await open({ streams: scene.streams }, { token: TOKEN })).url}#token=${TOKEN}`);
@@ -128,7 +128,7 @@ describe.runIf(isInstalled('chromium'))('the page', () => {
     expect([(await group.status()).isPaused, mistakes]).toEqual([true, []]);
   });
 
-  it('shows what `status()` says, while members are killed', async () => {
+  it('keeps the cluster status up to date as members are killed', async () => {
     const members = await startMembers();
     const inspections = new Map<string, OpenInspection>();
     for (const [id, member] of members) inspections.set(id, await open({ member }));
@@ -156,7 +156,7 @@ describe.runIf(isInstalled('chromium'))('the page', () => {
     expect(await page.textContent('.voters')).toContain(`${next} leads`);
     await page.waitForSelector(`.events li span:has-text("${next} leads")`);
     await page.waitForSelector(`[data-member="${leader}"] .state time:has-text("since")`);
-    expect(await page.textContent(`[data-member="${leader}"] .version`)).toBe(VERSION); // as it last said
+    expect(await page.textContent(`[data-member="${leader}"] .version`)).toBe(VERSION); // its last reported version
 
     await inspections.get(other)!.close();
     await members.get(other)!.close();
@@ -166,7 +166,7 @@ describe.runIf(isInstalled('chromium'))('the page', () => {
   });
 
   it.runIf(isThorough)(
-    'says what a command does, asks once, has it done by that member, and says what came of it',
+    'describes a command, asks to confirm, runs it on the chosen member and shows the outcome',
     async () => {
       const members = await startMembers();
       const urls = new Map<string, string>();
@@ -197,7 +197,7 @@ describe.runIf(isInstalled('chromium'))('the page', () => {
     expect(await page.textContent('.store:has(meter)')).toBe('The store holds 9 MiB of 10 MiB in 1,200 keys');
   });
 
-  it('offers force only after a refusal, and only for the member that it was about', async () => {
+  it('offers `force` only after a refused removal, and only for the same member', async () => {
     const members = await startMembers();
     const leader = members.get('a')!.status().leader!;
     const [dead, needed] = ids.filter((id) => id !== leader) as [string, string];
@@ -219,7 +219,7 @@ describe.runIf(isInstalled('chromium'))('the page', () => {
     ]);
   });
 
-  it.runIf(isThorough)('shows the events of all members, in one line where they report the same', async () => {
+  it.runIf(isThorough)('shows the events of all members, merging identical events into one line', async () => {
     const members = await startMembers();
     const urls = new Map<string, string>();
     for (const [id, member] of members) urls.set(id, (await open({ member })).url);
@@ -232,18 +232,18 @@ describe.runIf(isInstalled('chromium'))('the page', () => {
     await page.waitForSelector(`.events li:has-text("${other} leads") small:text-is("on a, b, c")`);
   });
 
-  it('asks for the token when it has none, and says so when it is wrong', async () => {
+  it('prompts for the token, and prompts again when it is wrong', async () => {
     const page = await visit((await open({ part: { status: () => ({ count: 3 }) } }, { token: TOKEN })).url);
     await heading(page, 'This page needs a token.');
     await page.fill('input', 'another-token-than-that');
     await page.click('text=Open');
-    await expect.poll(() => page.inputValue('input')).toBe(''); // it asks again
+    await expect.poll(() => page.inputValue('input')).toBe(''); // the page prompts again
     await page.fill('input', TOKEN);
     await page.keyboard.press('Enter');
     await page.waitForSelector('dt:text-is("count") + dd:text-is("3")');
   });
 
-  it('says that what it shows is old when its server is gone', async () => {
+  it('marks the data as stale when the server stops responding', async () => {
     const inspection = await open({ part: { status: () => ({}) } });
     const page = await visit(inspection.url);
     await heading(page, 'This process answers.');
@@ -251,14 +251,14 @@ describe.runIf(isInstalled('chromium'))('the page', () => {
     await page.waitForSelector('h1:has-text("does not answer.") + p:has-text("What you see is from")');
   });
 
-  it('shows text of others as text', async () => {
+  it('escapes HTML in status keys and values', async () => {
     const text = '<img src=x onerror=alert(1)>';
     const page = await visit((await open({ part: { status: () => ({ text, list: [{ [text]: text }] }) } })).url);
     await page.waitForSelector(`dd:text-is("${text}")`);
     expect(await page.$('img')).toBeNull();
   });
 
-  it.runIf(isThorough)('shows ids as they are, also where they are names of values or of parts', async () => {
+  it.runIf(isThorough)('shows ids verbatim, even when they are object keys or part names', async () => {
     const status = {
       lag: { a: 1, 'node-1': 2, EU_West: 3 },
       from: { apiServer: '1' },
@@ -273,7 +273,7 @@ describe.runIf(isInstalled('chromium'))('the page', () => {
     expect(await part.locator('td').allTextContents()).toEqual(['nodeB here', 'host-1/web 4']);
   });
 
-  it.runIf(isThorough)('gives a command whose name has characters of URLs', async () => {
+  it.runIf(isThorough)('runs a command whose name contains reserved URL characters', async () => {
     const commands = { 'cache/clear?#': { description: 'Clears it.', run: () => {} } };
     const { url } = await open({ part: { status: () => ({}), commands } }, { token: TOKEN });
     const page = await visit(`${url}#token=${TOKEN}`);
@@ -283,7 +283,7 @@ describe.runIf(isInstalled('chromium'))('the page', () => {
     expect(await page.getAttribute('dialog [data-outcome]', 'data-outcome')).toBe('done');
   });
 
-  it.runIf(isThorough)('fits on a phone, and needs no mouse', async () => {
+  it.runIf(isThorough)('fits a phone screen and works with the keyboard alone', async () => {
     const members = await startMembers();
     const page = await visit(`${(await open({ member: members.get('a')! }, { token: TOKEN })).url}#token=${TOKEN}`);
     await page.setViewportSize({ width: 360, height: 640 });
@@ -294,7 +294,7 @@ describe.runIf(isInstalled('chromium'))('the page', () => {
     await page.waitForSelector('dialog[open]');
   });
 
-  it.runIf(isThorough)('looks less often after a minute in which all was well, until something is not', async () => {
+  it.runIf(isThorough)('polls less often after a healthy minute, and speeds up again on a warning', async () => {
     let level: 'well' | 'warning' = 'well';
     const { url } = await open({
       part: { status: () => ({}), verdict: () => ({ level, verdict: `It is ${level}.` }) },
@@ -310,7 +310,7 @@ describe.runIf(isInstalled('chromium'))('the page', () => {
     await expect.poll(() => pauses.slice(29)).toEqual([2000, 5000, 2000]);
   });
 
-  it.runIf(isThorough)('follows no events while it is hidden', async () => {
+  it.runIf(isThorough)('closes the event stream while the tab is hidden', async () => {
     const streams: AbortSignal[] = [];
     const inspection = inspect({ part: { status: () => ({}) } });
     const url = await serve(async (request) => {
@@ -332,7 +332,7 @@ describe.runIf(isInstalled('chromium'))('the page', () => {
     expect(streams[1]!.aborted).toBe(false);
   });
 
-  it('makes no mistakes meanwhile', () => {
+  it('raised no uncaught errors during the preceding tests', () => {
     expect(mistakes).toEqual([]);
   });
 });

@@ -9,7 +9,7 @@ import { ask, bearer, TOKEN } from './ask.js';
 const POST = { method: 'POST', headers: { ...bearer, 'content-type': 'application/json' } };
 const REQUEST: PeerRequest = { method: 'GET', path: '/status', authorization: null, body: '' };
 
-/** The inspections of a cluster in which c has another token, and d is down. Each has had 25 events. */
+/** Opens inspections for a cluster in which c has a different token and d is down. Each has emitted 25 events. */
 function cluster() {
   const network = new MemoryNetwork();
   const clock = new VirtualClock();
@@ -44,7 +44,7 @@ it.each([
   ['c', 401, [0, 0, 0]],
   ['d', 502, [0, 0, 0]],
   ['b/members/a', 405, [0, 0, 0]],
-])('a command for /members/%s has status %i, and the members run it %j times', async (member, status, runs) => {
+])('a command sent to /members/%s returns %i, with run counts %j on a, b and c', async (member, status, runs) => {
   const { a, b, c } = cluster();
   expect((await ask(a, `/members/${member}/commands/log/act`, POST)).status).toBe(status);
   expect([a, b, c].map(({ run }) => run.mock.calls.length)).toEqual(runs);
@@ -53,7 +53,7 @@ it.each([
 it.each([
   [59_000, 200, 'done'],
   [61_000, 504, 'unknown'],
-])('a command that takes %i ms on another member has status %i, and is %s', async (ms, status, outcome) => {
+])('a proxied command that takes %i ms returns status %i and outcome %s', async (ms, status, outcome) => {
   const { a, b, clock } = cluster();
   const began = deferred<void>();
   b.run.mockImplementation(() => {
@@ -66,7 +66,7 @@ it.each([
   expect(await answer).toMatchObject({ status, json: { outcome } });
 });
 
-/** Asks a member that answers so, and lets a second pass. */
+/** Sends a request to a peer that replies with `answer`, and advances the clock by a second. */
 async function exchange(request: object, answer: unknown): Promise<unknown> {
   const network = new MemoryNetwork();
   const clock = new VirtualClock();
@@ -76,7 +76,7 @@ async function exchange(request: object, answer: unknown): Promise<unknown> {
   return result;
 }
 
-it('gives up on the status of a silent member within a second', async () => {
+it('times out a status request to an unresponsive member within a second', async () => {
   await expect(exchange({}, new Promise(() => {}))).rejects.toMatchObject({ code: 'timeout' });
 });
 

@@ -9,7 +9,7 @@ import { ask } from './ask.js';
 const state = defineState({ values: map<string, number>() }, {}, {});
 const part: Part = { status: () => ({}) };
 
-it('finds a member alive that has lost its majority, since a restart would not help, and not ready', async () => {
+it('a member without a majority passes liveness but fails readiness', async () => {
   const cluster = await StateCluster.start(state);
   const member = cluster.leader!;
   const inspection = inspect({ member }, { clock: cluster.clock });
@@ -22,7 +22,7 @@ it('finds a member alive that has lost its majority, since a restart would not h
   expect(ready.text).toMatch(/^member: . reaches 1 of 3 members, too few to decide anything; start or repair/);
 });
 
-it('finds a member dead whose node has failed', async () => {
+it("/livez fails when a part's liveness check throws", async () => {
   const failed = new QuorateError('node-failed', 'the disk is gone');
   const checks = {
     live: () => {
@@ -35,7 +35,7 @@ it('finds a member dead whose node has failed', async () => {
   });
 });
 
-it('has not begun while a part is being opened, and is alive', async () => {
+it('passes liveness but fails startup and readiness while a part is opening', async () => {
   let opened = (_: Part): void => {};
   const inspection = inspect({ other: part, member: new Promise<Part>((resolve) => (opened = resolve)) });
   const statuses = async (): Promise<number[]> =>
@@ -46,7 +46,7 @@ it('has not begun while a part is being opened, and is alive', async () => {
   expect(await statuses()).toEqual([200, 200, 200]);
 });
 
-it('is dead when a part could not be opened, and says why', async () => {
+it('fails startup and liveness with the reason when a part cannot be opened', async () => {
   const inspection = inspect({ member: Promise.reject(new Error('the directory is missing')) });
   await new Promise(setImmediate);
   for (const path of ['/startupz', '/livez']) {
@@ -54,7 +54,7 @@ it('is dead when a part could not be opened, and says why', async () => {
   }
 });
 
-it('says so when a check takes longer than orchestrators wait', async () => {
+it("times out a check after 900 ms, before an orchestrator's probe would", async () => {
   const time = new VirtualTime();
   const checks = { ready: () => new Promise<void>(() => {}) };
   const inspection = inspect({ part: { ...part, checks } }, { clock: time.clock });
@@ -64,7 +64,7 @@ it('says so when a check takes longer than orchestrators wait', async () => {
   expect(time.clock.now() - began).toBeLessThan(1000);
 });
 
-it('makes one check for all who ask at a time', async () => {
+it('shares one check among concurrent probe requests', async () => {
   let checked = 0;
   const checks = { ready: async () => void checked++ };
   const inspection = inspect({ part: { ...part, checks } });
@@ -72,7 +72,7 @@ it('makes one check for all who ask at a time', async () => {
   expect(checked).toBe(1);
 });
 
-it('answers in the form for health checks when asked for JSON', async () => {
+it('responds with `application/health+json` when the client accepts it', async () => {
   const checks = { ready: () => Promise.reject(new Error('no disk')) };
   const inspection = inspect({ a: part, b: { ...part, checks } });
   const { type, json } = await ask(inspection, '/readyz', { headers: { accept: 'application/health+json' } });

@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net';
 import { onTestFinished } from 'vitest';
 import { fetchListener, type FetchHandler } from '../../../src/entries/http/node.js';
 
-/** Serves a listener until the test ends, at the URL that is returned. */
+/** Serves `listener` until the test ends, and returns its URL. */
 export async function listen(listener: RequestListener): Promise<string> {
   const server = createServer(listener).listen(0, '127.0.0.1');
   onTestFinished(() => {

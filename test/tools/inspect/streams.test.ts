@@ -23,8 +23,8 @@ class Inspected extends Logs {
   }
 }
 
-describe('a Streams', () => {
-  it('shows streams, groups, lag and dead letters, and says what is wrong', async () => {
+describe('inspecting Streams', () => {
+  it('shows streams, groups, lag and dead letters, and summarizes the problems', async () => {
     const scene = new Inspected();
     expect(await scene.look()).toMatchObject({ kind: 'streams', status: { streams: [] }, verdict: { level: 'well' } });
     const orders = scene.streams.stream('orders');
@@ -48,7 +48,7 @@ describe('a Streams', () => {
     expect(verdict).toEqual({ level: 'warning', verdict: sentences.join(' ') });
   });
 
-  it('shows 50 streams and groups, and of a group 10 partitions and 10 dead letters of 2,000 characters', async () => {
+  it('caps the number of streams, groups, partitions and dead letters, and truncates their data', async () => {
     const scene = new Inspected();
     await scene.streams.stream('z', { partitions: 11 }).status();
     await scene.kill('z', 'mail', Array<string>(11).fill('x'.repeat(3000)));
@@ -59,7 +59,7 @@ describe('a Streams', () => {
     expect([dead, partitions.length, deadLetters.length, deadLetters[0]!.data.length]).toEqual([11, 10, 10, 2001]);
   });
 
-  it('answers while the engine hangs, and is not ready', async () => {
+  it('still serves the status but fails readiness while the engine hangs', async () => {
     const scene = new Inspected();
     const inspection = scene.open();
     scene.before = () => new Promise(() => {});
@@ -68,7 +68,7 @@ describe('a Streams', () => {
     expect(await scene.look(inspection)).toMatchObject({ verdict: { level: 'down' } });
   });
 
-  it('pauses, resumes and moves a group for a token, and creates nothing for a misspelt name', async () => {
+  it('pauses, resumes and seeks a group given the token, and creates nothing for a misspelt name', async () => {
     const scene = new Inspected();
     const [inspection, group] = [
       scene.open({ part: scene.streams }, { token: TOKEN }),
@@ -104,7 +104,7 @@ it('a consumer replays dead letters, and warns when it has stalled for a minute'
   expect(await scene.look(inspection)).toMatchObject({ kind: 'consumer', verdict: { verdict } });
 });
 
-it('shards are shown by member, with a warning for those without an owner', async () => {
+it('shows shards per member, and warns about unowned shards', async () => {
   const scene = new Inspected();
   const store = memoryStore({ clock: scene.clock });
   const part = await openShards(store, { name: 'rooms', count: 4, owns: false });
@@ -118,7 +118,7 @@ it('shards are shown by member, with a warning for those without an owner', asyn
   await store.close();
 });
 
-it('groups are ranked by lag, and one that has a consumer is no reason to warn', async () => {
+it('sorts groups by lag, and does not warn about lagging groups that have a consumer', async () => {
   const scene = new Inspected();
   for (const [name, records] of Object.entries({ a: [1, 2], b: [1, 2, 3], c: [1] })) {
     await scene.streams.stream(name).group('g').seek('start');
@@ -130,19 +130,19 @@ it('groups are ranked by lag, and one that has a consumer is no reason to warn',
   expect([status.groups.map(({ lag }) => lag), verdict]).toMatchObject([[3, 2, 1], { level: 'well' }]);
 });
 
-it('a consumer warns of its problems', async () => {
+it('warns when a consumer reports problems', async () => {
   const scene = new Inspected();
   const part = { status: () => ({ problems: [{}], partitions: [] }), replayDead() {} };
   expect((await scene.look(scene.open({ part }))).verdict).toMatchObject({ level: 'warning' });
 });
 
-it('groups share the 50 dead letters that are shown', async () => {
+it('splits the limit of 50 dead letters evenly between groups', async () => {
   const scene = new Inspected();
   for (const name of 'abcdef') await scene.kill(name, 'mail', Array<number>(9).fill(1));
   expect((await scene.look()).status.groups.map(({ deadLetters }) => deadLetters.length)).toEqual(Array(6).fill(8));
 });
 
-it('partitions that have lost records come first, then those that lag most', async () => {
+it('lists partitions that lost records first, then the rest by descending lag', async () => {
   const scene = new Inspected();
   await scene.streams.stream('orders', { partitions: 3 }).group('mail').seek('start');
   vi.spyOn(scene.streams.engine, 'bounds').mockResolvedValue([

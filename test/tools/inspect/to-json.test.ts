@@ -3,43 +3,43 @@ import { QuorateError } from '../../../src/entries/core.js';
 import { toJson } from '../../../src/tools/inspect/to-json.js';
 
 it.each([
-  ['a bigint as text', 2n ** 64n, '18446744073709551616'],
-  ['what is not finite as text', [Infinity, -Infinity, NaN], ['Infinity', '-Infinity', 'NaN']],
+  ['a bigint as a string', 2n ** 64n, '18446744073709551616'],
+  ['non-finite numbers as strings', [Infinity, -Infinity, NaN], ['Infinity', '-Infinity', 'NaN']],
   ['bytes as base64', Uint8Array.of(1, 2, 255), 'AQL/'],
   ['a map as an object', new Map([['a', new Map([[1, 2n]])]]), { a: { 1: '2' } }],
-  ['a set as a list', new Set(['a', 'b']), ['a', 'b']],
-  ['a date as in ISO 8601', new Date(0), '1970-01-01T00:00:00.000Z'],
-  ['an invalid date as text', new Date(NaN), 'Invalid Date'],
+  ['a set as an array', new Set(['a', 'b']), ['a', 'b']],
+  ['a date in ISO 8601 format', new Date(0), '1970-01-01T00:00:00.000Z'],
+  ['an invalid date as a string', new Date(NaN), 'Invalid Date'],
   [
     'the code and cause of any error',
     Object.assign(new Error('no', { cause: 7 }), { code: 'EIO' }),
     { name: 'Error', message: 'no', code: 'EIO', cause: 7 },
   ],
   ['no functions', { a: () => 1, b: undefined, c: [undefined] }, { c: [null] }],
-  ['a key named __proto__ as any other', JSON.parse('{"__proto__":1}'), JSON.parse('{"__proto__":1}')],
-])('writes %s', (_, value, json) => {
+  ['a `__proto__` key like any other key', JSON.parse('{"__proto__":1}'), JSON.parse('{"__proto__":1}')],
+])('serializes %s', (_, value, json) => {
   expect(toJson(value)).toEqual(json);
 });
 
-it('writes of an error what programs and people need, and not its stack', () => {
+it("serializes an error's name, message, code and outcome, but not its stack", () => {
   const error = new QuorateError('timeout', 'no answer', { outcome: 'unknown' });
   expect(toJson({ error })).toEqual({
     error: { name: 'QuorateError', message: 'no answer', code: 'timeout', outcome: 'unknown' },
   });
 });
 
-it('comes to an end with a value that holds itself, and shows one twice that is there twice', () => {
+it('replaces circular references but keeps repeated references', () => {
   const shared = { a: 1 };
   const value: Record<string, unknown> = { first: shared, second: shared };
   value['itself'] = value;
   expect(toJson(value)).toEqual({ first: { a: 1 }, second: { a: 1 }, itself: '…' });
 });
 
-it('leaves out what comes after 100,000 values', () => {
+it('truncates an array after 100,000 values', () => {
   const json = toJson(Array.from({ length: 200_000 }, (_, i) => i)) as unknown[];
   expect([json.length, json.at(-1)]).toEqual([100_000, '…']);
 });
 
-it('leaves out the keys that come after 100,000 values', () => {
+it('omits the remaining keys after 100,000 values', () => {
   expect(Object.keys(toJson({ large: Array(100_000).fill(0), late: 1 })!)).toEqual(['large']);
 });

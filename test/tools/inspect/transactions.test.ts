@@ -5,8 +5,8 @@ import { historyText, listText } from '../../../src/tools/cli/transactions/text.
 import { DAY, waitingSagas } from '../sagas.js';
 import { ask } from './ask.js';
 
-describe('an operator', () => {
-  it('sees what sagas wait for, and reads the steps of no others', async () => {
+describe('transaction operator', () => {
+  it('lists what sagas are waiting for, loading steps only for the waiting sagas', async () => {
     const { operator, store } = await waitingSagas();
     await store.create({ id: 'running', name: 'order', input: '', owner: 'a', dueInMs: DAY });
     await store.create({ id: 'unclaimed', name: 'order', input: '', dueInMs: 0 });
@@ -23,13 +23,13 @@ describe('an operator', () => {
     ['committing', true],
     ['aborting', false],
     ['committed', false],
-  ] as const)('sees the waits of a saga that is %s: %s', async (state, isShown) => {
+  ] as const)('includes `waits` for a saga in state %s: %s', async (state, isShown) => {
     const { operator, store } = await waitingSagas();
     await store.update('order-0', 1, { state });
     expect('waits' in (await operator.get('order-0'))!).toBe(isShown);
   });
 
-  it('reads the waits on the command line', async () => {
+  it("shows a saga's pending sleeps and events in the CLI output", async () => {
     const { operator } = await waitingSagas();
     const counts = [{ name: 'order', open: 4, stuck: 0, waiting: 3, oldestMs: 0, overdueMs: 0 }];
     expect(listText(await operator.list(), counts, false)).toMatch(
@@ -47,7 +47,7 @@ describe('the status of a coordinator', () => {
     return { ...scene, look: async () => (await ask(inspection, '/status')).text };
   }
 
-  it('has stuck transactions first, then the 20 oldest, and no inputs', async () => {
+  it('lists up to 20 transactions, stuck first and then oldest, without their inputs', async () => {
     const { store, look } = await start();
     for (let at = 0; at < 30; at++) await store.create({ id: `x${at}`, name: 'order', input: '', dueInMs: DAY });
     const text = await look();
@@ -56,7 +56,7 @@ describe('the status of a coordinator', () => {
     expect(text).not.toContain('private');
   });
 
-  it('warns of a saga that is overdue by more than a minute, and not of those that wait', async () => {
+  it('warns about a saga overdue by more than a minute, but not about waiting sagas', async () => {
     const { clock, store, operator, look } = await start();
     await operator.settle('refund-7');
     await store.create({ id: 'x', name: 'mail', input: '', dueInMs: 0 });
@@ -79,7 +79,7 @@ describe('the metrics of a coordinator', () => {
     return { ...scene, count, read };
   }
 
-  it('count the store by name', async () => {
+  it("exports the store's transaction counts by name", async () => {
     expect((await start()).read()!.sort()).toEqual([
       'counted 1',
       'oldest_seconds{name="order"} 4',
@@ -93,7 +93,7 @@ describe('the metrics of a coordinator', () => {
   it.each([
     [9, 10_000],
     [100_000, 100_000],
-  ])('keep a count of %i transactions for %i ms, and drop it if the next one fails', async (open, ms) => {
+  ])('caches a count of %i transactions for %i ms, and drops it if the refresh fails', async (open, ms) => {
     const { clock, count, read } = await start(open);
     count.mockRejectedValue(new Error('down'));
     await clock.run(ms - 1);
@@ -102,7 +102,7 @@ describe('the metrics of a coordinator', () => {
     expect(read()).toEqual(['counted 0']);
   });
 
-  it('stop counting when it closes', async () => {
+  it('stops counting when the coordinator closes', async () => {
     const { clock, coordinator, count, read } = await start();
     await coordinator.close();
     await clock.run(30_000);

@@ -26,10 +26,10 @@ import {
 } from '../../../src/entries/metrics.js';
 import { ownMetrics } from '../../../src/tools/metrics/metrics.js';
 
-/** Never read: only what the metrics are called is asked for. */
+/** A placeholder source. It is never read, because only the metric definitions are needed. */
 const nothing = {} as never;
 
-/** All collectors of the library by name, and those of `Metrics` itself. */
+/** The metric definitions of every collector by name, plus the built-in metrics of `Metrics`. */
 export const catalog: Readonly<Record<string, readonly Pick<Metric, 'type' | 'name' | 'help' | 'labels'>[]>> = {
   raftMetrics: raftMetrics(nothing).metrics,
   transportMetrics: transportMetrics(nothing).metrics,

@@ -20,7 +20,7 @@ const state = defineState(
 
 const TO_LEADER = 'put > request raft/calls > serve raft/calls > propose';
 
-/** A cluster whose log takes batches, and a client that has a session and knows the leader. */
+/** Starts a cluster with batching enabled, and a client that has a session and knows the leader. */
 async function start(): Promise<{
   readonly cluster: StateCluster<typeof state>;
   readonly client: StateClient<typeof state>;
@@ -32,8 +32,8 @@ async function start(): Promise<{
   return { cluster, client };
 }
 
-describe('a call of a state', () => {
-  it('begins a trace that has the proposal on the leader', async () => {
+describe('tracing a replicated state call', () => {
+  it('starts a trace that includes the proposal on the leader', async () => {
     const { cluster, client } = await start();
     const traces = new Traces();
     await cluster.settled(client.state.put('a', 1));
@@ -45,14 +45,14 @@ describe('a call of a state', () => {
     });
   });
 
-  it('has its proposal as a child when the leader makes it', async () => {
+  it('makes the proposal a direct child span when called on the leader', async () => {
     const { cluster } = await start();
     const traces = new Traces();
     await cluster.settled(traces.within('checkout', () => cluster.leader!.state.put('a', 1)));
     expect(traces.paths('propose')).toEqual(['checkout > put > propose']);
   });
 
-  it('is traced to the leader when it is a query', async () => {
+  it('traces a query to the leader', async () => {
     const { cluster, client } = await start();
     const traces = new Traces();
     await cluster.settled(client.state.get('a'));
@@ -62,7 +62,7 @@ describe('a call of a state', () => {
   it.each([
     ['shares an entry with others', 3],
     ['waits for its turn in the session', 100],
-  ])('has one proposal in its own trace when it %s', async (_, count) => {
+  ])("records one proposal span in each call's trace when the call %s", async (_, count) => {
     const { cluster, client } = await start();
     const traces = new Traces();
     const before = cluster.leader!.status().commitIndex;
@@ -72,7 +72,7 @@ describe('a call of a state', () => {
     expect(traces.paths('propose').sort()).toEqual(names.map((name) => `${name} > ${TO_LEADER}`).sort());
   });
 
-  it('has the code of its error', async () => {
+  it('records the error code on the span of a failed call', async () => {
     const { client } = await start();
     const traces = new Traces();
     await client.close();
@@ -82,7 +82,7 @@ describe('a call of a state', () => {
     ]);
   });
 
-  it('is applied outside its trace', async () => {
+  it("applies the command outside the caller's trace", async () => {
     const { cluster } = await start();
     const traces = new Traces();
     const alone = await cluster.open('alone', state, { members: { alone: null }, group: 'alone' });
@@ -93,7 +93,7 @@ describe('a call of a state', () => {
     expect(active).toEqual([undefined]);
   });
 
-  it('gets no span after channelSpans was ended', async () => {
+  it('creates no spans after `channelSpans` is stopped', async () => {
     const { cluster, client } = await start();
     const traces = new Traces();
     traces.end();
@@ -102,8 +102,8 @@ describe('a call of a state', () => {
   });
 });
 
-describe('a proposal', () => {
-  it('that a follower of Raft forwards is traced to the leader', async () => {
+describe('tracing a proposal', () => {
+  it('traces a proposal forwarded by a Raft follower to the leader', async () => {
     const cluster = await startCluster({ forwardProposals: true });
     const { node } = cluster.get(cluster.others((await cluster.leader()).id)[0]!);
     const traces = new Traces();
@@ -111,7 +111,7 @@ describe('a proposal', () => {
     expect(traces.paths('propose')).toEqual(['checkout > request raft/forward > serve raft/forward > propose']);
   });
 
-  it('to Multi-Paxos is a child of the active span', async () => {
+  it('makes a Multi-Paxos proposal a child of the active span', async () => {
     const open = (options: MultiPaxosNodeOptions<string>): Promise<MultiPaxosNode<string>> =>
       MultiPaxosNode.open(options);
     const cluster = await startLogCluster(open, {});
@@ -131,7 +131,7 @@ it('a write to a store is traced to its proposal', async () => {
   expect(traces.paths('propose')).toEqual([expect.stringMatching(/^checkout > .* > serve .* > propose$/)]);
 });
 
-it('a cluster that nobody calls makes no spans', async () => {
+it('an idle cluster creates no spans', async () => {
   const traces = new Traces();
   const cluster = await StateCluster.start(state);
   cluster.client(state);
@@ -139,7 +139,7 @@ it('a cluster that nobody calls makes no spans', async () => {
   expect(traces.spans).toEqual([]);
 });
 
-describe('a request', () => {
+describe('tracing a request', () => {
   function asking(handler: RequestHandler = () => 1): Requests {
     const network = new MemoryNetwork();
     const served = openRequests(network.transport('b').channel('calls'), { handler });
@@ -148,14 +148,14 @@ describe('a request', () => {
     return requests;
   }
 
-  it('is served with its span as the active one', async () => {
+  it('runs the handler with the server span active', async () => {
     const traces = new Traces();
     const requests = asking(() => traces.within('handler', async () => 1));
     await traces.within('checkout', () => requests.request('b', 1));
     expect(traces.paths('handler')).toEqual(['checkout > request calls > serve calls > handler']);
   });
 
-  it('gets no span in the context of one that has ended, as timers keep it, and is served outside that', async () => {
+  it('ignores an ended span that lingers in the context, as it does in timers', async () => {
     const traces = new Traces();
     const requests = asking(() => traces.within('handler', async () => 1));
     const ended = await traces.within('checkout', async () => api.context.active());
@@ -163,7 +163,7 @@ describe('a request', () => {
     expect([traces.paths('request calls'), traces.paths('handler')]).toEqual([[], ['handler']]);
   });
 
-  it('goes on with a trace that came from another process', async () => {
+  it('continues a trace from another process', async () => {
     const traces = new Traces();
     const traceId = '0af7651916cd43dd8448eb211c80319c';
     const remote = api.propagation.extract(api.ROOT_CONTEXT, { traceparent: `00-${traceId}-b7ad6b7169203331-01` });
@@ -171,7 +171,7 @@ describe('a request', () => {
     expect(traces.spans.map((span) => span.spanContext().traceId)).toEqual([traceId, traceId]);
   });
 
-  it('of quorate/rpc has the spans of callSpans alone', async () => {
+  it('adds no extra spans to an RPC call that `callSpans` already traces', async () => {
     const traces = new Traces();
     const stock = defineService('stock', { reserve: method({ input: type<number>(), output: type<number>() }) });
     const network = new MemoryNetwork();
