@@ -11,7 +11,7 @@ import { PortNetwork, portSupports } from '../../io/transport/port-network.js';
 import { webSocketCases } from './websocket/cases.js';
 import type { Dialer, WebSocketSettings } from './websocket/settings.js';
 
-/** What came of a conformance kit on one implementation, as plain data. */
+/** The result of running a conformance kit on one implementation, as plain data. */
 export interface KitResult {
   readonly implementation: string;
   /** The names of the cases that passed, in order. */
@@ -19,7 +19,7 @@ export interface KitResult {
   readonly failed: readonly { readonly name: string; readonly reason: string }[];
 }
 
-/** Runs the kits on everything of this library that runs anywhere, one case after the other. */
+/** Runs the conformance kits on every platform-independent implementation, one case at a time. */
 export async function runKits(settings: WebSocketSettings, dialer: Dialer): Promise<readonly KitResult[]> {
   const results: KitResult[] = [];
   for (const [implementation, cases] of Object.entries(kits(settings, dialer)))

@@ -2,8 +2,8 @@ import { report } from './report.js';
 import type { WebSocketSettings } from './websocket/settings.js';
 
 /*
- * The same bundle serves a page and a worker. Both tell their report as text, since values such as byte arrays do not
- * cross to the program that drives the browser.
+ * The same bundle runs in a page and in a worker. Both return the report as a JSON string, because values such as byte
+ * arrays cannot be passed to the program that drives the browser.
  */
 const text = async (settings: WebSocketSettings): Promise<string> => JSON.stringify(await report(settings));
 

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import type { Browser, Page } from 'playwright-core';
 import { buildPlayground } from '../../../scripts/site-playground.js';
 
-/** What people expect of the playground, opened from a folder; each throws if it does not hold. */
+/** Checks of the playground, opened from the file system. Each throws on failure. */
 const checks: Readonly<Record<string, (page: Page) => Promise<void>>> = {
   async 'elects a leader within ten seconds'(page) {
     await page.getByText(/^\d+ ms\s*n\d leads in term 2$/).waitFor({ timeout: 10_000 });
@@ -66,7 +66,7 @@ const checks: Readonly<Record<string, (page: Page) => Promise<void>>> = {
     await page.getByText('The members have changed').waitFor();
     await use('r', `Asked to remove ${follower}`);
     await page.keyboard.press('ArrowLeft');
-    await page.getByRole('button', { name: 'Play' }).waitFor(); // time stands
+    await page.getByRole('button', { name: 'Play' }).waitFor(); // the simulation is paused
   },
 
   async 'shows the same run by the same link'(page) {
@@ -99,7 +99,10 @@ function serverWith(page: Page, state: string): ReturnType<Page['locator']> {
   return page.locator('.logs li', { has: page.getByText(new RegExp(`^${state}, term`)) });
 }
 
-/** Opens the playground from a folder for each check, with motion and without. Says what holds, and returns whether all does. */
+/**
+ * Runs each check on a fresh playground page, with and without reduced motion. Prints the results and returns whether
+ * all checks passed.
+ */
 export async function checkPlayground(browser: Browser, folder: string): Promise<boolean> {
   await buildPlayground(folder);
   const address = pathToFileURL(join(folder, 'index.html')).href;

@@ -5,7 +5,7 @@ import { MemoryNetwork } from 'quorate/transport/memory';
 import { scenarioOf } from '../../replication/raft/raft-scenario.js';
 import { runScenario } from '../../replication/raft/raft-simulation.js';
 
-/** What the program finds out, as plain data: the same in Node, in a page and in a worker. */
+/** The program's results as plain data. They must be identical in Node, in a page and in a worker. */
 export interface Findings {
   readonly traces: readonly number[];
   readonly committed: number;
@@ -19,7 +19,7 @@ export interface Findings {
   readonly systemClockWorks: boolean;
 }
 
-/** Uses everything that is meant to run anywhere. */
+/** Exercises every platform-independent module. */
 export async function findOut(): Promise<Findings> {
   const runs = [1, 2, 3, 4, 5].map((seed) => runScenario(scenarioOf({ seed }), raft));
   const cluster = await replicate(['one', 'two', 'three']);
@@ -51,7 +51,7 @@ function ticks(): Promise<boolean> {
   return new Promise((resolve) => core.systemClock.after(1, () => resolve(core.systemClock.now() > before)));
 }
 
-/** Three nodes on virtual time replicate lines. */
+/** Replicates the lines across three Raft nodes on a virtual clock. */
 async function replicate(lines: readonly string[]): Promise<{ answers: string[]; applied: string[][] }> {
   const clock = new VirtualClock();
   const network = new MemoryNetwork({ latencyMs: 1, clock });

@@ -11,7 +11,7 @@ const MAIN_CALLS = [
   'jobs/interfaces/Queue.html#add',
 ];
 
-/** Words of a row in "Which tool to choose", and the import path of the program to which the row must lead. */
+/** Maps a phrase from a row of "Which tool to choose" to the import path that the linked example must use. */
 const NEEDS = {
   'spread keys over caches': 'quorate/hashing',
   'know that a peer died': 'quorate/detector/heartbeats',
@@ -25,7 +25,7 @@ const NEEDS = {
   'if and only if my transaction commits': 'quorate/transaction',
 };
 
-/** What people expect of the site, beginning on its start page; each throws if it does not hold. */
+/** Checks of the documentation site. Each starts on the home page and throws on failure. */
 export const siteChecks: Readonly<Record<string, Check>> = {
   async 'opens the playground in one click, which leads back to the guides'(page) {
     await page.locator('.actions').getByRole('link', { name: 'Playground' }).click();

@@ -1,7 +1,7 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join, posix } from 'node:path';
 
-/** What is wrong with the pages of a site: dead links, files from other hosts, and Markdown or tags that were not rendered. */
+/** Checks a site's pages for dead links, resources loaded from other hosts, and unrendered Markdown or doc tags. */
 export function faultsOfPages(folder: string): { pages: number; faults: string[] } {
   const files = readdirSync(folder, { recursive: true, encoding: 'utf8' }).filter((file) => file.endsWith('.html'));
   const pages = new Map(files.map((file) => [`/${file}`, readFileSync(join(folder, file), 'utf8')]));

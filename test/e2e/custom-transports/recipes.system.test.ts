@@ -17,7 +17,7 @@ beforeAll(() => installPackages(new URL('./', import.meta.url)), 300_000);
 
 const blockWith = (text: string): string => blocksOf(GUIDE).find((block) => block.includes(text))!;
 
-/** Only the ports of a recipe are changed. */
+/** Rewrites a recipe to use free ports, starting Redis if needed. Nothing else is changed. */
 async function withOwnPorts(recipe: string): Promise<string> {
   if (!recipe.includes(':6379')) {
     const ports = await freePorts(3);
@@ -29,7 +29,7 @@ async function withOwnPorts(recipe: string): Promise<string> {
   return recipe.replace(':6379', `:${redis.port}`);
 }
 
-/** Returns a folder with the guide's server on a recipe. It is bundled, so that its many starts are quick. */
+/** Creates a folder with the guide's server and one transport recipe, bundled so that restarts are fast. */
 async function projectOn(carrier: string): Promise<string> {
   const folder = mkdtempSync(join(tmpdir(), 'quorate-recipe-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
@@ -71,17 +71,17 @@ it.each([
   ['express', 'HTTP status 401'],
   ['ioredis', 'WRONGPASS'],
   ['socket.io', 'check the secret'],
-])('the recipe on %s lets a member catch up, but only with the secret', async (carrier, refusal) => {
+])('the %s recipe lets a member catch up only if it has the right secret', async (carrier, refusal) => {
   const folder = await projectOn(carrier);
   const founders = ['a', 'b', 'c'].map((id) => start(folder, id));
   for (const founder of founders) await founder.said('ready with 0 lines');
-  // Restart a as well: it is ready once there is a leader without c.
+  // Restart `a` too: it becomes ready only once a leader is elected without `c`.
   await founders[2]!.kill();
   await founders[0]!.kill();
   const a = start(folder, 'a');
   await a.said('ready');
 
-  const large = `${'x'.repeat(60_000)}\n`.repeat(20); // more than a message of any recipe
+  const large = `${'x'.repeat(60_000)}\n`.repeat(20); // exceeds the message size limit of every recipe
   a.type(large);
   await a.said('line 20\n');
   const byLog = start(folder, 'c');

@@ -26,8 +26,8 @@ function start(name: string, ...args: readonly string[]): ReturnType<typeof star
   return startDemo(work, join(work, name), args);
 }
 
-describe.concurrent('the example of changing members', () => {
-  it('replaces the members under load, and each of the new ones has each command once', async () => {
+describe.concurrent('the change-members example', () => {
+  it('replaces all members under load, and each new member applies every command once', async () => {
     const { code, stdout, stderr } = await start('whole', '--json').ended;
     expect({ code, stderr }).toEqual({ code: 0, stderr: '' });
     const lines = stdout
@@ -57,7 +57,7 @@ describe.concurrent('the example of changing members', () => {
     expect(readdirSync(join(work, 'stopped'))).toEqual([]);
   });
 
-  it.runIf(isThorough)('refuses an option that it does not know', async () => {
+  it.runIf(isThorough)('exits with code 2 on an unknown option', async () => {
     const { code, stderr } = await start('wrong', '--fast').ended;
     expect(code).toBe(2);
     expect(stderr).toContain('--fast');

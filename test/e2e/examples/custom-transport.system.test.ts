@@ -8,7 +8,7 @@ import { isThorough } from '../../support/budget.js';
 import { bundledForTests } from '../process/bundle.js';
 import { runCases } from '../../tools/testing/conformance/run-cases.js';
 
-/** All in one thread: a port does not know where its other end is. */
+/** Runs all transports in one thread: a port behaves the same wherever its other end is. */
 function network(): TransportNetwork {
   const open: PortTransport[] = [];
   return {
@@ -39,7 +39,7 @@ describe('a transport over message ports', () => {
         notices: true,
         addresses: false,
         copies: true,
-        checksValues: false, // ports carry more than messages may hold
+        checksValues: false, // ports accept values that are not valid messages
         queuedMessages: 1024,
         reopens: true,
       },
@@ -47,19 +47,19 @@ describe('a transport over message ports', () => {
   );
 });
 
-describe('the example of a transport of one’s own', () => {
+describe('the custom-transport example', () => {
   const OUTPUT = 'stored 20 values on a, b, c, each in a thread of its own\nread back 20 of 20\n';
-  // The worker only loads the loader for TypeScript, which takes most of the time, and the server.
+  // Skip `worker.js`: it only loads the slow TypeScript loader and then the server.
   const program = bundledForTests(
     ['main', 'server'].map((name) => `examples/custom-transport/${name}.ts`),
     { change: (source) => source.replace("'./worker.js'", "'./server.ts'") },
   );
 
-  it('stores values on three servers, reads them back, and ends by itself', () => {
+  it('stores values on three servers, reads them back, and exits', () => {
     expect(execFileSync(process.execPath, [program('main')], { encoding: 'utf8' })).toBe(OUTPUT);
   });
 
-  it.runIf(isThorough)('does so too without being bundled', () => {
+  it.runIf(isThorough)('prints the same output when run unbundled with tsx', () => {
     const main = resolve('examples/custom-transport/main.ts');
     const env = { ...process.env, TSX_TSCONFIG_PATH: resolve('tsconfig.json') };
     expect(execFileSync(process.execPath, ['--import', 'tsx', main], { env, encoding: 'utf8' })).toBe(OUTPUT);

@@ -7,7 +7,7 @@ import { bundledForTests } from '../process/bundle.js';
 
 const program = bundledForTests(['examples/duelling-proposers/main.ts']);
 
-it('duelling proposers do what their README shows', () => {
+it('the duelling-proposers example prints the output shown in its README', () => {
   const output = execFileSync(process.execPath, [program('main')], { encoding: 'utf8' });
   expect(output).toContain('coffee is chosen');
   expect(readFileSync(resolve('examples/duelling-proposers/README.md'), 'utf8')).toContain(
@@ -15,7 +15,7 @@ it('duelling proposers do what their README shows', () => {
   );
 });
 
-it('a diagram has a column for each node, and a row for each line', () => {
+it('`diagram` draws a column for each node and a row for each event', () => {
   const lines = [
     { at: 0, from: 'x', to: 'z', text: 'there' },
     { at: 12.4, from: 'y', to: 'x', text: 'back' },

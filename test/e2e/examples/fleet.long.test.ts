@@ -6,9 +6,9 @@ import { exampleForTests } from '../process/example.js';
 
 const start = exampleForTests('fleet', 'member');
 
-describe('the example of a fleet', () => {
-  // `ended` resolves when all processes that hold its standard error have ended: that is, all its children.
-  it('notices who is killed and cut off, and leaves nothing behind', async () => {
+describe('the fleet example', () => {
+  // `ended` resolves only after every process that shares the example's stderr has exited, including all its children.
+  it('detects killed and partitioned members, and leaves no process or file behind', async () => {
     const { ended, temporary } = start('--processes', '6', '--kill', '1', '--cut', '--json');
     const { code, stdout, stderr } = await ended;
     expect({ code, stderr }).toEqual({ code: 0, stderr: '' });
@@ -18,13 +18,13 @@ describe('the example of a fleet', () => {
     expect(readdirSync(temporary)).toEqual([]);
   });
 
-  it('says what is wrong with its options', () => {
+  it('rejects invalid options and applies defaults', () => {
     expect(() => parseOptions(['--processes', '3'])).toThrow(/--processes.*whole number from 4 to 200/);
     expect(() => parseOptions(['--processes', '9', '--kill', '8'])).toThrow('at least 2 more than --kill');
     expect(parseOptions([])).toMatchObject({ processes: 50, kill: 0, pause: 0, cut: false, json: false });
   });
 
-  it('draws two rows in a line', () => {
+  it('draws two members per terminal line and summarizes their views', () => {
     const ship = { condition: 'running', side: 0 } as const;
     const ships = ['m1', 'm2', 'm3'].map((name) => ({ ...ship, name, opinions: 'aaf' }));
     expect(picture(ships).filter((line) => line.includes('▀'))).toHaveLength(2);

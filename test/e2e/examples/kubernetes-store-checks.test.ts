@@ -20,24 +20,24 @@ const change = (step: Write['step'], revision: number, name = 'x'): Change => ({
 const TWO_WRITES = [acknowledged(1, 11), acknowledged(2, 12)];
 const [FIRST, SECOND] = [change(1, 11), change(2, 12)];
 
-/** Of one object, one list and one watch. */
+/** Judges a run with one object, one list and one watch. */
 function verdictOf(writes: Write[], stored: Change[], received: Received[], more: Partial<Observations> = {}) {
   const [lists, watches] = [new Map([['a list', stored]]), new Map([['it', received]])];
   const verdict = judge({ history: new Map([['x', writes]]), lists, stored, revision: 20, watches, ...more });
   return { ...verdict, kinds: verdict.findings.map(({ kind }) => kind) };
 }
 
-describe('the verdict of the example kubernetes-store', () => {
-  it('finds nothing if each write is there and each event came', () => {
+describe('the checker of the kubernetes-store example', () => {
+  it('reports nothing if every write is stored and every event was received', () => {
     const verdict = verdictOf([...TWO_WRITES, acknowledged('deleted')], [], [FIRST, SECOND, change('deleted', 13)]);
     expect(verdict).toMatchObject({ acknowledged: 3, unknown: 0, eventsExpected: 3, kinds: [] });
   });
 
   it.each<[string, Write[], Change[], number]>([
-    ['an object that is gone', TWO_WRITES, [], 2],
-    ['an object that fell back', TWO_WRITES, [FIRST], 1],
-    ['a deleted object that is back', [...TWO_WRITES, acknowledged('deleted')], [SECOND], 1],
-    ['an object that fell back behind an unknown write', [...TWO_WRITES, unknown(3)], [FIRST], 1],
+    ['a missing object', TWO_WRITES, [], 2],
+    ['an object that was rolled back', TWO_WRITES, [FIRST], 1],
+    ['a deleted object that reappeared', [...TWO_WRITES, acknowledged('deleted')], [SECOND], 1],
+    ['a rolled-back object whose last write has an unknown outcome', [...TWO_WRITES, unknown(3)], [FIRST], 1],
   ])('counts the lost writes of %s', (_, writes, stored, lost) => {
     expect(verdictOf(writes, stored, [], { watches: new Map() }).kinds).toEqual(Array(lost).fill('lost'));
   });
@@ -48,19 +48,19 @@ describe('the verdict of the example kubernetes-store', () => {
     expect(findings).toEqual([{ kind: 'lost', text: 'write 2 of x is not in a, c' }]);
   });
 
-  it('does not take the same content at another revision for the write', () => {
+  it('does not match a write to the same content stored at another revision', () => {
     expect(verdictOf([acknowledged(1, 11)], [change(1, 15)], [FIRST]).kinds).toEqual(['unexpected', 'lost']);
   });
 
   it.each<[string, Received[], string[]]>([
-    ['an event that a later one covers', [SECOND], ['missed']],
-    ['events that changed places', [SECOND, FIRST], ['outOfOrder']],
-    ['an event that came twice', [FIRST, FIRST, SECOND], ['outOfOrder']],
-    ['an event behind a bookmark', [FIRST, { bookmark: 12 }, SECOND], ['outOfOrder']],
+    ['a missed event followed by a later event', [SECOND], ['missed']],
+    ['reordered events', [SECOND, FIRST], ['outOfOrder']],
+    ['a duplicate event', [FIRST, FIRST, SECOND], ['outOfOrder']],
+    ['an event that arrives after the bookmark for its revision', [FIRST, { bookmark: 12 }, SECOND], ['outOfOrder']],
     ['a write that took effect twice', [FIRST, SECOND, change(2, 13)], ['unexpected']],
-    ['an event at another revision than its write', [FIRST, change(2, 13)], ['unexpected', 'missed']],
+    ["an event whose revision differs from its write's", [FIRST, change(2, 13)], ['unexpected', 'missed']],
     ['an event of an object that was never written', [FIRST, SECOND, change(1, 13, 'y')], ['unexpected']],
-  ])('finds %s', (_, received, kinds) => {
+  ])('reports %s', (_, received, kinds) => {
     expect(verdictOf(TWO_WRITES, [SECOND], received).kinds).toEqual(kinds);
   });
 
@@ -68,28 +68,28 @@ describe('the verdict of the example kubernetes-store', () => {
     ['creation', [unknown(1)], [], [FIRST], FIRST],
     ['update', [acknowledged(1, 11), unknown(2)], [FIRST], [SECOND], SECOND],
     ['deletion', [acknowledged(1, 11), unknown('deleted')], [FIRST], [], change('deleted', 12)],
-  ])('with an unknown %s', (_, writes, before, after, event) => {
-    it('accepts that it took effect, and that it did not', () => {
+  ])('a write (%s) with an unknown outcome', (_, writes, before, after, event) => {
+    it('accepts the history whether or not the write took effect', () => {
       expect(verdictOf(writes, after, [...before, event])).toMatchObject({ unknown: 1, unknownStored: 1, kinds: [] });
       expect(verdictOf(writes, before, before)).toMatchObject({ unknown: 1, unknownStored: 0, kinds: [] });
     });
 
-    it('demands its event if it took effect', () => {
+    it('reports a missed event if the write took effect but its event never arrived', () => {
       expect(verdictOf(writes, after, before).kinds).toEqual(['missed']);
     });
 
-    it('refuses its event if it did not', () => {
+    it('reports an unexpected event if the write did not take effect', () => {
       expect(verdictOf(writes, before, [...before, event]).kinds).toEqual(['unexpected']);
     });
 
-    it('accepts that it takes effect after the last list', () => {
+    it('accepts a write that takes effect after the last list', () => {
       expect(verdictOf(writes, before, [...before, { ...event, revision: 21 }]).kinds).toEqual([]);
     });
   });
 });
 
-describe('the watch of the example kubernetes-store', () => {
-  it('lists again after a 410 inside a 200, and the events in between count as missed', async () => {
+describe('the watch of the kubernetes-store example', () => {
+  it('relists after a 410 error in the stream, and counts the skipped events as missed', async () => {
     const line = (type: string, object: object): Buffer => Buffer.from(`${JSON.stringify({ type, object })}\n`);
     const streams: Record<string, Buffer[]> = {
       10: [line('ADDED', configMap('x', 1, 11)), line('MODIFIED', configMap('x', 2, 12)).subarray(0, -1)],
@@ -111,13 +111,13 @@ describe('the watch of the example kubernetes-store', () => {
   });
 });
 
-describe('the writers of the example kubernetes-store', () => {
+describe('the writers of the kubernetes-store example', () => {
   it.each<[string, number | Error, Write[], number]>([
-    ['an error of the server is unknown', 500, [unknown(2)], 0],
-    ['a lost connection is unknown', new Error('reset'), [unknown(2)], 0],
-    ['too many requests is no write', 429, [], 0],
-    ['a conflict is a finding', 409, [], 1],
-  ])('leave an object alone after a failure: %s', async (_, failure, rest, findings) => {
+    ['a 500 has an unknown outcome', 500, [unknown(2)], 0],
+    ['a lost connection has an unknown outcome', new Error('reset'), [unknown(2)], 0],
+    ['a 429 is not recorded as a write', 429, [], 0],
+    ['a 409 is reported as a finding', 409, [], 1],
+  ])('stops writing to an object after a failure: %s', async (_, failure, rest, findings) => {
     const answers = [201, failure, 200];
     const writers = new Writers({
       async call() {

@@ -8,7 +8,7 @@ import { findProgram, isInstalled } from '../../support/servers/installed.js';
 import { bundle, bundleExample } from '../process/bundle.js';
 import { startDemo, type Running } from '../process/demo-process.js';
 
-/** With `DROPPED_KEY` in their environment, the members leave that key out of all watches. */
+/** A planted bug: if `DROPPED_KEY` is set, the members omit that key from all watches. */
 const BUG = {
   file: 'etcd-gateway/watch-events.ts',
   find: 'const [key, revision, row] = event;',
@@ -43,7 +43,7 @@ function linesOf(stdout: string): Record<string, unknown>[] {
   return lines.map((line) => JSON.parse(line) as Record<string, unknown>);
 }
 
-/** A program that says that it is kube-apiserver, and then runs a line of the shell. */
+/** Writes a fake kube-apiserver that answers `--version` and otherwise runs the given shell command. */
 function imitation(line: string): string {
   const file = join(work, `imitation-${runs}`);
   writeFileSync(file, `#!/bin/sh\n[ "$1" = --version ] && echo Kubernetes v1 && exit\n${line}\n`, { mode: 0o755 });
@@ -66,8 +66,8 @@ describe.runIf(isInstalled('kubernetes'))('kube-apiserver on three members', { t
     expect(readdirSync(temporary)).toEqual([]);
   });
 
-  it('ends with 1 on a store that drops an event, and names it', async () => {
-    process.env['DROPPED_KEY'] = '/registry/configmaps/default/object-4'; // it is written once
+  it('exits with code 1 and names the event if the store drops a watch event', async () => {
+    process.env['DROPPED_KEY'] = '/registry/configmaps/default/object-4'; // this key is written only once
     const { ended } = start('--api-server', findProgram('kube-apiserver')!, '--json', '--kills', '0');
     delete process.env['DROPPED_KEY'];
     const { code, stdout } = await ended;
@@ -80,14 +80,14 @@ describe.runIf(isInstalled('kubernetes'))('kube-apiserver on three members', { t
   });
 });
 
-describe('the example kubernetes-store', () => {
-  it('says where to get kube-apiserver, and ends with 2', async () => {
+describe('the kubernetes-store example', () => {
+  it('exits with code 2 and an install hint if kube-apiserver is missing', async () => {
     const { code, stdout, stderr } = await start('--api-server', join(work, 'missing')).ended;
     expect({ code, stdout }).toEqual({ code: 2, stdout: '' });
     expect(stderr).toContain("install conda-forge's kubernetes-server");
   });
 
-  it('ends with the last words of a server that fails', async () => {
+  it("exits with code 1 and prints the server's stderr if kube-apiserver fails", async () => {
     const { ended, temporary } = start('--api-server', imitation('echo no such flag >&2; exit 3'));
     expect(await ended).toMatchObject({ code: 1, stderr: 'kube-apiserver ended with 3: no such flag\n' });
     expect(readdirSync(temporary)).toEqual([]);
@@ -117,7 +117,7 @@ describe('the example kubernetes-store', () => {
     [['--kills', '501'], 'It must be a whole number from 0 to 500.'],
     [['--compact-every', '0'], 'It must be a whole number from 1 to 3600.'],
     [['--api-server', ''], 'It must be the name or the path of a program.'],
-  ])('refuses %j', (args, message) => {
+  ])('rejects the arguments %j', (args, message) => {
     expect(() => parseOptions(args)).toThrow(message);
   });
 });

@@ -8,7 +8,7 @@ import { bundle } from '../process/bundle.js';
 const program = readFileSync(resolve('examples/lock-server/main.ts'), 'utf8');
 const guide = readFileSync(resolve('docs/guide/testing.md'), 'utf8');
 
-/** What the guide puts in place of the last line. */
+/** The guide's replacement for the program's last line. */
 const EXPLORE =
   'for (const { action } of exploreMachines({ ...model, maxCommands: 4 }).violation!.path!) console.log(action);\n';
 
@@ -28,13 +28,13 @@ async function run(source: string): Promise<{ status: number | null; stdout: str
   return spawnSync(process.execPath, [join(folder, 'main.mjs')], { encoding: 'utf8', timeout: 60_000 });
 }
 
-describe('the lock server, of which the guide shows the mistake', () => {
-  it('has 25 lines at most, which are those of the guide', () => {
+describe('the buggy lock server from the testing guide', () => {
+  it("has at most 25 lines and matches the guide's listing", () => {
     expect(program.split('\n').filter((line) => line.trim() !== '').length).toBeLessThanOrEqual(25);
     expect(guide).toContain(`\`\`\`ts\n${program}\`\`\`\n`);
   });
 
-  it('is found out by simulations, with the words of the guide', async () => {
+  it('fails in simulation with the error shown in the guide', async () => {
     const { status, stderr } = await run(program);
     const [, first, last] = /^(SimulationError: .*)\n[^]*?\n( {2}769.*)\n/m.exec(stderr) ?? [];
     expect(status).toBe(1);
@@ -42,7 +42,7 @@ describe('the lock server, of which the guide shows the mistake', () => {
     expect(guide).toContain(`${last}\n`);
   });
 
-  it('is found out by the explorer, in the steps of the guide', async () => {
+  it('fails under `exploreMachines` with the steps shown in the guide', async () => {
     const { stdout } = await run(
       program.replace('simulate }', 'exploreMachines }').replace('simulate(model);\n', EXPLORE),
     );

@@ -6,15 +6,15 @@ import { bundledForTests } from '../process/bundle.js';
 
 const program = bundledForTests(['examples/lock-without-tokens/main.ts']);
 
-/** What 100 histories lose with a lock. */
+/** Counts the lost updates in 100 seeded histories with the given lock. */
 async function lostUpdates(makeLock: LockMaker): Promise<number> {
   let lost = 0;
   for (let seed = 0; seed < 100; seed++) lost += (await runHistory(seed, makeLock)).lostUpdates.length;
   return lost;
 }
 
-describe('a lock without tokens', () => {
-  it('loses a sale, which the same lock with tokens does not', () => {
+describe('the lock-without-tokens example', () => {
+  it('loses a sale without fencing tokens, but not with them', () => {
     const output = execFileSync(process.execPath, [program('main')], { encoding: 'utf8' });
     expect(output.split('\n')).toEqual([
       'Without tokens:',
@@ -31,7 +31,7 @@ describe('a lock without tokens', () => {
     ]);
   });
 
-  it('fails the test of locks, which the same lock with tokens does not', async () => {
+  it('loses updates in random histories only without fencing tokens', async () => {
     const lock: LockMaker = (store, ttlMs) => new ExpiringLock(store, 'document', ttlMs);
     const withoutTokens: LockMaker = (store, ttlMs) => ({
       lock: async () => ({ release: (await lock(store, ttlMs).lock()).release }),

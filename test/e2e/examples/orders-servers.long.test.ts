@@ -12,13 +12,16 @@ const SERVERS = {
   redis: { open: () => startRedis(), urlOf: (port: number) => `redis://127.0.0.1:${port}` },
 } as const;
 
-describe('the example orders', { timeout: 300_000 }, () => {
+describe('the orders example', { timeout: 300_000 }, () => {
   const start = exampleForTests('orders', 'service');
 
-  it.each((['postgres', 'nats', 'redis'] as const).filter(isInstalled))('has the right totals on %s', async (name) => {
-    const server = await SERVERS[name].open();
-    onTestFinished(() => server.stop());
-    const events = await endsWell(start('--json', '--kills', KILLS, '--engine', SERVERS[name].urlOf(server.port)));
-    expect(events).toContainEqual({ event: 'open', engine: name });
-  });
+  it.each((['postgres', 'nats', 'redis'] as const).filter(isInstalled))(
+    'computes the correct totals on %s',
+    async (name) => {
+      const server = await SERVERS[name].open();
+      onTestFinished(() => server.stop());
+      const events = await endsWell(start('--json', '--kills', KILLS, '--engine', SERVERS[name].urlOf(server.port)));
+      expect(events).toContainEqual({ event: 'open', engine: name });
+    },
+  );
 });

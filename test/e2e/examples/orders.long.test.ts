@@ -9,14 +9,14 @@ function kill(pid: number): void {
   try {
     process.kill(pid, 'SIGKILL');
   } catch {
-    // the example was first
+    // the example has already killed the process
   }
 }
 
-describe('the example orders', { timeout: 300_000 }, () => {
+describe('the orders example', { timeout: 300_000 }, () => {
   const start = exampleForTests('orders', 'service');
 
-  it('has the right totals without a server, also when the reader kills all processes at once', async () => {
+  it('computes the correct totals without a server, even if all processes are killed at once', async () => {
     const running = start('--json', '--kills', KILLS);
     const pids: number[] = [];
     onEvent(running, ({ event, pid }) => {
@@ -27,7 +27,7 @@ describe('the example orders', { timeout: 300_000 }, () => {
     expect(pids.length).toBeGreaterThanOrEqual(9);
   });
 
-  it('ends with 1 if the books are wrong', async () => {
+  it('exits with code 1 if the database has an extra invoice', async () => {
     const running = start('--json');
     onEvent(running, ({ event }) => {
       if (event !== 'rebuild') return;
@@ -39,14 +39,14 @@ describe('the example orders', { timeout: 300_000 }, () => {
     expect([code, JSON.parse(stdout.trimEnd().split('\n').at(-1)!)]).toMatchObject([1, { event: 'end', wrong: 1 }]);
   });
 
-  it('leaves no process and no file at Ctrl-C', async () => {
+  it('leaves no process and no file after Ctrl-C', async () => {
     const running = start('--json');
     onEvent(running, ({ event }) => event === 'kill' && running.child.kill('SIGINT'));
     expect((await running.ended).code).toBe(130);
     expect(readdirSync(running.temporary)).toEqual([]);
   });
 
-  it('refuses an engine that it does not know', async () => {
+  it('rejects an unknown `--engine`', async () => {
     const { code, stderr } = await start('--engine', 'kafka').ended;
     expect([code, stderr]).toEqual([2, expect.stringContaining('It must be embedded')]);
   });

@@ -4,7 +4,7 @@ import { expect } from 'vitest';
 import { budget } from '../../support/budget.js';
 import type { Running } from '../process/demo-process.js';
 
-/** How many kills at random follow those of the rebuild. */
+/** The number of random kills after the kills during the rebuild. */
 export const KILLS = `${budget(1, 30)}`;
 
 interface Event {

@@ -20,7 +20,7 @@ afterEach(() => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-/** Runs the program on a copy of the machine. */
+/** Runs the example with the given source code for the machine. */
 async function test(changed: string): Promise<{ status: number | null; stdout: string; stderr: string }> {
   writeFileSync(join(folder, 'highest.ts'), changed);
   writeFileSync(join(folder, 'main.ts'), program);
@@ -28,12 +28,12 @@ async function test(changed: string): Promise<{ status: number | null; stdout: s
   return spawnSync(process.execPath, [join(folder, 'main.mjs')], { encoding: 'utf8', timeout: 60_000 });
 }
 
-describe('the test of a protocol of one’s own', () => {
-  it('has thirty lines at most', () => {
+describe('the own-protocol example', () => {
+  it('has at most 30 lines', () => {
     expect(program.split('\n').filter((line) => line.trim() !== '').length).toBeLessThanOrEqual(30);
   });
 
-  it('is the one that the guide shows', () => {
+  it('matches the listing in the testing guide', () => {
     expect(read('docs/guide/testing.md')).toContain(`\`\`\`ts\n${program}\`\`\`\n`);
   });
 
@@ -41,7 +41,7 @@ describe('the test of a protocol of one’s own', () => {
     expect(read('docs/guide/core.md')).toContain(`\`\`\`ts\n${machine}\`\`\`\n`);
   });
 
-  it('finds nothing in 100 runs in which much happens', async () => {
+  it('finds no violation in 100 runs with thousands of commands', async () => {
     const { status, stdout } = await test(machine);
     expect(status).toBe(0);
     const [, commands, steps] = /^100 runs, (\d+) commands, (\d+) steps: nothing was violated\n$/.exec(stdout) ?? [];
@@ -49,13 +49,16 @@ describe('the test of a protocol of one’s own', () => {
     expect(Number(steps)).toBeGreaterThan(50_000);
   });
 
-  it.runIf(isThorough)('finds the mistake that the guide plants, and says what leads to it', async () => {
-    const forgetful = machine.replace('this.write(value);', '');
-    expect(forgetful).not.toBe(machine);
-    const { status, stderr } = await test(forgetful);
-    expect(status).toBe(1);
-    expect(stderr).toMatch(/SimulationError: seed \d+: n\d forgot \d+, after step \d+, at [\d.]+ ms\n/);
-    expect(stderr).toMatch(/needs [1-4] of the \d+ faults:\n {2}\{.*type: "(crash|diskFailure)"/);
-    expect(stderr).toMatch(/last events:\n( {2}.*\n)* {2}[\d.]+ n\d \{"type":"start"\}\n/);
-  });
+  it.runIf(isThorough)(
+    'finds the bug planted in the guide, and prints the faults and events that trigger it',
+    async () => {
+      const forgetful = machine.replace('this.write(value);', '');
+      expect(forgetful).not.toBe(machine);
+      const { status, stderr } = await test(forgetful);
+      expect(status).toBe(1);
+      expect(stderr).toMatch(/SimulationError: seed \d+: n\d forgot \d+, after step \d+, at [\d.]+ ms\n/);
+      expect(stderr).toMatch(/needs [1-4] of the \d+ faults:\n {2}\{.*type: "(crash|diskFailure)"/);
+      expect(stderr).toMatch(/last events:\n( {2}.*\n)* {2}[\d.]+ n\d \{"type":"start"\}\n/);
+    },
+  );
 });

@@ -10,13 +10,13 @@ const program = bundledForTests(['examples/read-replicas/main.ts']);
 
 function start(...args: readonly string[]): Running {
   const temporary = mkdtempSync(join(tmpdir(), 'quorate-read-replicas-'));
-  chmodSync(temporary, 0o755); // the servers run as another user if this is root
+  chmodSync(temporary, 0o755); // under root, the servers run as another user
   onTestFinished(() => rmSync(temporary, { recursive: true, force: true }));
   return startDemo(dirname(program('main')), temporary, args);
 }
 
-describe('the example read-replicas', () => {
-  it('says how to get PostgreSQL if it is not there', async () => {
+describe('the read-replicas example', () => {
+  it('prints an install hint if PostgreSQL is missing', async () => {
     const { code, stderr } = await start('--bin', dirname(program('main'))).ended;
     expect([code, stderr]).toEqual([2, expect.stringContaining('apt-get install postgresql')]);
   });

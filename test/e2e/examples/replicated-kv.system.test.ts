@@ -15,7 +15,7 @@ function filled(count: number): KvStateMachine {
 }
 
 describe('KvStateMachine', () => {
-  it('gets back from a snapshot whose pieces are cut anywhere', async () => {
+  it('restores a snapshot split into chunks of any size, and rejects a truncated snapshot', async () => {
     const bytes = Buffer.concat([...filled(2500).snapshot()]);
     for (const size of [1, 3, 1000, bytes.length]) {
       const restored = filled(7);
@@ -26,7 +26,7 @@ describe('KvStateMachine', () => {
     await expect(filled(0).restore(cut(bytes.subarray(0, -1), 1000))).rejects.toThrow('in the middle');
   });
 
-  it('does not show in a snapshot what is applied while it is taken', async () => {
+  it('excludes commands applied during a snapshot from that snapshot', async () => {
     const machine = filled(1500);
     const pieces = machine.snapshot()[Symbol.iterator]();
     const first = pieces.next().value as Uint8Array;
@@ -37,7 +37,7 @@ describe('KvStateMachine', () => {
     expect(machine.get('key 1400')).toBe('new');
   });
 
-  it('gives its entries page by page', () => {
+  it('returns its entries page by page', () => {
     const machine = filled(100);
     const entries: Entry[] = [];
     for (let from: number | null = 0; from !== null;) {
@@ -51,7 +51,7 @@ describe('KvStateMachine', () => {
     expect(machine.page(100, 1)).toEqual({ entries: [], next: null });
   });
 
-  it('says so when a command makes no sense', () => {
+  it('returns a problem for a malformed command', () => {
     const [result] = filled(0).apply([{ index: 1, data: Uint8Array.of(0xc0) }]);
     expect(result).toMatchObject({ problem: expect.any(String) });
   });
@@ -69,7 +69,7 @@ describe('verify', () => {
     ['a#3', 1],
   ];
 
-  /** What is found where these servers hold these entries. */
+  /** Runs `verify` against fake servers that hold the given entries. */
   function verdictOn(...replicas: (readonly Entry[])[]): Promise<Verdict> {
     const dump = async (id: string, from: number) => {
       const entries = replicas[Number(id)]!;
@@ -79,11 +79,11 @@ describe('verify', () => {
     return verify({ workload, client: { dump }, ids, history: noHistory, firstProcess: 0, unforeseen: ['x'] });
   }
 
-  it('finds nothing where all is well', async () => {
+  it('reports nothing if all replicas hold the expected entries', async () => {
     expect(await verdictOn(good, good)).toEqual({ lost: [], foreign: [], unequal: [] });
   });
 
-  it('finds what is missing, what is different, and what nobody wrote', async () => {
+  it('reports missing keys, wrong values and keys that were never written', async () => {
     expect(await verdictOn(good, good.slice(1))).toEqual({ lost: ['a#1'], foreign: [], unequal: ['a#1'] });
     expect(await verdictOn(good.slice(1), good.slice(1))).toEqual({ lost: ['a#1'], foreign: [], unequal: [] });
     const wrong: Entry[] = [...good.slice(0, 2), ['a#3', 2]];
@@ -92,7 +92,7 @@ describe('verify', () => {
     expect(await verdictOn(more, more)).toEqual({ lost: [], foreign: ['b'], unequal: [] });
   });
 
-  it('wants nothing but equality of keys whose value nobody can foresee', async () => {
+  it('checks only that replicas agree for keys with unpredictable values', async () => {
     const [one, other]: Entry[][] = [
       [...good, ['x', 1]],
       [...good, ['x', 2]],
@@ -102,7 +102,7 @@ describe('verify', () => {
     expect(await verdictOn(one!, good)).toEqual({ lost: [], foreign: [], unequal: ['x'] });
   });
 
-  it('leads to a report that names the keys', async () => {
+  it('produces a report that names the affected keys', async () => {
     const linearizable = { linearizable: true, checked: 3, violation: null };
     const options = {
       engine: 'raft',
@@ -143,7 +143,7 @@ describe('verify', () => {
 });
 
 describe('RecordedHistory', () => {
-  /** A history in which one caller does this. */
+  /** Builds a history of sequential calls. */
   function recorded(expectedCalls: number, ...calls: readonly (readonly [Call, Return | null])[]): RecordedHistory {
     const history = new RecordedHistory(noHistory, expectedCalls);
     for (const [call, result] of calls) {
@@ -159,7 +159,7 @@ describe('RecordedHistory', () => {
   const found = (value: Json): Return => ({ outcome: 'ok', found: true, value });
   const nothing: Return = { outcome: 'ok', found: false, value: null };
 
-  it('finds nothing wrong where each read shows the last write', () => {
+  it('reports a linearizable history if each read returns the last write', () => {
     const lost: Return = { outcome: 'unknown', error: 'connection lost' };
     const refused: Return = { outcome: 'failed', error: 'overloaded' };
     const history = recorded(
@@ -175,7 +175,7 @@ describe('RecordedHistory', () => {
     expect(history.check()).toEqual({ linearizable: true, checked: 7, violation: null });
   });
 
-  it('names the key of a violation and draws it, and a result that has one is not good', () => {
+  it('names the key of a violation, draws its history and fails the run', () => {
     const { linearizable, violation } = recorded(10, [put('a', 'new'), done], [get('a'), nothing]).check();
     expect([linearizable, violation?.key]).toEqual([false, 'a']);
     expect(violation?.page).toContain('put &quot;new&quot;');
@@ -195,20 +195,17 @@ describe('RecordedHistory', () => {
     expect(complaints(open)).toEqual([expect.stringContaining('could not be told')]);
   });
 
-  it.each([10, 10_000_000])(
-    'notes each return for its own call, of about %d, in whatever order they come',
-    (expected) => {
-      const history = new RecordedHistory(noHistory, expected);
-      const keys = Array.from({ length: 100 }, (_, i) => `k#${i}`);
-      const puts = keys.map((key, i) => history.call(put(key, i)));
-      for (const id of puts.reverse()) history.returned(id, done);
-      const gets = keys.map((key) => history.call(get(key)));
-      for (let i = gets.length - 1; i >= 0; i--) history.returned(gets[i]!, found(i));
-      expect(history.check().linearizable).toBe(true);
-    },
-  );
+  it.each([10, 10_000_000])('matches out-of-order returns to their calls when sized for %d calls', (expected) => {
+    const history = new RecordedHistory(noHistory, expected);
+    const keys = Array.from({ length: 100 }, (_, i) => `k#${i}`);
+    const puts = keys.map((key, i) => history.call(put(key, i)));
+    for (const id of puts.reverse()) history.returned(id, done);
+    const gets = keys.map((key) => history.call(get(key)));
+    for (let i = gets.length - 1; i >= 0; i--) history.returned(gets[i]!, found(i));
+    expect(history.check().linearizable).toBe(true);
+  });
 
-  it('keeps of a very long run some keys, each as a whole', () => {
+  it('samples keys in a very long run, keeping the full history of each sampled key', () => {
     const calls = Array.from({ length: 1000 }, (_, i) => [put(`k#${i}`, i), done] as const);
     const reads = Array.from({ length: 1000 }, (_, i) => [get(`k#${i}`), found(i)] as const);
     const history = recorded(10_000_000, ...calls, ...reads, [put('contended/1', 1), done]);
@@ -221,7 +218,7 @@ describe('RecordedHistory', () => {
 });
 
 describe('the plan of a run', () => {
-  it('kills at the same points for the same seed, far enough apart', () => {
+  it('picks well-separated kill points that depend only on the seed', () => {
     expect(killPoints(7, 1000)).toEqual(killPoints(7, 1000));
     for (let seed = 0; seed < 100; seed++) {
       const [first, second] = killPoints(seed, 1000);
@@ -230,7 +227,7 @@ describe('the plan of a run', () => {
     }
   });
 
-  it('writes the records again and again under new keys', () => {
+  it('reuses the records under new keys', () => {
     const { records } = mimeRecords();
     expect(records.length).toBeGreaterThan(2000);
     const workload = new Workload(records, 3 * records.length);
@@ -239,7 +236,7 @@ describe('the plan of a run', () => {
     expect(workload.at(records.length)).toEqual([`${records[0]![0]}#2`, records[0]![1]]);
   });
 
-  it('holds writes back at a limit until it is lifted', async () => {
+  it('blocks writes at the limit until the limit is raised', async () => {
     const progress = new Progress(10);
     progress.limit(3);
     await progress.admitted(() => 2);

@@ -16,9 +16,9 @@ interface Summary {
 
 const start = exampleForTests('reverse-proxy', 'server');
 
-describe.concurrent('the example of a reverse proxy', () => {
-  // `ended` resolves when all processes that hold its standard error have ended: that is, all its children.
-  it('serves all requests while servers are killed and come back', { timeout: TIMEOUT_MS }, async () => {
+describe.concurrent('the reverse-proxy example', () => {
+  // `ended` resolves only after every process that shares the example's stderr has exited, including all its children.
+  it('serves all requests while servers are killed and restarted', { timeout: TIMEOUT_MS }, async () => {
     const running = start('--json', '--rate', '50', '--seconds', budget('1', '10'));
     const { code, stdout, stderr } = await running.ended;
     expect({ code, stderr }).toEqual({ code: 0, stderr: '' });
@@ -35,7 +35,7 @@ describe.concurrent('the example of a reverse proxy', () => {
     expect(readdirSync(running.temporary)).toEqual([]);
   });
 
-  it('ends with all its servers at Ctrl-C', { timeout: TIMEOUT_MS }, async () => {
+  it('stops all its servers and exits on Ctrl-C', { timeout: TIMEOUT_MS }, async () => {
     const { child, ended } = start();
     await new Promise<void>((resolve) => {
       child.stdout!.on('data', (chunk: Buffer) => {
@@ -50,7 +50,7 @@ describe.concurrent('the example of a reverse proxy', () => {
     [['--rate', '0'], "option '--rate <n>' argument '0' is invalid. It must be a whole number from 1 to 1000."],
     [['--second'], "unknown option '--second'"],
     [['now'], 'too many arguments'],
-  ])('refuses %j', (args, message) => {
+  ])('rejects the arguments %j', (args, message) => {
     expect(() => parseOptions(args)).toThrow(message);
   });
 });

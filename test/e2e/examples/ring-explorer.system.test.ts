@@ -36,7 +36,7 @@ describe('the ring explorer', () => {
     for (const { name, shares, peak, least, moved, extra } of measured) {
       expect(shares.reduce((sum, share) => sum + share, 0)).toBeCloseTo(1);
       expect([peak >= 1, least <= 1, moved >= extra]).toEqual([true, true, true]);
-      // Jump consistent hashing can only do without its last node, and Maglev moves a few more.
+      // Jump consistent hashing can cheaply remove only its last node, and Maglev moves a few extra keys.
       if (name !== 'jump' && name !== 'Maglev') expect([name, extra]).toEqual([name, 0]);
     }
     const svg = readFileSync(join(folder, 'ring.svg'), 'utf8');
@@ -44,7 +44,7 @@ describe('the ring explorer', () => {
     expect(svg).toContain('>node-4</text>');
   });
 
-  it.runIf(isThorough)('places keys by another hash: differently, and as evenly', () => {
+  it.runIf(isThorough)('distributes keys differently but still evenly with another `--hash`', () => {
     const peaks = ['murmur3', 'xxhash'].map((hash) => {
       const { stdout } = explore('--nodes', '4', '--keys', '4000', '--hash', hash, '--json');
       const measured = stdout.trim().split('\n');
@@ -54,7 +54,7 @@ describe('the ring explorer', () => {
     expect(Math.max(...peaks)).toBeLessThan(1.15);
   });
 
-  it.runIf(isThorough)('prints a table, and where the picture is', () => {
+  it.runIf(isThorough)('prints a table and the path of the SVG', () => {
     const { status, stdout, stderr } = explore('--nodes', '3', '--keys', '300');
     expect(status).toBe(0);
     expect(stdout).toContain('300 keys on 3 nodes');
@@ -62,7 +62,7 @@ describe('the ring explorer', () => {
     expect(stderr).toContain(`drawn in ${join(folder, 'ring.svg')}`);
   });
 
-  it.runIf(isThorough)('says what is wrong with its options', () => {
+  it.runIf(isThorough)('exits with code 2 and explains an invalid option', () => {
     const { status, stderr } = explore('--nodes', '1');
     expect(status).toBe(2);
     expect(stderr).toContain('It must be a whole number from 2 to 1000.');

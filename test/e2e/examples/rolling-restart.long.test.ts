@@ -32,8 +32,8 @@ async function linesOf({ ended }: Running): Promise<{ summary: Summary; steps: R
   return { summary: lines.find((line) => line.event === 'summary')!, steps };
 }
 
-describe.concurrent('the example of a rolling restart', () => {
-  // `ended` resolves when all processes that hold its standard error have ended: that is, all its children.
+describe.concurrent('the rolling-restart example', () => {
+  // `ended` resolves only after every process that shares the example's stderr has exited, including all its children.
   it('restarts three servers under load, and no request fails', { timeout: TIMEOUT_MS }, async () => {
     const running = start('--json', '--rate', '50');
     const { summary, steps } = await linesOf(running);
@@ -46,7 +46,7 @@ describe.concurrent('the example of a rolling restart', () => {
   });
 
   it.runIf(isThorough)(
-    'goes back when the last server does not get well, and no request fails',
+    'rolls back without a failed request if the last server never becomes healthy',
     { timeout: TIMEOUT_MS },
     async () => {
       const { summary, steps } = await linesOf(start('--json', '--rate', '100', '--break-last'));
@@ -57,7 +57,7 @@ describe.concurrent('the example of a rolling restart', () => {
     },
   );
 
-  it.runIf(isThorough)('ends with all its servers at Ctrl-C', { timeout: TIMEOUT_MS }, async () => {
+  it.runIf(isThorough)('stops all its servers and exits on Ctrl-C', { timeout: TIMEOUT_MS }, async () => {
     const { child, ended } = start();
     await new Promise<void>((resolve) => {
       child.stdout!.on('data', (chunk: Buffer) => {
@@ -72,7 +72,7 @@ describe.concurrent('the example of a rolling restart', () => {
     [['--rate', '0'], "option '--rate <n>' argument '0' is invalid. It must be a whole number from 1 to 1000."],
     [['--rat'], "unknown option '--rat'"],
     [['now'], 'too many arguments'],
-  ])('refuses %j', (args, message) => {
+  ])('rejects the arguments %j', (args, message) => {
     expect(() => parseOptions(args)).toThrow(message);
   });
 });

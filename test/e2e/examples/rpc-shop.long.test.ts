@@ -16,7 +16,7 @@ interface Event {
 
 const start = exampleForTests('rpc-shop', 'service');
 
-/** Runs the shop with these faults, one after the other, and returns what it printed. */
+/** Runs the shop with the given faults in sequence, and returns the events that it printed. */
 async function withFaults(...faults: readonly string[]): Promise<readonly Event[]> {
   const running = start('--json', '--seconds', '1', '--faults', faults.join());
   const { code, stdout, stderr } = await running.ended;
@@ -32,14 +32,14 @@ function sum(events: readonly Event[], what: 'paid' | 'unpaid' | 'limited' | 'fa
   return events.filter(({ event }) => event === 'second').reduce((total, counts) => total + counts[what], 0);
 }
 
-describe('the example of a shop', () => {
-  it('sells on while processes are killed and stopped', { timeout: TIMEOUT_MS }, async () => {
+describe('the rpc-shop example', () => {
+  it('keeps selling while processes are killed and stopped', { timeout: TIMEOUT_MS }, async () => {
     const events = await withFaults('crash', 'deploy', 'store');
     expect(sum(events, 'paid')).toBeGreaterThan(50);
   });
 
   it(
-    'lets customers pay later while payments are slow, and shows where the time went',
+    'defers payments while the payment service is slow, and prints a trace of the slow call',
     { timeout: TIMEOUT_MS },
     async () => {
       const events = await withFaults('slow');
@@ -49,11 +49,11 @@ describe('the example of a shop', () => {
     },
   );
 
-  it('limits a guest who orders too much', { timeout: TIMEOUT_MS }, async () => {
+  it('rate-limits a customer who sends too many orders', { timeout: TIMEOUT_MS }, async () => {
     expect(sum(await withFaults('rush'), 'limited')).toBeGreaterThan(0);
   });
 
-  it('ends with all its processes at Ctrl-C', { timeout: TIMEOUT_MS }, async () => {
+  it('stops all its processes and exits on Ctrl-C', { timeout: TIMEOUT_MS }, async () => {
     const { child, ended } = start('--faults', 'slow', '--seconds', '60');
     child.stdout!.once('data', () => child.kill('SIGINT'));
     expect((await ended).code).toBe(130);
@@ -63,7 +63,7 @@ describe('the example of a shop', () => {
     [['--faults', 'fire'], 'It must be all, or some of slow, broken, crash, deploy, rush, store, with commas.'],
     [['--seconds', '0'], 'It must be a number from 1 to 600.'],
     [['now'], 'too many arguments'],
-  ])('refuses %j', (args, message) => {
+  ])('rejects the arguments %j', (args, message) => {
     expect(() => parseOptions(args)).toThrow(message);
   });
 });

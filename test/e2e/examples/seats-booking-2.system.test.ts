@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { booking2 } from '../../../examples/seats/booking-2.js';
 import { booking } from '../../../examples/seats/booking.js';
 
-it('release 2 refuses a third seat, and takes none away', async () => {
+it('release 2 refuses a hold beyond two seats per user, but keeps existing holds', async () => {
   await using seats = await openTestState(booking);
   for (const seat of ['A1', 'A2', 'A3']) await seats.state.hold(seat, 'ann', 60_000);
   const next = await seats.restart(booking2);
@@ -13,7 +13,7 @@ it('release 2 refuses a third seat, and takes none away', async () => {
   expect(await next.state.taken()).toEqual({ A3: { user: 'ann', isSold: true } });
 });
 
-it('a hold stays through a release and a rollback, and still expires', async () => {
+it('a hold survives an upgrade and a rollback, and still expires', async () => {
   await using cluster = await openTestCluster(booking);
   await cluster.state.hold('A1', 'ann', 600_000);
   for (const release of [booking2, booking]) {

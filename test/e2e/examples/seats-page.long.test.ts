@@ -8,7 +8,7 @@ import { chromium, type Page } from 'playwright-core';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { findProgram, isInstalled } from '../../support/servers/installed.js';
 
-/** Runs `serve.ts` as a reader does. */
+/** Runs `serve.ts` unbundled, as a user would. */
 function serve() {
   const temporary = mkdtempSync(join(tmpdir(), 'quorate-seats-page-'));
   const child = spawn(process.execPath, ['--import', 'tsx', 'examples/seats/serve.ts'], {
@@ -16,7 +16,7 @@ function serve() {
   });
   let stderr = '';
   child.stderr.on('data', (chunk: Buffer) => (stderr += chunk.toString()));
-  const ended = once(child, 'close').then(([code]) => ({ code: code as number | null, stderr })); // members hold its stderr
+  const ended = once(child, 'close').then(([code]) => ({ code: code as number | null, stderr })); // also waits for the members, which share its stderr
   onTestFinished(async () => {
     child.kill();
     await ended;
@@ -42,8 +42,8 @@ async function book(page: Page, seat: string): Promise<void> {
   await page.getByText(`You bought ${seat}.`).waitFor();
 }
 
-describe.runIf(isInstalled('chromium'))('the page of the seat booking', () => {
-  it("shows another user's bookings, also after a kill of the leader and a release", { timeout: 300_000 }, async () => {
+describe.runIf(isInstalled('chromium'))('the web page of the seats example', () => {
+  it("shows another user's bookings, even after a leader crash and an upgrade", { timeout: 300_000 }, async () => {
     const { temporary, ended, printed, type } = serve();
     const origin = await printed(/http:\/\/[\d.:]+/);
     const args = ['--no-sandbox', '--disable-gpu', '--disable-background-networking', '--disable-component-update'];
@@ -83,6 +83,6 @@ describe.runIf(isInstalled('chromium'))('the page of the seat booking', () => {
 
     type('quit');
     expect(await ended).toEqual({ code: 0, stderr: '' });
-    expect(readdirSync(temporary).filter((name) => !name.startsWith('tsx-'))).toEqual([]); // the loader's cache
+    expect(readdirSync(temporary).filter((name) => !name.startsWith('tsx-'))).toEqual([]); // ignore tsx's cache
   });
 });

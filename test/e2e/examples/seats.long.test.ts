@@ -7,7 +7,7 @@ import { exampleForTests } from '../process/example.js';
 
 const start = exampleForTests('seats', 'child');
 
-describe('the story of the seat booking', () => {
+describe('the seats example', () => {
   it('keeps every seat through a release and a rollback, and no call fails', { timeout: 300_000 }, async () => {
     const { ended, temporary } = start('--json');
     const { code, stdout, stderr } = await ended;
@@ -34,13 +34,13 @@ describe('the story of the seat booking', () => {
     expect(readdirSync(temporary)).toEqual([]);
   });
 
-  it('has help, and refuses an unknown option', async () => {
+  it('prints help for `--help`, and rejects an unknown option', async () => {
     expect(await start('--help').ended).toMatchObject({ code: 0, stdout: expect.stringContaining('Exit codes') });
     expect(await start('--fast').ended).toMatchObject({ code: 2, stderr: expect.stringContaining('--fast') });
   });
 });
 
-describe('the check of the story', () => {
+describe('the final check of the seats example', () => {
   const right: Contents = { taken: { A1: { user: 'ann', isSold: true } }, byUser: { ann: ['A1'] } };
 
   it.each<[string, Contents]>([

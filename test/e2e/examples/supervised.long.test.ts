@@ -5,8 +5,8 @@ import { exampleForTests } from '../process/example.js';
 
 const start = exampleForTests('supervised', 'member');
 
-describe('the example of a supervised cluster', () => {
-  it('goes back from a version that fails after a while, and no call fails', { timeout: 180_000 }, async () => {
+describe('the supervised example', () => {
+  it('rolls back a version that fails after a delay, without a failed call', { timeout: 180_000 }, async () => {
     const { ended, temporary } = start('--json', '--fails-after', '2');
     const { code, stdout, stderr } = await ended;
     expect({ code, stderr }).toEqual({ code: 0, stderr: '' });
@@ -21,7 +21,7 @@ describe('the example of a supervised cluster', () => {
   it.each([
     [['--fails-after', '0'], 'It must be a whole number from 1 to 600.'],
     [['now'], 'too many arguments'],
-  ])('refuses %j', (args, message) => {
+  ])('rejects the arguments %j', (args, message) => {
     expect(() => parseOptions(args)).toThrow(message);
   });
 });

@@ -4,7 +4,7 @@ import { bundledForTests } from '../process/bundle.js';
 
 const program = bundledForTests(['examples/ticket-sale/main.ts']);
 
-it('the example of a ticket sale sells each ticket once, and ends by itself', () => {
+it('the ticket-sale example sells each ticket once and then exits', () => {
   const output = execFileSync(process.execPath, [program('main')], { encoding: 'utf8' });
   expect(output.split('\n')).toEqual([
     'Ann buys at a:              Ann will come, 2 left',

@@ -22,10 +22,10 @@ describe.each([
   ['transfer', ['answers', 'slow'], 'done'],
   ['trip', ['hotel', 'agency'], 'booked'],
   ['trip', ['answers'], 'booked'],
-] as const)('the example %s with the faults %j', (name, faults, counted) => {
+] as const)('the %s example with the faults %j', (name, faults, counted) => {
   const start = exampleForTests(name, 'service');
 
-  it('loses nothing, and leaves nothing behind', { timeout: TIMEOUT_MS }, async () => {
+  it('ends with consistent data and leaves no files behind', { timeout: TIMEOUT_MS }, async () => {
     const running = start('--json', '--seconds', '1', '--faults', faults.join());
     const { code, stdout, stderr } = await running.ended;
     expect({ code, stderr }).toEqual({ code: 0, stderr: '' });
@@ -38,10 +38,10 @@ describe.each([
   });
 });
 
-describe.each(['transfer', 'trip'])('the example %s', (name) => {
+describe.each(['transfer', 'trip'])('the %s example', (name) => {
   const start = exampleForTests(name, 'service');
 
-  it(`loses nothing in ${KILLS} kills at random`, { timeout: KILLS * 10_000 }, async () => {
+  it(`ends with consistent data after ${KILLS} random kills`, { timeout: KILLS * 10_000 }, async () => {
     const running = start('--json', '--kills', `${KILLS}`);
     const { code, stdout, stderr } = await running.ended;
     expect({ code, stderr }).toEqual({ code: 0, stderr: '' });

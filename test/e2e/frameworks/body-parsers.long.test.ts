@@ -16,7 +16,7 @@ const echo = fetchListener(async (request) => {
   return new Response(await request.arrayBuffer(), { headers });
 });
 
-/** By content type. */
+/** Pairs of content type and request body. */
 const BODIES = [
   ['application/json', '{"a":[1,"é"]}'],
   ['application/json', '{}'],
@@ -40,18 +40,18 @@ async function expectEchoes(listener: RequestListener): Promise<void> {
 describe.each([
   [4, express4],
   [5, express5],
-])('behind Express %i', (_, express) => {
-  it('the handler gets the body that each parser has read', async () => {
+])('`fetchListener` behind Express %i', (_, express) => {
+  it('passes the body to the handler after any built-in parser has consumed it', async () => {
     const parsers = [express.json(), express.text(), express.raw(), express.urlencoded({ extended: true })];
     await expectEchoes(express().use(parsers).use('/mounted', echo));
   });
 
-  it('the handler gets the body that one parser has read, whatever its type', async () => {
+  it('passes a body of any content type to the handler after a catch-all raw parser', async () => {
     const parser = express.raw({ type: '*/*' });
     await expectEchoes(express().use(parser).use('/mounted', echo));
   });
 
-  it('a body that a middleware has thrown away is reported', async () => {
+  it('responds with 500 and calls `onError` if a middleware has discarded the body', async () => {
     const onError = vi.fn();
     const app = express().use(express.text());
     app.use((request, _, next) => void request.resume().on('end', next));
@@ -62,7 +62,7 @@ describe.each([
   });
 });
 
-it.each([true, false])('behind the parsers of Nest the handler gets the body, with rawBody: %s', async (rawBody) => {
+it.each([true, false])("`fetchListener` receives the body behind Nest's parsers, with rawBody: %s", async (rawBody) => {
   const app = await NestFactory.create(class AppModule {}, { logger: false, rawBody });
   onTestFinished(() => app.close());
   const express = app.getHttpAdapter().getInstance() as ReturnType<typeof express5>;
@@ -71,7 +71,7 @@ it.each([true, false])('behind the parsers of Nest the handler gets the body, wi
   await expectEchoes(express);
 });
 
-it('behind the parser of Fastify the handler gets the body that it is given', async () => {
+it('`fetchListener` uses the body parsed by Fastify if it is attached to the raw request', async () => {
   const app = Fastify().post('/', ({ raw, body }, reply) => echo(Object.assign(raw, { body }), reply.hijack().raw));
   onTestFinished(() => app.close());
   const url = await app.listen({ host: '127.0.0.1', port: 0 });

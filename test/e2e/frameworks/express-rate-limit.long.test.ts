@@ -21,7 +21,7 @@ const RULE = { limit: 3, windowMs: 3_600_000 };
 
 describe('expressRateLimitStore', () => {
   const servers: Server[] = [];
-  /** What the checks of the package found. */
+  /** Errors and warnings logged by express-rate-limit's validation. */
   const complaints: unknown[] = [];
   afterEach(() => {
     for (const server of servers.splice(0)) server.close().closeAllConnections();
@@ -46,7 +46,9 @@ describe('expressRateLimitStore', () => {
     });
   }
 
-  /** Returns a function that makes requests, one after another, that the app answers with the given statuses. */
+  /**
+   * Starts an app behind the limiters. `statuses` requests each given status in turn, and returns the actual statuses.
+   */
   async function serve(...limits: RequestHandler[]) {
     const app = express().use(...limits);
     const server = app
@@ -64,7 +66,7 @@ describe('expressRateLimitStore', () => {
     return { get, statuses };
   }
 
-  it('limits requests, with the headers of the package, until a key is reset', async () => {
+  it('limits requests and sets the rate limit headers until the key is reset', async () => {
     const middleware = limit({ standardHeaders: 'draft-8' });
     const { get, statuses } = await serve(middleware, limit({ legacyHeaders: false }, 'second'));
     expect((await get(200)).headers.get('x-ratelimit-remaining')).toBe('2');
@@ -75,14 +77,14 @@ describe('expressRateLimitStore', () => {
     await until(async () => (await middleware.getKey('ann'))?.totalHits === 0);
   });
 
-  it('takes back failed requests, but no refusal lets another request pass', async () => {
+  it('refunds failed requests with `skipFailedRequests`, but not rate-limited requests', async () => {
     const { statuses } = await serve(limit({ skipFailedRequests: true }));
     expect(await statuses(500, 500, 500, 500, 200, 200, 200, 200, 200, 200)).toEqual([
       500, 500, 500, 500, 200, 200, 200, 429, 429, 429,
     ]);
   });
 
-  it('takes back successful requests, but not a refusal that looks like one', async () => {
+  it('refunds successful requests, but not rate-limited requests with a status below 400', async () => {
     const { statuses } = await serve(limit({ skipSuccessfulRequests: true, statusCode: 302 }));
     expect(await statuses(200, 200, 200, 200, 401, 401, 401, 401, 401, 401)).toEqual([
       200, 200, 200, 200, 401, 401, 401, 302, 302, 302,
@@ -90,7 +92,7 @@ describe('expressRateLimitStore', () => {
   });
 
   it.each([{ limit: 2 }, { limit: 5 }, { windowMs: 1000 }, { limit: () => 3 }])(
-    'complains of %o, and keeps to the limiter',
+    "logs an error for the conflicting option %o, and enforces the limiter's own rule",
     async (other) => {
       const { statuses } = await serve(limit(other));
       expect(complaints.splice(0)).toMatchObject([{ code: 'invalid-option' }]);
@@ -99,7 +101,7 @@ describe('expressRateLimitStore', () => {
   );
 });
 
-it.runIf(isInstalled('redis'))('RedisRateLimiter takes a client of the package redis', async ({ onTestFinished }) => {
+it.runIf(isInstalled('redis'))('RedisRateLimiter accepts a node-redis client', async ({ onTestFinished }) => {
   const server = await startRedis();
   const redis = await createClient({ url: `redis://127.0.0.1:${server.port}` }).connect();
   onTestFinished(async () => {

@@ -19,12 +19,12 @@ it.each(readdirSync(RECIPES))('the guide shows the recipe %s', (file) => {
   expect(readFileSync('docs/guide/frameworks.md', 'utf8')).toContain(`\`\`\`ts\n${recipe}\`\`\``);
 });
 
-it('the recipes and their tests have types that fit', { timeout: 300_000 }, () => {
+it('the recipes and their tests type-check', { timeout: 300_000 }, () => {
   const command = ['node_modules/typescript/bin/tsc', '-p', 'test/e2e/frameworks'];
   expect(execFileSync(process.execPath, command, { encoding: 'utf8' })).toBe('');
 });
 
-/** Runs a recipe as a process, until it answers. */
+/** Starts a recipe as a child process and waits until it responds. */
 async function start(recipe: string, { expect, onTestFinished }: TestContext, more: Record<string, string> = {}) {
   const [port] = await freePorts(1);
   const env = { ...process.env, ...more, PORT: String(port), TSX_TSCONFIG_PATH: 'test/e2e/frameworks/tsconfig.json' };
@@ -47,7 +47,7 @@ async function start(recipe: string, { expect, onTestFinished }: TestContext, mo
   return { child, ended, url, statusOf };
 }
 
-/** Begins a call, whose body is yet to be written. */
+/** Starts a POST request. The caller writes the body. */
 function begin(url: string, headers: Record<string, string> = {}, agent = new Agent({ keepAlive: true })) {
   const asked = request(url, { method: 'POST', agent, headers: { 'content-type': 'application/json', ...headers } });
   const response = once(asked, 'response').then(([given]) => given as IncomingMessage);
@@ -62,7 +62,7 @@ async function call(url: string, body: string, headers?: Record<string, string>,
 }
 
 it.concurrent.for(['express', 'fastify', 'hono', 'nest'])(
-  '%s limits, calls, streams, answers probes, and loses no request on SIGTERM',
+  'the %s recipe serves rate limits, RPC, streams and probes, and drains on SIGTERM',
   { timeout: 300_000 },
   async (recipe, context) => {
     const { expect } = context;
@@ -87,7 +87,7 @@ it.concurrent.for(['express', 'fastify', 'hono', 'nest'])(
     const stream = (await ticks.response).on('error', () => {});
     expect(String(await once(stream, 'data'))).toContain('{"result":"tick"}');
 
-    // Its handler runs only when the port has closed, and needs the RPC server then.
+    // This request's handler runs only after the port has closed, and still needs the RPC server.
     const slow = begin(hello, { expect: '100-continue' });
     await once(slow.asked, 'continue');
     child.kill('SIGTERM');
@@ -97,35 +97,38 @@ it.concurrent.for(['express', 'fastify', 'hono', 'nest'])(
     slow.asked.end('"Ada"');
     expect(await text(await slow.response)).toBe(greeting.body);
 
-    // After the hooks of Nest, the process may end by itself before their signal arrives.
+    // After Nest's shutdown hooks, the process may exit normally before the signal that Nest re-raises arrives.
     const end = recipe === 'nest' ? expect.stringMatching(/^(SIGTERM|0)$/) : 'SIGTERM';
     expect(await ended).toEqual({ end, errors: '' });
   },
 );
 
-it.runIf(isInstalled('postgres'))('replicas share one limit, and answer their clients to the end', async (context) => {
-  const postgres = await startPostgres();
-  context.onTestFinished(() => postgres.stop());
-  const env = { DATABASE_URL: postgresUrl(postgres.port) };
-  const replicas = await Promise.all([start('replicas', context, env), start('replicas', context, env)]);
-  // Again with a new key if the machine is so busy that the first regains a call.
-  const passedOf60 = async (): Promise<number> => {
-    const init = { headers: { 'x-api-key': randomUUID() } };
-    const answers = await Promise.all(
-      replicas.flatMap(({ url }) => Array.from({ length: 30 }, () => fetch(url, init))),
-    );
-    return answers.filter(({ ok }) => ok).length;
-  };
-  await expect.poll(passedOf60).toBe(30);
+it.runIf(isInstalled('postgres'))(
+  'replicas share one rate limit, and fail no request during shutdown',
+  async (context) => {
+    const postgres = await startPostgres();
+    context.onTestFinished(() => postgres.stop());
+    const env = { DATABASE_URL: postgresUrl(postgres.port) };
+    const replicas = await Promise.all([start('replicas', context, env), start('replicas', context, env)]);
+    // Polled with a new key each time: on a busy machine, a key's quota can partly refill during the attempt.
+    const passedOf60 = async (): Promise<number> => {
+      const init = { headers: { 'x-api-key': randomUUID() } };
+      const answers = await Promise.all(
+        replicas.flatMap(({ url }) => Array.from({ length: 30 }, () => fetch(url, init))),
+      );
+      return answers.filter(({ ok }) => ok).length;
+    };
+    await expect.poll(passedOf60).toBe(30);
 
-  const [{ child, url, ended }] = replicas;
-  const callUntilClosed = async (agent: Agent): Promise<void> => {
-    while ((await call(url, '1', {}, agent)).headers.connection !== 'close');
-  };
-  const agents = Array.from({ length: 8 }, () => new Agent({ keepAlive: true, maxSockets: 1 }));
-  await Promise.all(agents.map((agent) => call(url, '1', {}, agent)));
-  const clients = Promise.all(agents.map(callUntilClosed));
-  child.kill('SIGTERM');
-  await clients;
-  expect(await ended).toMatchObject({ end: 'SIGTERM' });
-});
+    const [{ child, url, ended }] = replicas;
+    const callUntilClosed = async (agent: Agent): Promise<void> => {
+      while ((await call(url, '1', {}, agent)).headers.connection !== 'close');
+    };
+    const agents = Array.from({ length: 8 }, () => new Agent({ keepAlive: true, maxSockets: 1 }));
+    await Promise.all(agents.map((agent) => call(url, '1', {}, agent)));
+    const clients = Promise.all(agents.map(callUntilClosed));
+    child.kill('SIGTERM');
+    await clients;
+    expect(await ended).toMatchObject({ end: 'SIGTERM' });
+  },
+);

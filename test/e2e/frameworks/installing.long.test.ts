@@ -19,7 +19,10 @@ beforeAll(() => {
 }, 600_000);
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-/** A project with the packed package. @param besides - further packages: by name, the folder in `node_modules` here */
+/**
+ * Creates a project with the packed package installed.
+ * @param besides - maps the name of each extra package to its folder in this directory's `node_modules`
+ */
 function projectWith(files: Record<string, string | object>, besides: Record<string, string> = {}) {
   const project = mkdtempSync(join(folder, 'project-'));
   install(project, packed);
@@ -37,19 +40,19 @@ const READ_YAML = `import { openConfig } from 'quorate/config';
   openConfig({ schema, sources: [file('a.yaml')] }).catch((error) => console.log(error.message));`;
 
 describe('optional packages', () => {
-  it.each(['ws-7', 'ws-8.18'])('refuse %s when the transport opens, and say how to update it', (ws) => {
+  it.each(['ws-7', 'ws-8.18'])('opening a WebSocket transport with %s fails with an upgrade hint', (ws) => {
     const program = `import { openWebSocketTransport } from 'quorate/transport/websocket/node';
       openWebSocketTransport({ id: 'a', cluster: 'test', listen: null }).catch((error) => console.log(error.message));`;
     expect(projectWith({ 'main.mjs': program }, { ws }).node('main.mjs')).toMatch(/older than 8\.23.*ws@latest/);
   });
 
-  it('refuse yaml 1 when a file is read, and say how to update it', () => {
+  it('reading a YAML file with yaml 1 fails with an upgrade hint', () => {
     const { node } = projectWith({ 'main.mjs': READ_YAML, 'a.yaml': 'port: 1' }, { yaml: 'yaml-1' });
     expect(node('main.mjs')).toMatch(/older than 2.*yaml@latest/);
   });
 });
 
-it('Vite builds a page that imports a part whose optional package is missing', () => {
+it('Vite builds a page that imports a module whose optional package is missing', () => {
   const page = `<script type="module">import * as all from 'quorate/quorum/analysis'; console.log(all);</script>`;
   const { node } = projectWith({ 'index.html': page });
   expect(node(resolve('node_modules/vite/bin/vite.js'), 'build')).toContain('built in');
@@ -62,11 +65,11 @@ it('TypeScript 5 with "module": "commonjs" finds the types of every import', { t
   expect(projectWith(files).node(join(modules, 'typescript/bin/tsc'))).toBe('');
 });
 
-describe('a bundle of every import, without optional packages, runs and names the one that it needs', () => {
+describe('a bundle of every entry point, without optional packages', () => {
   const files = { 'main.mjs': IMPORT_ALL + READ_YAML, 'a.yaml': 'port: 1' };
   const expected = /install it beside quorate: npm install yaml/;
 
-  it.each(['esm', 'cjs'] as const)('by esbuild as %s', async (format) => {
+  it.each(['esm', 'cjs'] as const)('runs and names the missing package when built by esbuild as %s', async (format) => {
     const { project, node } = projectWith(files);
     const outfile = join(project, format === 'esm' ? 'bundle.mjs' : 'bundle.cjs');
     const entryPoints = [join(project, 'main.mjs')];
@@ -76,7 +79,7 @@ describe('a bundle of every import, without optional packages, runs and names th
     expect(node(outfile)).toMatch(expected);
   });
 
-  it('by webpack', () => {
+  it('runs and names the missing package when built by webpack', () => {
     const pack = `require('webpack')({ mode: 'none', target: 'node20', entry: './main.mjs' }, (error, stats) =>
       console.log(error ?? stats.compilation.errors.join('\\n')));`;
     const { project, node } = projectWith({ ...files, 'pack.cjs': pack }, { webpack: 'webpack' });
@@ -86,7 +89,7 @@ describe('a bundle of every import, without optional packages, runs and names th
   });
 });
 
-describe('Jest, set up as the guide says, runs a test that uses a store and a transport', { timeout: 300_000 }, () => {
+describe('Jest, configured as in the guide', { timeout: 300_000 }, () => {
   const [, setting] = /## Jest[^]*?```json\n([^]*?)```/.exec(readFileSync('docs/guide/requirements.md', 'utf8'))!;
   const test = `import { Mutex } from 'quorate/coordination';
     import { connectStore, openStore } from 'quorate/coordination/node';
@@ -105,18 +108,18 @@ describe('Jest, set up as the guide says, runs a test that uses a store and a tr
   const jest = [join(modules, 'jest/bin/jest.js'), '--json', '--no-cache'];
   const passed = { success: true, numPassedTests: 2 };
 
-  it('as ES modules', () => {
+  it('runs a test of a store and a transport as ES modules', () => {
     const { node } = projectWith({ 'package.json': { type: 'module' }, 'a.test.js': test });
     expect(JSON.parse(node('--experimental-vm-modules', ...jest))).toMatchObject(passed);
   });
 
-  it('through Babel', () => {
+  it('runs a test of a store and a transport through Babel', () => {
     const presets = [[join(modules, '@babel/preset-env'), { targets: { node: 'current' } }]];
     const { node } = projectWith({ 'jest.config.json': setting!, 'babel.config.json': { presets }, 'a.test.js': test });
     expect(JSON.parse(node(...jest))).toMatchObject(passed);
   });
 
-  it('through ts-jest, as in a project of NestJS', () => {
+  it('runs a test of a store and a transport through ts-jest, as in a NestJS project', () => {
     const compilerOptions = { module: 'commonjs', target: 'ES2022', allowJs: true, isolatedModules: true };
     const files = {
       'jest.config.json': { ...(JSON.parse(setting!) as object), transform: { '\\.[tj]s$': 'ts-jest' } },

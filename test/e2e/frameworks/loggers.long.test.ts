@@ -12,41 +12,44 @@ describe.each<[string, (stream: Writable) => Logger]>([
   ['console', (stream) => new Console(stream)],
   ['consoleLog', (stream) => consoleLog(new Console(stream))],
   ['pino', (stream) => pino(stream)],
-  ['a child of pino', (stream) => pino(stream).child({ part: 'a' })],
+  ['a pino child logger', (stream) => pino(stream).child({ part: 'a' })],
   ['winston', (stream) => createLogger({ transports: new transports.Stream({ stream }) })],
   [
-    'a child of winston with splat',
+    'a winston child logger with splat',
     (stream) =>
       createLogger({
         format: format.combine(format.splat(), format.json()),
         transports: new transports.Stream({ stream }),
       }).child({ part: 'a' }),
   ],
-])('a line of %s', (_, make) => {
+])('logging to %s', (_, make) => {
   const lineOf = (event: string, fields?: Record<string, unknown>): Promise<string> =>
     new Promise((resolve) => {
       countLines(make(new Writable({ write: (chunk) => resolve(String(chunk)) })))('warn', event, fields);
     });
 
-  it.each(['GET /caf%c3%a9', '%s %d %j %o', '100%% or 5%'])('has the text %s and its fields', async (event) => {
-    const line = await lineOf(event, { status: 'gone' });
-    expect(line).toContain(event);
-    expect(line).toMatch(/status.*gone/);
-    expect(await lineOf(event)).toContain(event);
-  });
+  it.each(['GET /caf%c3%a9', '%s %d %j %o', '100%% or 5%'])(
+    'logs the message %s verbatim, with its fields',
+    async (event) => {
+      const line = await lineOf(event, { status: 'gone' });
+      expect(line).toContain(event);
+      expect(line).toMatch(/status.*gone/);
+      expect(await lineOf(event)).toContain(event);
+    },
+  );
 
-  it('has errors under any name, with their codes and causes', async () => {
+  it('logs errors in any field, with their codes and causes', async () => {
     const error = Object.assign(new Error('outer', { cause: new Error('disk full') }), { code: 'ENOSPC' });
     const line = await lineOf('failed', { error, last: new AggregateError([new Error('refused')], 'all') });
     for (const part of ['outer', 'disk full', 'ENOSPC', 'refused', 'loggers.long.test']) expect(line).toContain(part);
   });
 
-  it('has an error that is its own cause', async () => {
+  it('logs an error that is its own cause', async () => {
     const error = new Error('circle');
     expect(await lineOf('failed', { error: Object.assign(error, { cause: error }) })).toContain('circle');
   });
 
-  it('keeps fields that are named as those of the logger', async () => {
+  it("preserves fields whose names clash with the logger's own fields", async () => {
     const line = await lineOf('changed', { level: 'gold', msg: 'first', message: 'second' });
     const read = line.startsWith('{') ? JSON.stringify(JSON.parse(line)) : line;
     for (const part of ['changed', 'gold', 'first', 'second']) expect(read).toContain(part);

@@ -38,70 +38,73 @@ function setUp(contentType: string = Registry.PROMETHEUS_CONTENT_TYPE) {
   return { registry, metrics, unregister };
 }
 
-describe.each([Registry.PROMETHEUS_CONTENT_TYPE, Registry.OPENMETRICS_CONTENT_TYPE])('a registry for %s', (type) => {
-  it('has its own series and those of render, at each scrape', async () => {
-    const { registry, metrics } = setUp(type);
-    metrics.add(cacheMetrics(new Cache()), { cache: 'b' });
-    metrics.add(
-      of(
-        gauge('jobs', 'Now.', () => 1),
-        counter('jobs_total', 'Ever.', () => 2),
-      ),
-    );
-    metrics.add(of(histogram('skew_seconds', 'Skew.', () => new Histogram([-1, 1]).status())));
-    const { body } = metrics.render(type);
-    for (const text of [await registry.metrics(), await registry.metrics()]) {
-      expect(seriesOf(text)).toEqual(seriesOf(`${body}orders_total 1`));
-      expect(text.split('\n')).toEqual(expect.arrayContaining(body.match(/^# TYPE .*/gm)!));
-    }
-  });
-
-  it('has collectors from when they are added until they are removed', async () => {
-    const { registry, metrics, unregister } = setUp(type);
-    await registry.metrics();
-    const remove = metrics.add(of(counter('late_total', 'Late.', () => 1)));
-    expect(await registry.metrics()).toContain('late_total{worker="1"} 1');
-    remove();
-    expect(await registry.metrics()).not.toContain('late');
-    unregister();
-    metrics.add(of(gauge('later', 'Later.', () => 1)));
-    expect(seriesOf(await registry.metrics())).toEqual(['orders_total 1']);
-  });
-
-  it('adds its default labels, also as JSON', async () => {
-    const { registry } = setUp(type);
-    registry.setDefaultLabels({ app: 'shop', worker: '0' });
-    expect(await registry.metrics()).toContain('wait_seconds_bucket{worker="1",queue="mail",le="1.0",app="shop"} 1');
-    expect(await registry.getMetricsAsJSON()).toContainEqual(
-      expect.objectContaining({
-        name: 'quorate_metrics_errors_total',
-        type: 'counter',
-        values: [{ labels: { app: 'shop', worker: '1' }, value: 0 }],
-      }),
-    );
-  });
-
-  it.each([gauge('orders', 'A.', () => 1), counter('orders_total', 'A.', () => 1)])(
-    'refuses $name beside its own orders_total, and stays as it was',
-    async (metric) => {
-      const { registry, metrics, unregister } = setUp(type);
-      const before = await registry.metrics();
-      const both = of(
-        gauge('harmless', 'A.', () => 1),
-        metric,
+describe.each([Registry.PROMETHEUS_CONTENT_TYPE, Registry.OPENMETRICS_CONTENT_TYPE])(
+  'a prom-client registry with content type %s',
+  (type) => {
+    it('returns both its own series and those of `metrics.render()` on every scrape', async () => {
+      const { registry, metrics } = setUp(type);
+      metrics.add(cacheMetrics(new Cache()), { cache: 'b' });
+      metrics.add(
+        of(
+          gauge('jobs', 'Now.', () => 1),
+          counter('jobs_total', 'Ever.', () => 2),
+        ),
       );
-      expect(() => metrics.add(both)).toThrow('the registry already has orders');
-      expect(await registry.metrics()).toBe(before);
-      unregister();
-      metrics.add(both);
-      expect(() => registerMetrics(metrics, registry)).toThrow('the registry already has orders');
-      expect(registry.getMetricsAsArray()).toHaveLength(1);
-    },
-  );
-});
+      metrics.add(of(histogram('skew_seconds', 'Skew.', () => new Histogram([-1, 1]).status())));
+      const { body } = metrics.render(type);
+      for (const text of [await registry.metrics(), await registry.metrics()]) {
+        expect(seriesOf(text)).toEqual(seriesOf(`${body}orders_total 1`));
+        expect(text.split('\n')).toEqual(expect.arrayContaining(body.match(/^# TYPE .*/gm)!));
+      }
+    });
 
-describe('a registry', () => {
-  it('reads each collector once for a scrape, and one that fails takes no other with it', async () => {
+    it('includes a collector from when it is added until it is removed', async () => {
+      const { registry, metrics, unregister } = setUp(type);
+      await registry.metrics();
+      const remove = metrics.add(of(counter('late_total', 'Late.', () => 1)));
+      expect(await registry.metrics()).toContain('late_total{worker="1"} 1');
+      remove();
+      expect(await registry.metrics()).not.toContain('late');
+      unregister();
+      metrics.add(of(gauge('later', 'Later.', () => 1)));
+      expect(seriesOf(await registry.metrics())).toEqual(['orders_total 1']);
+    });
+
+    it("applies the registry's default labels in text and JSON output", async () => {
+      const { registry } = setUp(type);
+      registry.setDefaultLabels({ app: 'shop', worker: '0' });
+      expect(await registry.metrics()).toContain('wait_seconds_bucket{worker="1",queue="mail",le="1.0",app="shop"} 1');
+      expect(await registry.getMetricsAsJSON()).toContainEqual(
+        expect.objectContaining({
+          name: 'quorate_metrics_errors_total',
+          type: 'counter',
+          values: [{ labels: { app: 'shop', worker: '1' }, value: 0 }],
+        }),
+      );
+    });
+
+    it.each([gauge('orders', 'A.', () => 1), counter('orders_total', 'A.', () => 1)])(
+      'rejects $name, which clashes with the existing orders_total, and changes nothing',
+      async (metric) => {
+        const { registry, metrics, unregister } = setUp(type);
+        const before = await registry.metrics();
+        const both = of(
+          gauge('harmless', 'A.', () => 1),
+          metric,
+        );
+        expect(() => metrics.add(both)).toThrow('the registry already has orders');
+        expect(await registry.metrics()).toBe(before);
+        unregister();
+        metrics.add(both);
+        expect(() => registerMetrics(metrics, registry)).toThrow('the registry already has orders');
+        expect(registry.getMetricsAsArray()).toHaveLength(1);
+      },
+    );
+  },
+);
+
+describe('a prom-client registry', () => {
+  it('reads each collector once per scrape, and isolates a failing collector', async () => {
     const { registry, metrics } = setUp();
     let reads = 0;
     metrics.add(collector(() => ++reads, [gauge('a', 'A.', (n) => n), gauge('b', 'B.', (n) => n)]));
@@ -112,7 +115,7 @@ describe('a registry', () => {
     );
   });
 
-  it('can be reset, merged and aggregated, and keeps our names for us', async () => {
+  it('supports reset, merge and aggregate, and reserves the registered metric names', async () => {
     const { registry } = setUp();
     registry.resetMetrics();
     expect(await Registry.merge([registry]).metrics()).toBe(await registry.metrics());
@@ -121,7 +124,7 @@ describe('a registry', () => {
     expect(() => new Gauge({ name: 'wait_seconds', help: 'A.', registers: [registry] })).toThrow('already');
   });
 
-  it('can be cleared, as tests do, and used again', async () => {
+  it('can be reused after `clear()`', async () => {
     const { registry, metrics, unregister } = setUp();
     registry.clear();
     registerMetrics(metrics, registry);
@@ -133,7 +136,7 @@ describe('a registry', () => {
     expect(seriesOf(await registry.metrics())).toEqual(['late 2']);
   });
 
-  it.runIf(isInstalled('prometheus'))('gives a text that promtool takes', async () => {
+  it.runIf(isInstalled('prometheus'))('produces output that passes `promtool check metrics`', async () => {
     expect(promtool(['check', 'metrics'], await setUp().registry.metrics())).toBe('');
   });
 });

@@ -13,7 +13,7 @@ describe.each(['express', 'express-4'])('the proxy in %s', (name) => {
   const express = load(name) as typeof import('express');
   const json = { method: 'POST', headers: { 'content-type': 'application/json' }, body: '{ "a": 1 }' };
 
-  /** Mounts the proxy at `/api`, behind some middleware. Its server answers with the path and the body. */
+  /** Mounts the proxy at `/api`, behind the given middleware. The upstream server echoes the path and the body. */
   async function behind(...middleware: RequestHandler[]): Promise<{ url: string; errors: unknown[] }> {
     const server = await SmallServer.http((request, response) => {
       response.setHeader('access-control-allow-origin', '*').write(`${request.url} `);
@@ -26,12 +26,12 @@ describe.each(['express', 'express-4'])('the proxy in %s', (name) => {
     return { url: `http://${front.node}/api/users?a=1`, errors };
   }
 
-  it('passes on the path below its mount path, and the body', async () => {
+  it('forwards the body and the path relative to the mount point', async () => {
     const { url } = await behind();
     expect(await (await fetch(url, json)).text()).toBe('/users?a=1 { "a": 1 }');
   });
 
-  it('passes on the whole path when the program restores it', async () => {
+  it('forwards the full path if a middleware restores `originalUrl`', async () => {
     const { url } = await behind((request, _, next) => {
       request.url = request.originalUrl;
       next();
@@ -39,14 +39,14 @@ describe.each(['express', 'express-4'])('the proxy in %s', (name) => {
     expect(await (await fetch(url)).text()).toBe('/api/users?a=1 ');
   });
 
-  it('refuses only a body that express.json() has read, and says what to do', async () => {
+  it('fails with a helpful error only if express.json() has consumed the body', async () => {
     const { url, errors } = await behind(express.json());
     expect((await fetch(url, json)).status).toBe(503);
     expect(await (await fetch(url, { method: 'POST', body: 'text' })).text()).toBe('/users?a=1 text');
     expect(errors).toMatchObject([{ message: expect.stringContaining('before any body parser') }]);
   });
 
-  it('leaves the allowed origin to cors()', async () => {
+  it("prefers the allowed origin set by cors() to the upstream server's", async () => {
     const { url } = await behind(cors({ origin: 'https://shop.example' }));
     expect((await fetch(url)).headers.get('access-control-allow-origin')).toBe('https://shop.example');
   });

@@ -16,14 +16,14 @@ const SERVERS = {
 };
 
 for (const name of ['postgres', 'mariadb', 'redis'] as const)
-  describe.runIf(isInstalled(name))('with a server', () => {
+  describe.runIf(isInstalled(name))('with a database server', () => {
     let server: Awaited<ReturnType<(typeof SERVERS)[typeof name]>>;
     let apps = 0;
     beforeAll(async () => void (server = await SERVERS[name]()));
     afterAll(() => server.stop());
     lifecycleOfApp(name, async () => {
       const url = `${server.address}?prefix=shop${++apps}`;
-      return { argumentsOf: () => [url, { poolSize: 4 }] }; // ten default pools exceed a default server's connections
+      return { argumentsOf: () => [url, { poolSize: 4 }] }; // ten pools of the default size would exceed the server's default connection limit
     });
   });
 

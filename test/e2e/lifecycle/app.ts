@@ -6,11 +6,11 @@ import { budget } from '../../support/budget.js';
 import { INITIAL, type Deployment, type Instance } from './deployment.js';
 import { lifecycleOf } from './scenarios.js';
 
-/** Where the processes of an app keep their data. */
+/** The storage backend that an app's processes share. */
 interface Hosting {
   /** The arguments of `openApp` for a process. */
   argumentsOf(id: string): readonly [url: string, options?: AppOptions];
-  /** Only for members. */
+  /** Defined only if the processes form a Raft cluster themselves. */
   addressOf?(id: string): string;
 }
 
@@ -18,7 +18,7 @@ const orders = (app: App) => app.streams.stream<number>('orders', { partitions: 
 const mails = (app: App) => app.jobs.queue<number>('mails');
 const record = (app: App, order: number) => orders(app).append({ id: `o${order}`, key: `${order % 3}`, data: order });
 
-/** Version 2 has a further step. Every saga stays open until the next `verify`, so it lives through the scenario. */
+/** Version 2 has an extra step. Every saga stays open until the next `verify`, so it lives through the scenario. */
 const checkoutOf = (app: App, version: number) =>
   saga('checkout', async (step, order: number) => {
     await step('record', async () => void (await record(app, order)), { undo() {} });
@@ -48,7 +48,7 @@ function deploy(hosting: Hosting): Deployment {
   return {
     async start({ id, version }) {
       const [url, options] = hosting.argumentsOf(id);
-      // Peers that stop, and locks on Redis, are logged.
+      // Silence the expected log lines about stopped peers and about locks on Redis.
       const app = await openApp(url, { ...options, log: () => {} });
       mails(app).work(({ input }) => void mailed.push(input));
       orders(app).consume('mail', ({ data }) => mails(app).add(data, { id: `o${data}`, key: `${data % 3}` }));
@@ -104,7 +104,7 @@ function deploy(hosting: Hosting): Deployment {
   };
 }
 
-/** Takes an app through the scenarios that fit real sockets, files and clocks. */
+/** Defines the lifecycle tests for an app, except the scenarios that cannot run on real sockets, files and clocks. */
 export function lifecycleOfApp(engine: string, host: () => Promise<Hosting>): void {
   lifecycleOf(`an app on ${engine}`, async () => deploy(await host()), {
     'a partition of six hours, with a restart on each side': 'its engine runs on the real clock',

@@ -45,7 +45,7 @@ lifecycleOf('a registry, settings, an election and shards', (world) => deploy(wo
   'a restore from backup': 'the engine in memory has no backup',
 });
 
-it('they recover from repeated outages that end all sessions', async () => {
+it('the registry, settings, election and shards recover from outages that expire all sessions', async () => {
   const world = new World(1);
   await using part = await deploy(world, inMemory(world));
   for (const instance of INITIAL) await part.start(instance);

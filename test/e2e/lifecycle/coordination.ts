@@ -4,7 +4,7 @@ import { Election, Registry, Settings, type CoordinationStore, type Grant } from
 import { openShards } from 'quorate/shards';
 import type { Deployment, Instance, World } from './deployment.js';
 
-/** The store that the processes share, and the time that it runs on. */
+/** The store that the processes share, with helpers that wait on its real or virtual clock. */
 export interface Hosting extends AsyncDisposable {
   connect(isCut: () => boolean): CoordinationStore | Promise<CoordinationStore>;
   settle<Result>(promise: Promise<Result>): Promise<Result>;
@@ -18,10 +18,13 @@ const second = first.extend({ shipping: z.number().default(5) });
 const settingsOf = (store: CoordinationStore, version: number) =>
   new Settings(store, 'shop', { initial: { price: 0 }, check: (value) => (version > 1 ? second : first).parse(value) });
 
-/** Each grant of the leadership or of a shard. */
+/** One grant of the leadership or of a shard. */
 type Term = Pick<Grant, 'token' | 'signal'> & { readonly id: string };
 
-/** A server that registers, follows the settings, campaigns, and owns shards. Resolves with its shutdown. */
+/**
+ * Starts a server that registers itself, watches the settings, campaigns and owns shards. Returns its shutdown
+ * function.
+ */
 async function serve(store: CoordinationStore, { id, version, address }: Instance, model: Model) {
   const stop = new AbortController();
   const { signal } = stop;
@@ -58,13 +61,13 @@ class Model {
 }
 
 /**
- * The model: exactly the reachable servers are registered, and have the last settings. One of them leads, they share
- * the shards evenly, and no two terms overlap.
+ * The model: exactly the reachable servers are registered and have the latest settings. One server leads, the shards
+ * are spread evenly, and no two terms overlap.
  */
 export async function deploy(world: World, hosting: Hosting): Promise<Deployment> {
   const admin = await hosting.connect(() => false);
   const running = new Map<string, Instance & { end(isCrash: boolean): Promise<void> }>();
-  /** Servers that cannot start without the store, and that their supervisor starts again. */
+  /** Servers that could not start because the store was unreachable. They are retried, as a supervisor would. */
   const waiting = new Set<Instance>();
   const model = new Model();
   let [price, keys] = [0, 0];
@@ -101,14 +104,14 @@ export async function deploy(world: World, hosting: Hosting): Promise<Deployment
     start,
     stop: (id) => running.get(id)!.end(false),
     crash: (id) => running.get(id)!.end(true),
-    discover: async () => {}, // the registry is the discovery
+    discover: async () => {}, // the registry provides discovery
     async work() {
       for (const instance of waiting) await start(instance);
       await settingsOf(admin, 1).set({ price: ++price });
       keys = (await admin.list('')).entries.length;
     },
     verify: () => hosting.eventually(compare),
-    verifyBounds: () => expect(keys).toBeLessThan(25 + SHARDS + 3 * running.size), // 20 former settings are kept
+    verifyBounds: () => expect(keys).toBeLessThan(25 + SHARDS + 3 * running.size), // 20 previous versions of the settings are kept
     async [Symbol.asyncDispose]() {
       for (const server of running.values()) await server.end(false);
       await admin.close();

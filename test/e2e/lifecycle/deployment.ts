@@ -1,6 +1,6 @@
 import { VirtualClock } from 'quorate/testing';
 
-/** One run of a server's process. A deploy changes its code and its address. */
+/** One incarnation of a server process. A deploy changes its version and its address. */
 export interface Instance {
   readonly id: string;
   /** The version of the user's code. */
@@ -8,16 +8,16 @@ export interface Instance {
   readonly address: string;
 }
 
-/** A part as its guide sets it up, together with a plain model of what it must do. */
+/** A component set up as in its guide, together with a simple model of its expected behaviour. */
 export interface Deployment extends AsyncDisposable {
-  /** Starts a server, on the data that its id has stored. */
+  /** Starts a server with the data previously stored under its id. */
   start(instance: Instance): Promise<void>;
-  /** Shuts a server down as the guide says. */
+  /** Shuts a server down gracefully, as the guide describes. */
   stop(id: string): Promise<void>;
   crash(id: string): Promise<void>;
-  /** Tells the part which servers there are now, as service discovery or an operator would. */
+  /** Announces the current list of servers, as service discovery or an operator would. */
   discover(instances: readonly Instance[]): Promise<void>;
-  /** Does one unit of work as a client, and notes it in the model. Rejects if the work is refused. */
+  /** Does one unit of work as a client, and records it in the model. Rejects if the work is refused. */
   work(): Promise<void>;
   /** Compares the reachable servers with the model. */
   verify(): Promise<void>;
@@ -29,24 +29,26 @@ export interface Deployment extends AsyncDisposable {
 
 export const INITIAL = ['a', 'b', 'c'].map((id): Instance => ({ id, version: 1, address: `${id}.0:1` }));
 
-/** The time and the network of a scenario. */
+/** The virtual clock and the network state of a scenario. */
 export class World {
   readonly clock = new VirtualClock(0, Date.UTC(2027, 0, 1));
   /** The servers that a partition separates from all others, and from the client. */
   readonly isolated = new Set<string>();
-  /** Above 1, a part stretches its timers by this factor and scales its limits down. At 1, it keeps all defaults. */
+  /**
+   * If above 1, the component multiplies its timers by this factor and lowers its limits. If 1, it keeps all defaults.
+   */
   readonly scale: number;
 
   constructor(scale: number) {
     this.scale = scale;
   }
 
-  /** Lets a time pass, stretched like the timers. */
+  /** Advances the clock by `ms` times `scale`. */
   pass(ms: number): Promise<void> {
     return this.clock.run(ms * this.scale);
   }
 
-  /** Lets time pass until a promise settles. Only for work without real I/O. */
+  /** Advances the clock until the promise settles. Only for work without real I/O. */
   async settle<Result>(promise: Promise<Result>): Promise<Result> {
     let isSettled = false;
     void Promise.allSettled([promise]).then(() => (isSettled = true));

@@ -12,7 +12,10 @@ interface Server {
   readonly discovery: WritableStreamDefaultWriter<string[]>;
 }
 
-/** Real sockets. The model: reads never fail, and connected members share one load of the row after each delete. */
+/**
+ * Uses real sockets. The model: reads never fail, and after each delete the connected members load the row only once in
+ * total.
+ */
 async function deploy({ clock }: World): Promise<Deployment> {
   const [host, spare, ports] = ['127.0.0.1', await freePorts(12), new Map<string, number>()];
   const portOf = ({ address }: Instance) => ports.get(address) ?? ports.set(address, spare.pop()!).get(address)!;

@@ -21,7 +21,7 @@ function connect(engine: JobEngine, isCut = () => false): JobEngine {
   });
 }
 
-/** The model: jobs run once and in order, and each slot runs once, in the end with the deployed definition. */
+/** The model: jobs run once and in order, and each schedule slot runs once, eventually with the deployed definition. */
 function deploy(world: World): Deployment {
   const { clock, scale } = world;
   // Schedules have fixed timers, so the whole clock is slowed down.
@@ -104,7 +104,7 @@ describe.each(['queue', 'store'])('a changed schedule in a %s', (kind) => {
     return { start, observedMinutes };
   }
 
-  it('follows a deploy, its rollback, and the deploy again', async () => {
+  it('uses the deployed interval after a deploy, a rollback and a redeploy', async () => {
     const { start, observedMinutes } = open();
     for (const minutes of [5, 1, 5, 1]) {
       const stop = await start(minutes);
@@ -114,8 +114,8 @@ describe.each(['queue', 'store'])('a changed schedule in a %s', (kind) => {
   });
 
   it.each([
-    ['ends with its canary', 0, 5],
-    ['outlives its definer if it has a higher version', 1, 1],
+    ['reverts to the old interval when the canary that changed it stops', 0, 5],
+    ['keeps the new interval after the canary stops if its version is higher', 1, 1],
   ])('%s', async (_, version, minutes) => {
     const { start, observedMinutes } = open();
     await start(5);

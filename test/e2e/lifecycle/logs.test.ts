@@ -106,7 +106,7 @@ function deploy(Protocol: typeof RaftNode | typeof MultiPaxosNode, world: World)
         await world.settle(node.ready({ timeoutMs: 30_000 * scale }).then(() => node.read()));
         expect(state.orders.filter((order) => !unknown.has(order))).toEqual(acknowledged);
         expect(state.orders).toEqual([...new Set(reachable()[0]!.state.orders)]);
-        await world.settle(node.snapshot()); // which the next version must restore
+        await world.settle(node.snapshot()); // the next version must restore this snapshot
       }
     },
     verifyBounds() {

@@ -4,7 +4,7 @@ import { openMergeReplica } from 'quorate/merge/replica';
 import { openTcpTransport } from 'quorate/transport/tcp';
 import { freePorts } from '../process/free-ports.js';
 
-it('MergeReplica without journals stays exact through rolling deploys over TCP', async () => {
+it('MergeReplica without journals loses no update during rolling deploys over TCP', async () => {
   const ports = await freePorts(9);
   const membersFrom = (first: number) =>
     Object.fromEntries(ports.slice(first, first + 3).map((port) => [`web-${port}`, `127.0.0.1:${port}`]));

@@ -9,7 +9,7 @@ import { lifecycleOf } from './scenarios.js';
 
 const shape = { sales: counter(), logins: set<number>(), hits: map(counter()) };
 
-/** Every server counts sales and hits. One of them replaces the login, and deletes old hits. */
+/** Every server counts sales and hits. One server also replaces the login and deletes old hits. */
 function deploy(world: World): Deployment {
   const connect = networkOf(world);
   const running = new Map<string, { transport: Transport; replica: MergeReplica<typeof shape> }>();

@@ -58,7 +58,7 @@ const notifications: Part = {
   },
 };
 
-/** A service with an inbox. Some first requests are lost, and some first responses. */
+/** Opens a receiving service with an inbox. On some first attempts, the request or the response is lost. */
 async function openReceiver({ clock }: World) {
   const inbox = new Inbox(sqliteDatabase(new Sqlite(':memory:'), { clock }));
   await inbox.createTable();

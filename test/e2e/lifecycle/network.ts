@@ -2,7 +2,7 @@ import type { Transport } from 'quorate/core';
 import { createTransport } from 'quorate/transport/custom';
 import type { Instance, World } from './deployment.js';
 
-/** Opens transports that deliver by address, so that a packet for a server's former address is lost. */
+/** Returns a factory of transports that deliver by address, so a packet sent to a server's old address is lost. */
 export function networkOf({ clock, isolated }: World): (instance: Instance) => Transport {
   const listening = new Map<string | null | undefined, ReturnType<typeof createTransport>>();
   return ({ id, address }) => {

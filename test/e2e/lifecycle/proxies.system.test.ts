@@ -18,7 +18,10 @@ type Open = (options: {
 
 const POST = { method: 'POST', body: 'order' };
 
-/** Real sockets and a virtual clock. The model: each POST runs exactly once, and each reachable server gets some. */
+/**
+ * Uses real sockets and a virtual clock. The model: each POST runs exactly once, and every reachable server receives
+ * traffic.
+ */
 async function deploy(open: Open, world: World): Promise<Deployment> {
   const [spare, ports] = [await freePorts(12), new Map<string, number>()];
   const portOf = ({ address }: Instance) => ports.get(address) ?? ports.set(address, spare.pop()!).get(address)!;
@@ -29,7 +32,7 @@ async function deploy(open: Open, world: World): Promise<Deployment> {
   let [sent, listed] = [0, 0];
   let requests: Promise<unknown> = Promise.resolve();
 
-  /** A partition shows as refused connections, as behind a firewall that rejects. */
+  /** Simulates a partition by refusing connections, like a firewall that rejects them. */
   async function applyPartition(): Promise<void> {
     for (const { server, ...instance } of running.values()) {
       if (world.isolated.has(instance.id)) server.close();
@@ -37,7 +40,7 @@ async function deploy(open: Open, world: World): Promise<Deployment> {
     }
   }
 
-  /** Resolves with the server that answered. */
+  /** Sends one order, and resolves with the id and version of the server that handled it. */
   async function order(): Promise<string> {
     const response = await client.post(`/${++sent}`);
     expect(response.status).toBe(200);
@@ -69,7 +72,7 @@ async function deploy(open: Open, world: World): Promise<Deployment> {
     },
     work: async () => void (await (requests = applyPartition().then(() => Promise.all([order(), order()])))),
     async verify() {
-      await world.clock.run(600_000); // ejections end
+      await world.clock.run(600_000); // let ejections expire
       const reachable = [...running.values()].filter(({ id }) => !world.isolated.has(id));
       const answered = new Set<string>();
       for (let i = 0; i < 200 && answered.size < reachable.length; i++) answered.add(await order());

@@ -7,7 +7,10 @@ import type { World } from './deployment.js';
 import { deployBroadcast, deployRegisters, deployState, type Network } from './replication.js';
 import { lifecycleOf } from './scenarios.js';
 
-/** Real sockets on virtual time, which passes in small steps so that the sockets are read in between. */
+/**
+ * A network of real sockets on a virtual clock. The clock advances in small steps so that the sockets are read in
+ * between.
+ */
 async function tcp(world: World): Promise<Network> {
   const { clock } = world;
   const [host, ports] = ['127.0.0.1', await freePorts(3)];
@@ -21,7 +24,7 @@ async function tcp(world: World): Promise<Network> {
     from.status().peers.some((peer) => peer.id === to.id && peer.connected);
   return {
     addressOf,
-    /** Connecting takes real time, so it ends before virtual time continues. */
+    /** Connecting takes real time, so wait for it before the virtual clock advances. */
     async connect({ id }) {
       const transport = await openTcpTransport({ id, cluster: 'shop', listen: { host, port: portOf(id) }, log() {} });
       const close = transport.close.bind(transport);

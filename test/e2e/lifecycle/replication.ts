@@ -62,7 +62,7 @@ function serversOf<Node extends { close(): Promise<void>; stop?(): Promise<void>
   };
 }
 
-/** One member asks, and all others reply. */
+/** The workload: one member broadcasts a question, and all other members broadcast a reply. */
 export function deployBroadcast(world: World, network: Network): Deployment {
   const { clock, scale } = world;
   const logs = new Map<CausalBroadcast, string[]>();
@@ -99,7 +99,10 @@ export function deployBroadcast(world: World, network: Network): Deployment {
   };
 }
 
-/** Clients draw invoice numbers. Each retries after the next client has drawn. */
+/**
+ * The workload: clients allocate invoice numbers. Each client repeats its call after the next client's call, and must
+ * get the same number.
+ */
 export function deployRegisters(world: World, network: Network): Deployment {
   const { clock, scale } = world;
   const changes = { draw: (last: number | null) => (last ?? 0) + 1 };

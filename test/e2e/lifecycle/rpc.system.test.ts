@@ -72,7 +72,10 @@ const TRANSPORTS: Record<string, Transport> = {
   },
 };
 
-/** Real sockets; only the keys expire by the virtual clock. The model: each payment is charged once, however often it is sent. */
+/**
+ * Uses real sockets; the virtual clock only expires idempotency keys. The model: each payment is charged once, however
+ * often it is sent.
+ */
 async function deploy({ serve, connect }: Transport, world: World): Promise<Deployment> {
   const [spare, ports] = [await freePorts(12), new Map<string, number>()];
   const portOf = ({ address }: Instance) => ports.get(address) ?? ports.set(address, spare.pop()!).get(address)!;
@@ -101,7 +104,7 @@ async function deploy({ serve, connect }: Transport, world: World): Promise<Depl
     crash: stop,
     discover: (all) => discovery.write(all.map(portOf).map((port) => `${host}:${port}`)),
     async work() {
-      for (const id of world.isolated) await stop(id); // a partition shows as refused connections
+      for (const id of world.isolated) await stop(id); // simulate a partition by refusing connections
       for (const order of [++sent, Math.max(sent - 5, 1)]) await pay(order);
       keys = (await store.list('')).entries.length;
     },

@@ -14,7 +14,7 @@ import { lifecycleOf } from './scenarios.js';
 
 const DAY = 86_400_000;
 
-/** One long-lived saga books each payment that it is sent. The model: all are booked once, in order. */
+/** One long-lived saga books each payment that it receives. The model: every payment is booked once, in order. */
 function deploy(world: World): Deployment {
   const { clock, scale } = world;
   const settings = { clock, pollMs: 1000 * scale, leaseMs: 10_000 * scale, log() {} };
@@ -79,7 +79,7 @@ function deploy(world: World): Deployment {
         await store.update('ann', 1, { steps: backup.steps });
         for (let token = 1; token < backup.token; token++)
           await store.claim({ owner: 'restore', names: [backup.name], leaseMs: 0, limit: 1 });
-        for (let payment = 0; payment < sent; payment++) await send(payment); // the provider sends all again
+        for (let payment = 0; payment < sent; payment++) await send(payment); // the payment provider resends every payment
       };
     },
     async [Symbol.asyncDispose]() {

@@ -5,7 +5,7 @@ import { INITIAL, World, type Deployment, type Instance } from './deployment.js'
 const HOUR_MS = 3_600_000;
 const [a, b, c] = INITIAL as [Instance, Instance, Instance];
 
-/** Works once a second. */
+/** Does one unit of work per simulated second. */
 async function load(part: Deployment, world: World, seconds: number): Promise<void> {
   for (let second = 0; second < seconds; second++) {
     await part.work();
@@ -13,7 +13,7 @@ async function load(part: Deployment, world: World, seconds: number): Promise<vo
   }
 }
 
-/** Each begins with three servers that have done some work, and ends with a comparison against the model. */
+/** Each scenario starts with three servers that have done some work, and ends with a comparison against the model. */
 const SCENARIOS = {
   async 'a second start, at first without one server'(part, world) {
     for (const { id } of INITIAL) await part.stop(id);
@@ -90,7 +90,10 @@ const SCALES: Partial<Record<Scenario, number>> = {
 /** With its default timers, a consensus protocol exchanges millions of heartbeats in the long scenarios. */
 const TIMEOUT_MS = budget(120_000, HOUR_MS);
 
-/** Takes a part through all scenarios. @param skipped - the reason for each scenario that does not apply */
+/**
+ * Defines a test for each lifecycle scenario of a component.
+ * @param skipped - the reason for each scenario that does not apply
+ */
 export function lifecycleOf(
   name: string,
   deploy: (world: World) => Deployment | Promise<Deployment>,

@@ -5,7 +5,7 @@ import { lifecycleOf } from './scenarios.js';
 
 const KEYS = ['ann', 'bob', 'cy'];
 
-/** The model: a group, and the version of the projection that readers get, have each order once, in order for its key. */
+/** The model: the consumer group and the projection's current version each see every order once, in per-key order. */
 function deploy(world: World): Deployment {
   const { clock, scale } = world;
   const web = memoryStreams({ clock });

@@ -3,14 +3,17 @@ import { openCoordinator, saga } from '../../../src/entries/transaction.js';
 import { inCluster } from '../../services/app/embedded/cluster.js';
 
 const DAY_MS = 86_400_000;
-/** A day has the load of this many seconds. The default limit, for a heap of 4 GiB, shrinks in proportion. */
+/**
+ * Each simulated day carries this many seconds of load. The default size limit (for a 4 GiB heap) is scaled down to
+ * match.
+ */
 const SECONDS = 4;
 const maxBytes = Math.floor((1020 * 2 ** 20 * SECONDS) / 86_400);
 
 const idOf = (order: number) => String(order).padStart(36, '0');
 
 it(
-  'an app runs 10 jobs, 10 records, a saga and a cancellation per second for a year, with no refusal or warning',
+  'an app runs a year of jobs, stream records, sagas and cancellations with no error or warning',
   { timeout: 180_000 },
   inCluster('a', async (cluster) => {
     const { clock } = cluster;
@@ -32,7 +35,7 @@ it(
     reminders.work(() => void ran.reminders++);
     for (; day < 365; day++) {
       await using sagas = openCoordinator({ store: app.transactions, transactions: [checkout], clock, log });
-      await cluster.pass(1000); // a new coordinator cleans at once
+      await cluster.pass(1000); // a new coordinator runs its cleanup immediately
       for (let order = day * SECONDS; order < (day + 1) * SECONDS; order++) {
         await Promise.all([
           sagas.run(checkout, idOf(order), order),

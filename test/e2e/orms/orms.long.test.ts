@@ -35,7 +35,7 @@ it.each(readdirSync('test/e2e/orms/recipes'))('the guide shows the recipe %s', (
   expect(readFileSync('docs/guide/orms.md', 'utf8')).toContain(`\`\`\`ts\n${recipe}\`\`\``);
 });
 
-it('the recipes have types that fit', { timeout: 300_000 }, () => {
+it('the recipes type-check', { timeout: 300_000 }, () => {
   const command = ['node_modules/typescript/bin/tsc', '-p', 'test/e2e/orms'];
   expect(execFileSync(process.execPath, command, { encoding: 'utf8' })).toBe('');
 });
@@ -64,7 +64,7 @@ onEachDatabase(
       beforeAll(() => void (orm = open(here.address)));
       afterAll(() => orm.close());
 
-      it('commits and rolls back with an inbox, and counts rows', async () => {
+      it('commits and rolls back with an inbox transaction, and reports affected rows', async () => {
         const message = { consumer: 'bank', id: 'm1' };
         await expect(inbox.run(message, (query) => orm.payIn(query)(1, 7).then(refuse))).rejects.toThrow('refused');
         const work = async (query: Query) => [await orm.payIn(query)(1, 5), await orm.payIn(query)(3, 5)];
@@ -74,7 +74,7 @@ onEachDatabase(
         ]);
       });
 
-      it('has savepoints for its own transactions', async () => {
+      it('uses savepoints for nested ORM transactions', async () => {
         await here.database.transaction(async (query) => {
           await orm.nested(query, (pay) => pay(1, 5));
           await orm.nested(query, (pay) => pay(2, 5).then(() => pay(2, -500))).catch(ignore);
@@ -83,14 +83,14 @@ onEachDatabase(
         expect(await money()).toEqual([105, 100]);
       });
 
-      it('aborts a saga by a step that the database refuses', async () => {
+      it('aborts a saga when a step violates a database constraint', async () => {
         const debit = inDatabase(fence, { run: (query) => orm.payIn(query)(1, -500) });
         const kind = saga('debit', (step) => step('debit', debit));
         await using coordinator = openCoordinator({ store: new MemoryTransactionStore(), transactions: [kind] });
         await expect(coordinator.run(kind, 't1')).rejects.toMatchObject({ code: 'transaction-aborted' });
       });
 
-      it('changes each row once in spite of a deadlock', async () => {
+      it('applies each update exactly once despite a deadlock', async () => {
         const paid = [new Moment(), new Moment()];
         const cross = (id: number) =>
           here.database.transaction((query) =>
@@ -105,13 +105,13 @@ onEachDatabase(
         expect(await money()).toEqual([112, 112]);
       });
 
-      it('is refused after the end of the transaction', async () => {
+      it('rejects queries after the transaction has ended', async () => {
         const pay = await here.database.transaction((query) => orm.payIn(query));
         await expect(pay(1, 5)).rejects.toThrow();
         expect(await money()).toEqual([100, 100]);
       });
 
-      it('lends its transaction to an outbox, an inbox and a fence', async () => {
+      it("runs outbox, inbox and fence calls inside the ORM's transaction", async () => {
         const verdicts: unknown[] = [];
         const handle = (end: () => unknown) =>
           orm.transaction(async (query, pay) => {
@@ -126,7 +126,7 @@ onEachDatabase(
         expect([verdicts, await money(), await keys()]).toEqual([['first', 'first', 'repeated'], [105, 100], [ODD]]);
       });
 
-      it("adds an app's job in its own transaction, and a rollback leaves neither job nor change", async () => {
+      it("enqueues a job inside the ORM's transaction, and a rollback discards both job and update", async () => {
         await using app = await openApp(here.database);
         const mails = app.jobs.queue(name);
         const order = (end: () => unknown) =>
@@ -145,7 +145,7 @@ onEachDatabase(
       it.each([
         ['postgres', 0],
         ['postgres-3.4', 1],
-      ])('%s lends its connection, and is warned of %d times', async (name, times) => {
+      ])("`connectionOf` exposes the transaction's %s connection, with %d warnings", async (name, times) => {
         const warnings = catchWarnings();
         const sql = ((await import(name)) as typeof import('postgres')).default(here.address);
         onTestFinished(() => sql.end());
@@ -162,7 +162,7 @@ onEachDatabase(
       return;
     }
 
-    it('mariadb lends its connection', async () => {
+    it('`connectionOf` exposes a mariadb connection that cannot commit the outer transaction', async () => {
       const { createPool } = await import('mariadb');
       const pool = createPool({ host: '127.0.0.1', port: here.server!.port, user: 'root', database: 'test' });
       onTestFinished(() => pool.end());
@@ -178,7 +178,7 @@ onEachDatabase(
       expect(await money()).toEqual([100, 100]);
     });
 
-    it.each(['mysql2', 'mysql2-3.14'])('%s keeps texts as they are under NO_BACKSLASH_ESCAPES', async (name) => {
+    it.each(['mysql2', 'mysql2-3.14'])('%s stores strings unchanged under NO_BACKSLASH_ESCAPES', async (name) => {
       catchWarnings();
       const { createPool } = (await import(`${name}/promise`)) as typeof import('mysql2/promise');
       const pool = createPool(here.address);

@@ -19,13 +19,13 @@ import * as prisma from './recipes/prisma.js';
 /** Adds money to an account, and resolves with the number of changed rows. */
 export type Pay = (id: number, amount: number) => Promise<number>;
 
-/** An ORM, used by its recipes. */
+/** A common interface to the ORMs, implemented with their recipes. */
 export interface Orm {
   /** Joins a transaction of a `Database`. */
   payIn(query: Query): Pay;
-  /** The same inside a transaction of the ORM. */
+  /** Like `payIn`, but opens a nested ORM transaction. */
   nested(query: Query, work: (pay: Pay) => Promise<unknown>): Promise<unknown>;
-  /** Runs a transaction of its own. */
+  /** Runs a transaction that the ORM itself starts. */
   transaction(work: (query: DriverQuery, pay: Pay) => Promise<unknown>): Promise<unknown>;
   close(): Promise<unknown>;
 }
@@ -114,10 +114,10 @@ function prismaWithPg(url: string): Orm {
   };
 }
 
-/** Prisma gives up after seconds, which a busy machine may need. */
+/** Prisma's default timeouts of a few seconds are too short for a busy machine. */
 const PATIENT = { maxWait: 60_000, timeout: 60_000 };
 
-/** By dialect and name. */
+/** ORM factories, by SQL dialect and ORM name. */
 export const orms: Readonly<Record<string, Readonly<Record<string, (url: string) => Orm>>>> = {
   postgres: {
     Drizzle: drizzleWithPg,

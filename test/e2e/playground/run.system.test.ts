@@ -10,7 +10,7 @@ function tracesAt(run: Run, times: readonly number[]): readonly number[] {
   });
 }
 
-it('shows the same when people slide back and on again', () => {
+it('a run reaches the same state after seeking back and forward again', () => {
   const run = new Run(FRESH);
   run.goTo(250);
   run.act({ type: 'stop', node: run.cluster.lastLeader!.id });
@@ -19,7 +19,7 @@ it('shows the same when people slide back and on again', () => {
   expect(earlier).not.toBe(later);
 });
 
-it('forgets what was done later when people do something in the past', () => {
+it('a run discards later actions when the user acts at an earlier time', () => {
   const run = new Run(FRESH);
   run.goTo(250);
   run.act({ type: 'stop', node: 'n1' });
@@ -31,7 +31,7 @@ it('forgets what was done later when people do something in the past', () => {
   expect(run.end).toBe(300);
 });
 
-it('ends after a minute of simulated time', () => {
+it('a run ends after one minute of simulated time', () => {
   const run = new Run({ ...FRESH, size: 1 });
   run.goTo(1e9);
   expect(run.now).toBe(60_000);

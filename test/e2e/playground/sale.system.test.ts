@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { Sale } from '../../../examples/playground/lock/sale.js';
 
-/** Pauses the owner of the lock until the other one has sold tickets, and lets both go on. */
+/** Pauses the lock's owner for `pausedMs`, so that the other seller takes over, and then resumes it. */
 async function pauseOwner(fenced: boolean, pausedMs = 6000): Promise<Sale> {
   const sale = Sale.open(['Ann', 'Ben'], fenced);
   const run = async (ms: number): Promise<void> => {
@@ -16,13 +16,13 @@ async function pauseOwner(fenced: boolean, pausedMs = 6000): Promise<Sale> {
   return sale;
 }
 
-it('loses sales when the owner of a lock is paused, and nobody checks tokens', async () => {
+it("loses sales if the lock's owner is paused and fencing tokens are not checked", async () => {
   const sale = await pauseOwner(false);
   expect(sale.writes.filter(({ overwrote }) => overwrote)).toHaveLength(1);
   expect(sale.left).toBeGreaterThan(sale.shouldBeLeft);
 });
 
-// The other one has the lock, has read and not written yet, or has written already.
+// Depending on the pause, the other seller has acquired the lock, has read but not yet written, or has already written.
 it.each([2500, 3000, 3500, 4000, 6000])(
   'loses no sale when tokens are checked, after a pause of %i ms',
   async (pausedMs) => {

@@ -5,7 +5,7 @@ import { gzipSync } from 'node:zlib';
 import { expect, it } from 'vitest';
 import { buildPlayground } from '../../../scripts/site-playground.js';
 
-it('has less than 165 kB, compressed', async () => {
+it('the playground is smaller than 165 kB when gzipped', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'quorate-playground-'));
   try {
     await buildPlayground(folder);

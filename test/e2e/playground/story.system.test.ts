@@ -12,7 +12,7 @@ function waitFor(run: Run, condition: () => boolean): void {
   for (const end = run.now + 3000; !condition() && run.now < end;) run.goTo(run.now + 5);
 }
 
-/** What each step asks people to do. */
+/** The user actions that each tour step asks for, by step title. */
 const deeds: Readonly<Record<string, (run: Run) => void>> = {
   'Stop the leader'(run) {
     waitFor(run, () => run.cluster.lastLeader !== null);
@@ -49,7 +49,7 @@ const deeds: Readonly<Record<string, (run: Run) => void>> = {
 };
 
 it.each([opening as Step, ...tour].map((step, i, all) => ({ title: step.title, step, before: all[i - 1] })))(
-  'the step “$title” is reached by what it asks for, and not before',
+  'the tour step “$title” completes only after the user follows its instructions',
   ({ title, step, before }) => {
     const run = step.begin(before?.begin(opening.begin()) ?? opening.begin());
     expect(step.reached(run)).toBe(false);
@@ -59,7 +59,7 @@ it.each([opening as Step, ...tour].map((step, i, all) => ({ title: step.title, s
   },
 );
 
-it('leads only to sections that the guides have', () => {
+it('the playground links only to guide sections that exist', () => {
   const missing = Object.values(guides).filter(({ page, section }) => {
     const text = readFileSync(`docs/guide/${page}.md`, 'utf8');
     const headings = Array.from(text.matchAll(/^#+ (.*)$/gm), ([, heading]) => heading!);

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { Traffic } from '../../../examples/playground/balancing/traffic.js';
 
-it('shows what it says of the balancers: a slow server hurts round robin most, and peak EWMA least', () => {
+it('a slow server hurts the p99 latency of round robin most, and of peak EWMA least', () => {
   const traffic = new Traffic(1);
   traffic.run(20_000);
   const [roundRobin, leastOutstanding, peakEwma] = traffic.services.map((service) => service.measure().p99Ms);

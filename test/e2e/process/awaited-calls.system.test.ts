@@ -1,7 +1,7 @@
 import { describe, it } from 'vitest';
 import { endsByItself } from '../../io/transport/ends-by-itself.js';
 
-/** Nodes of one process without a socket: each message waits for a timer of the system clock. */
+/** Sets up in-process nodes without sockets: each message is delivered by a system clock timer. */
 const NETWORK = `
   import { systemClock } from './src/entries/core.ts';
   import { MemoryJournal } from './src/entries/storage/memory.ts';
@@ -26,26 +26,26 @@ const LOG = `
   const leader = nodes.find((node) => node.status().role === 'leader');
 `;
 
-/** Node.js ends with exit code 13 when nothing keeps it alive while a module awaits a call. */
+/** Programs that each await one call. Node.js exits with code 13 if nothing keeps it alive during a top-level await. */
 const programs = {
-  'change of a RegisterNode': `
+  'RegisterNode.change': `
     import { RegisterNode } from './src/entries/paxos.ts';
     const changes = { set: () => 1 };
     const [a] = await Promise.all(['a', 'b'].map((id) => RegisterNode.open({ ...parts(id), members, changes })));
     await a.change('key', 'set');
   `,
-  'propose of a PaxosNode': `
+  'PaxosNode.propose': `
     import { PaxosNode } from './src/entries/paxos.ts';
     const [a] = await Promise.all(['a', 'b'].map((id) => PaxosNode.open({ ...parts(id), members })));
     await a.propose(Uint8Array.of(1));
   `,
-  'commit of a CommitNode': `
+  'CommitNode.commit': `
     import { CommitNode } from './src/entries/transaction/commit.ts';
     const participant = { prepare: () => 'yes', commit() {}, abort() {} };
     const [a] = await Promise.all(['a', 'b'].map((id) => CommitNode.open({ ...parts(id), participant })));
     await a.commit('order', ['a', 'b']);
   `,
-  'changeMembers of a log': `
+  'RaftNode.changeMembers': `
     import { RaftNode } from './src/entries/raft.ts';
     const stateMachine = { apply: (all) => all.map(() => null) };
     const a = await RaftNode.open({ ...parts('a'), stateMachine, members: { a: null } });
@@ -53,23 +53,23 @@ const programs = {
     await a.ready();
     await a.changeMembers({ type: 'add', member: { id: 'b', address: null }, role: 'voter' });
   `,
-  'propose of a log': `${LOG} await leader.propose(Uint8Array.of(1));`,
-  'propose of a log that is given up': `${LOG}
+  'RaftNode.propose': `${LOG} await leader.propose(Uint8Array.of(1));`,
+  'an aborted RaftNode.propose': `${LOG}
     const late = new AbortController();
     const proposal = leader.propose(Uint8Array.of(1), { signal: late.signal }).catch(() => {});
     late.abort();
     await proposal;
   `,
-  'read of a log': `${LOG} await leader.read();`,
-  'transferLeadership of a log': `${LOG} await leader.transferLeadership();`,
+  'RaftNode.read': `${LOG} await leader.read();`,
+  'RaftNode.transferLeadership': `${LOG} await leader.transferLeadership();`,
   gather: `
     import { gather, majority } from './src/entries/quorum.ts';
     await gather(() => new Promise((resolve) => systemClock.after(2, resolve)), majority(['a', 'b']));
   `,
-  'join of a Membership': GROUP,
-  'query of a Membership': `${GROUP} a.answer('name', () => 'a'); await b.query('name', null, { timeoutMs: 500 });`,
-  'leave of a Membership': `${GROUP} await b.leave();`,
-  'run of a SessionReplica': `
+  'Membership.join': GROUP,
+  'Membership.query': `${GROUP} a.answer('name', () => 'a'); await b.query('name', null, { timeoutMs: 500 });`,
+  'Membership.leave': `${GROUP} await b.leave();`,
+  'SessionReplica.run': `
     import { SessionReplica } from './src/entries/session-token.ts';
     const source = { positions: () => ({ state: { epoch: 0, index: 1 } }), onChange: () => () => {} };
     await new SessionReplica({ ...source, timeoutMs: 20 }).run('1:state=0.4', () => {}).catch((error) => {
@@ -78,6 +78,8 @@ const programs = {
   `,
 };
 
-describe('a call keeps the process alive until it ends, and no longer', () => {
-  it.each(Object.entries(programs))('%s', (_name, program) => endsByItself(NETWORK + program));
+describe('awaited calls', () => {
+  it.each(Object.entries(programs))('%s keeps the process alive until it settles, and no longer', (_name, program) =>
+    endsByItself(NETWORK + program),
+  );
 });

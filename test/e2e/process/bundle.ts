@@ -7,22 +7,21 @@ import { build } from 'tsup';
 import { afterAll, beforeAll } from 'vitest';
 import { filesOfThePage } from '../../../scripts/files-of-the-page.js';
 
-/** Of the sources that these tests lie beside, which may be a copy with a planted bug. */
+/** The root of the source tree that contains these tests, which may be a copy with a planted bug. */
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url));
 
-/** How a program names another one that it starts, which lies beside it. */
+/** Matches the `.ts` in `new URL('./name.ts', import.meta.url)`, which a program uses to start a sibling program. */
 const BESIDE = /(?<=new URL\('\.\/[\w-]+)\.ts(?=', import\.meta\.url\))/g;
 
-/** What else a bundle may be. */
+/** Options for {@link bundle}. */
 export interface BundleOptions {
-  /** Changes the text of a source, for a bug that is planted. */
+  /** Transforms a source file before bundling, for example to plant a bug. */
   readonly change?: (source: string, path: string) => string;
 }
 
 /**
- * Bundles programs and all that they import into a folder, where `NAME.ts` becomes `NAME.mjs`; those that start each other
- * find each other there. A process is ready from that in a tenth of a second, through the loader for TypeScript in seven
- * times as much.
+ * Bundles programs and their imports into a folder. `NAME.ts` becomes `NAME.mjs`, and references between sibling
+ * programs are rewritten to match. A bundle starts in 0.1 s, seven times faster than through the TypeScript loader.
  */
 export async function bundle(
   folder: string,
@@ -45,7 +44,7 @@ export async function bundle(
       {
         name: 'change-sources',
         setup({ onLoad, onResolve }) {
-          // It loads a binary from beside itself.
+          // libsql loads a native binary from its own folder, so it cannot be bundled.
           onResolve({ filter: /^libsql$/ }, ({ path }) => ({ path: import.meta.resolve(path), external: true }));
           onLoad({ filter: /\.ts$/ }, async ({ path }) => ({
             contents: change(await readFile(path, 'utf8'), path).replace(BESIDE, '.mjs'),
@@ -58,7 +57,7 @@ export async function bundle(
   });
 }
 
-/** Bundles an example of this repository: its `main.ts` and, if it starts processes, their program. */
+/** Bundles an example's `main.ts`, and the program of its child processes if it has one. */
 export function bundleExample(
   folder: string,
   name: string,
@@ -73,7 +72,10 @@ export function bundleExample(
   );
 }
 
-/** Bundles programs before the tests of a file, and removes the bundles after them. Returns where each one is, by its name. */
+/**
+ * Bundles programs in `beforeAll` and removes the bundles in `afterAll`. Returns a function that maps a program's name
+ * to its bundle's path.
+ */
 export function bundledForTests(sources: readonly string[], options?: BundleOptions): (name: string) => string {
   let folder: string;
   beforeAll(async () => {

@@ -1,7 +1,8 @@
 /*
- * Cuts servers of the example off while clients write and read: `cut-run.ts DIRECTORY`, beside `server.ts`, in a network
- * namespace in which it may do what it wants. Says "up" when the servers are, and what came of it, as lines of JSON. Each
- * server runs in a namespace of its own, below this process, and ends with it. It ends with its standard input.
+ * Partitions the example's servers while clients write and read. Usage: `cut-run.ts DIRECTORY`, next to `server.ts`, in
+ * a network namespace where it has full privileges. Prints JSON lines: "up" once the servers have started, then the
+ * report. Each server is a child process in its own namespace, and exits with this process, which exits when stdin
+ * closes.
  */
 import { chmodSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -10,9 +11,12 @@ import type { NodeId } from '../../../src/entries/core.js';
 import { KvClients } from './kv-clients.js';
 import { Network } from './network.js';
 
-/** What a run tells. */
+/** The result of a run. */
 export interface CutReport {
-  /** Who led in the beginning, who after the cut between the servers, and who after the cut from everybody. */
+  /**
+   * The initial leader, the leader after a partition from the other servers, and the leader after a partition from
+   * servers and clients.
+   */
   readonly leaders: readonly NodeId[];
   readonly linearizable: boolean | null;
   readonly checked: number;
@@ -22,7 +26,7 @@ const CLIENTS = 'clients';
 const directory = process.argv[2]!;
 const ids: readonly NodeId[] = ['n1', 'n2', 'n3'];
 
-/** From now on a process that this one forks gets a network namespace of its own. */
+/** Gives every process forked from now on its own network namespace. */
 function isolateForks(): void {
   const script = join(directory, 'isolated');
   writeFileSync(script, `#!/bin/sh\nexec unshare --net "${process.execPath}" "$@"\n`);
@@ -48,7 +52,10 @@ async function run(): Promise<CutReport> {
   say('up');
   const clients = await KvClients.open(addresses);
   const others = (id: NodeId): NodeId[] => ids.filter((other) => other !== id);
-  /** Cuts the leader off until another one leads and writes go on, and until it follows that one. */
+  /**
+   * Partitions the leader until a new leader accepts writes, then heals the partition and waits for the old leader to
+   * follow.
+   */
   const cutLeader = async (term: number, from: (leader: NodeId) => string[]): Promise<[NodeId, number]> => {
     const old = await clients.leaderAfter(term);
     network.cut(old.node, from(old.node));

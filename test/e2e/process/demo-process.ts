@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 
-/** How a process of the demo ended. */
+/** The exit status and output of a demo process. */
 export interface Ended {
   /** The exit code, or the signal. */
   readonly code: number | NodeJS.Signals;
@@ -11,14 +11,14 @@ export interface Ended {
   readonly stderr: string;
 }
 
-/** A process of the demo. */
+/** A running demo process. */
 export interface Running {
   readonly child: ChildProcess;
-  /** The folder that the process takes for its temporary files. */
+  /** The process's `TMPDIR`. */
   readonly temporary: string;
-  /** Resolves when a line of standard error has held this text, since the start. */
+  /** Resolves once any stderr line, past or future, contains the text. */
   said(text: string): Promise<void>;
-  /** Resolves when the process has ended and so has every process that it started: all of them hold its standard error. */
+  /** Resolves when the process and all its children have exited, since they share its stderr. */
   readonly ended: Promise<Ended>;
 }
 

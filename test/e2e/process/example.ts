@@ -6,8 +6,8 @@ import { bundleExample } from './bundle.js';
 import { startDemo, type Running } from './demo-process.js';
 
 /**
- * Bundles an example before the tests of a file, with the program of the processes that it starts. Returns what runs it, each time with a
- * temporary folder of its own.
+ * Bundles an example and its child program in `beforeAll`. Returns a function that starts the example with a fresh
+ * temporary folder.
  */
 export function exampleForTests(name: string, child: string): (...args: readonly string[]) => Running {
   let work: string;

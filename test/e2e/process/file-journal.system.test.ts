@@ -13,13 +13,13 @@ const program = bundledForTests(['test/e2e/process/file-journal-writer.ts']);
 /** A process that appends to a journal. */
 class Writer {
   readonly #process: ChildProcess;
-  /** The last entry that was acknowledged. */
+  /** The index of the last acknowledged entry. */
   acknowledged = 0;
   readonly lines: string[] = [];
   readonly ended: Promise<unknown>;
   #wake: () => void = () => undefined;
 
-  /** @param shell - commands that a shell runs before it becomes the writer */
+  /** @param shell - shell commands to run before the writer is exec'd */
   constructor(directory: string, shell = '') {
     const command = `${shell} exec "$0" "$1" "$2"`;
     const stdio: ['ignore', 'pipe', 'inherit'] = ['ignore', 'pipe', 'inherit'];
@@ -37,7 +37,7 @@ class Writer {
     onTestFinished(() => this.kill());
   }
 
-  /** Resolves when the writer has printed so many lines. */
+  /** Resolves when the writer has printed `count` lines. */
   async printed(count: number): Promise<void> {
     while (this.lines.length < count) {
       await new Promise<void>((resolve) => (this.#wake = resolve));
@@ -71,8 +71,8 @@ async function checkJournal(directory: string, acknowledged: number): Promise<nu
   return last;
 }
 
-describe('a file journal in a process of its own', () => {
-  it('keeps everything acknowledged when the process is killed, again and again', async () => {
+describe('a file journal in a child process', () => {
+  it('keeps every acknowledged entry across repeated kills', async () => {
     const directory = join(await temporaryDirectory(), 'journal');
     let last = 0;
     for (const lines of budget([100, 333], [100, 1200, 333])) {
@@ -85,7 +85,7 @@ describe('a file journal in a process of its own', () => {
     }
   });
 
-  it('is locked while the process lives, also when it is stopped, and free when it is dead', async () => {
+  it('stays locked while the process is running or suspended, and is unlocked once it dies', async () => {
     const directory = join(await temporaryDirectory(), 'journal');
     const writer = new Writer(directory);
     await writer.printed(1);
@@ -98,9 +98,9 @@ describe('a file journal in a process of its own', () => {
     await checkJournal(directory, writer.acknowledged);
   });
 
-  it('fails for good when a write does, and opens again with everything acknowledged', async () => {
+  it('fails permanently after a write error, and reopens with every acknowledged entry', async () => {
     const directory = join(await temporaryDirectory(), 'journal');
-    // Files end at 32 blocks of 512 or 1024 bytes, which is before the first segment is full.
+    // Limit files to 32 blocks of 512 or 1024 bytes, which is less than one segment.
     const writer = new Writer(directory, "trap '' XFSZ; ulimit -f 32;");
     await writer.ended;
     expect(writer.lines.at(-1)).toBe('journal-failed');

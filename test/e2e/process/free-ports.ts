@@ -2,15 +2,15 @@ import { randomInt } from 'node:crypto';
 import { createServer } from 'node:net';
 
 /**
- * The ports lie below those that the system gives to outgoing connections and for port 0, and each test worker has a range of its own. So
- * no other test takes a port before its server has started, or while it restarts.
+ * The ports are below the system's ephemeral range, and each test worker has its own range. So no other test can take a
+ * port before its server starts, or while it restarts.
  */
 const [LOWEST, RANGES, RANGE_SIZE] = [11_000, 8, 2700];
 
 const first = LOWEST + (Number(process.env['VITEST_POOL_ID'] ?? 0) % RANGES) * RANGE_SIZE;
 let next = randomInt(RANGE_SIZE);
 
-/** Free ports of this machine, different ones. */
+/** Returns `count` distinct free ports on this machine. */
 export async function freePorts(count: number): Promise<number[]> {
   const found: number[] = [];
   for (let tries = 0; found.length < count; tries++) {

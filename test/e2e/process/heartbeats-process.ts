@@ -1,7 +1,7 @@
 /*
- * A process that beats to another one and watches it: `heartbeats-process.ts OPTIONS`, with its options as JSON. Says what
- * happens as lines of JSON. `block FILE` on standard input blocks its event loop until that file is there, SIGTERM stops it in
- * good order, and it ends with its standard input.
+ * Sends heartbeats to a peer process and monitors it. Usage: `heartbeats-process.ts OPTIONS`, with the options as JSON.
+ * Prints events as JSON lines. `block FILE` on stdin blocks the event loop until that file exists. SIGTERM shuts it
+ * down gracefully, and it exits when stdin closes.
  */
 import { existsSync } from 'node:fs';
 import { createInterface } from 'node:readline';
@@ -9,12 +9,11 @@ import { Heartbeats, type HeartbeatsEvents } from '../../../src/entries/detector
 import { localGpid } from '../../../src/entries/id/node.js';
 import { openTcpTransport } from '../../../src/entries/transport/tcp.js';
 
-/** What a test chooses. */
 export interface HeartbeatsProcessOptions {
   readonly id: string;
   readonly port: number;
   readonly intervalMs: number;
-  /** The other process, and where it listens. */
+  /** The id of the peer process, which listens at `address`. */
   readonly peer: string;
   readonly address: string;
 }

@@ -8,10 +8,10 @@ import { ChannelRecorder } from '../../../../src/tools/testing/conformance/chann
 import { Control, PATIENCE_MS } from './control.js';
 import { CLUSTER, NODE, SECRET, type Dialer, type WebSocketSettings } from './settings.js';
 
-/** Each client has an id of its own, so that the node does not take it for an earlier one. */
+/** Gives each client a unique id, so that the node does not mistake it for an earlier client. */
 let clients = 0;
 
-/** The clients of one case, and what the cases have in common. */
+/** Opens and tracks the clients of one test case. */
 export class WebSocketBench {
   readonly settings: WebSocketSettings;
   readonly dialer: Dialer;
@@ -24,7 +24,7 @@ export class WebSocketBench {
     this.control = new Control(settings.origin);
   }
 
-  /** Opens a client that dials the node, unless the options say otherwise. */
+  /** Opens a client. By default it dials the test node. */
   async open(options: Partial<WebSocketTransportOptions> = {}): Promise<StreamTransport> {
     const client = await openWebSocketTransport({
       id: `client-${++clients}`,
@@ -39,14 +39,14 @@ export class WebSocketBench {
     return client;
   }
 
-  /** Opens a client that is connected with the node. */
+  /** Opens a client and waits until it is connected to the node. */
   async connect(options: Partial<WebSocketTransportOptions> = {}): Promise<StreamTransport> {
     const client = await this.open(options);
     await client.connected(NODE, { signal: AbortSignal.timeout(PATIENCE_MS) });
     return client;
   }
 
-  /** Opens a client that is refused, and resolves with what it is told first. */
+  /** Opens a client that is expected to be refused, and resolves with the first `onRefused` error. */
   async refusal(options: Partial<WebSocketTransportOptions>): Promise<QuorateError> {
     return new Promise((resolve, reject) => {
       const cancel = systemClock.after(PATIENCE_MS, () => reject(new Error('expected to be told of a refusal')));
@@ -58,12 +58,12 @@ export class WebSocketBench {
     });
   }
 
-  /** Listens to a channel. */
+  /** Records the messages and connection events of a channel. */
   watch(client: Transport, channel: string, onMessage?: (from: NodeId, message: unknown) => void): ChannelRecorder {
     return new ChannelRecorder(client.channel(channel), { clock: systemClock, timeoutMs: PATIENCE_MS }, onMessage);
   }
 
-  /** Closes everything. */
+  /** Closes all clients. */
   async end(): Promise<void> {
     await Promise.all(this.#opened.map((client) => client.close()));
   }

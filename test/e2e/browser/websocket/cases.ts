@@ -6,12 +6,12 @@ import { refusalCases } from './refusal-cases.js';
 import { requestCases } from './request-cases.js';
 import type { Dialer, WebSocketSettings } from './settings.js';
 
-/** What a case does with a bench of its own, by its name. */
+/** Test cases by name. Each gets a fresh fixture. */
 export type WebSocketCases = Readonly<Record<string, (bench: WebSocketBench) => Promise<void>>>;
 
 /**
- * What a client that only dials must do, with a node in another process. The kit for transports has both ends in one
- * process, so these are cases of their own.
+ * Cases for a dial-only client whose node runs in another process. The transport conformance kit cannot cover this,
+ * because it needs both ends in one process.
  */
 export function webSocketCases(settings: WebSocketSettings, dialer: Dialer): readonly ConformanceCase[] {
   const cases: WebSocketCases = { ...messageCases, ...requestCases, ...refusalCases, ...connectionCases };

@@ -11,7 +11,7 @@ const CLOSED = 3;
 
 const MANY = 1000;
 
-/** How connections come and go. */
+/** Cases for connecting, reconnecting and closing. */
 export const connectionCases: WebSocketCases = {
   'connects, and both sides are told': connects,
   'is connected again after the connection was cut': afterCut,
@@ -72,7 +72,7 @@ async function closes(bench: WebSocketBench): Promise<void> {
 
 async function closesWhileDialing(bench: WebSocketBench): Promise<void> {
   const sockets: PlatformWebSocket[] = [];
-  const addresses = { [NODE]: bench.settings.addressWithoutPages }; // which lets nobody in
+  const addresses = { [NODE]: bench.settings.addressWithoutPages }; // this node refuses every origin
   const told: unknown[] = [];
   const client = await bench.open({
     ...{ addresses, WebSocket: remembered(bench, sockets), reconnectMinMs: 1, reconnectMaxMs: 1 },
@@ -82,18 +82,18 @@ async function closesWhileDialing(bench: WebSocketBench): Promise<void> {
   await client.close();
   const { length } = sockets;
   await bench.control.until('its WebSockets to be closed', () => sockets.every((socket) => stateOf(socket) === CLOSED));
-  for (let turn = 0; turn < 5; turn++) await bench.control.status(); // time to dial again, had it not stopped
+  for (let turn = 0; turn < 5; turn++) await bench.control.status(); // allow time for a redial, which must not happen
   same('how often it dialed after it was closed', sockets.length - length, 0);
   same('what it was told', told, ['dial-failed']);
 }
 
-/** Browsers dial no port that other protocols use, such as 1. */
+/** Browsers refuse to dial ports reserved for other protocols, such as port 1. */
 async function forbidden(bench: WebSocketBench): Promise<void> {
   const error = await bench.refusal({ addresses: { [NODE]: 'ws://127.0.0.1:1/' } });
   same('the code', error.code, 'dial-failed');
 }
 
-/** What a client of this bench dials with, which remembers its WebSockets. */
+/** Returns a WebSocket class that adds each of its instances to `sockets`. */
 function remembered({ dialer }: WebSocketBench, sockets: PlatformWebSocket[]): WebSocketConstructor {
   const Base: WebSocketConstructor = dialer.WebSocket ?? WebSocket;
   return class extends Base {

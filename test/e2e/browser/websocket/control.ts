@@ -1,10 +1,10 @@
 import { systemClock } from 'quorate/core';
 import type { NodeStatus, Order } from './settings.js';
 
-/** How long anything may take that must happen. */
+/** The timeout for any expected event. */
 export const PATIENCE_MS = 10_000;
 
-/** Tells the other side what to do, by HTTP: not by what is tested. */
+/** Controls the server side over HTTP, independently of the transport under test. */
 export class Control {
   readonly #origin: string;
 
@@ -12,12 +12,12 @@ export class Control {
     this.#origin = origin;
   }
 
-  /** What is known there now. */
+  /** Fetches the node's current status. */
   status(): Promise<NodeStatus> {
     return this.#order('status');
   }
 
-  /** Breaks all connections with the node, without a goodbye. */
+  /** Drops all connections to the node without a close handshake. */
   async cut(): Promise<void> {
     await this.#order('cut');
   }
@@ -27,7 +27,7 @@ export class Control {
     await this.#order('restart');
   }
 
-  /** Asks again and again until the condition holds. */
+  /** Polls the node's status until the condition holds. */
   async until(expected: string, condition: (status: NodeStatus) => boolean): Promise<void> {
     const end = systemClock.now() + PATIENCE_MS;
     for (let status = await this.status(); !condition(status); status = await this.status()) {

@@ -8,7 +8,7 @@ import { NODE } from './settings.js';
 
 const MANY = 5000;
 
-/** What happens to messages, which the node sends back. */
+/** Cases for message delivery. The node echoes each message. */
 export const messageCases: WebSocketCases = {
   'carries messages both ways, in order': bothWays,
   'carries every kind of value': everyValue,
@@ -73,7 +73,7 @@ function droppedBy(client: Transport): number {
   return client.status().peers.find(({ id }) => id === NODE)!.dropped;
 }
 
-/** The kit's comparison describes differences, which takes long for millions of bytes. */
+/** Compares bytes directly: the kit's comparison builds a diff, which is slow for megabytes. */
 function equalBytes(found: unknown, expected: Uint8Array): boolean {
   return (
     found instanceof Uint8Array && found.length === expected.length && found.every((byte, i) => byte === expected[i])

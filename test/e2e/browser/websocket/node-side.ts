@@ -31,7 +31,7 @@ export class NodeSide {
     this.#echo();
   }
 
-  /** @param origin - of the pages that may connect */
+  /** @param origin - the origin whose pages may connect */
   static async open(origin: string): Promise<NodeSide> {
     const node = await openNode(FREE_PORT, [origin]);
     const relay = await Relay.open(new URL(node.address!).host);
@@ -73,7 +73,7 @@ export class NodeSide {
     await this.#relay.close();
   }
 
-  /** The node sends back what comes. */
+  /** Echoes every message on the `echo` channel. */
   #echo(): void {
     const channel = this.#node.channel('echo');
     channel.listen({
@@ -104,7 +104,7 @@ function serve(node: Transport): void {
     if (type === 'double') return (value as number) * 2;
     if (type === 'ask back') return requests.request(from, value);
     if (type === 'refuse') throw new RequestError('not-now', 'asked to refuse', { details: value });
-    return new Promise(() => {}); // is never answered
+    return new Promise(() => {}); // never responds
   };
   const requests = openRequests(node.channel('requests'), { clock: systemClock, handler });
 }

@@ -5,7 +5,7 @@ import type { WebSocketBench } from './bench.js';
 import type { WebSocketCases } from './cases.js';
 import type { NodeStatus } from './settings.js';
 
-/** Who is refused, and what either side learns of it. */
+/** Cases for refused connections, and the reason that each side reports. */
 export const refusalCases: WebSocketCases = {
   'is refused with another cluster, and learns why': otherCluster,
   'refuses a node with another secret': otherSecret,
@@ -35,7 +35,7 @@ async function otherNode(bench: WebSocketBench): Promise<void> {
   expectRefusal(error, 'refused-by-peer', 'the reason it gave is: unexpected-id');
 }
 
-/** A page is told no more than that there is no connection. */
+/** The page sees only a failed dial, not the reason. */
 async function otherOrigin(bench: WebSocketBench): Promise<void> {
   const error = await bench.refusal({ addresses: { node: bench.settings.addressWithoutPages } });
   same('the code', error.code, 'dial-failed');

@@ -5,7 +5,7 @@ import type { WebSocketBench } from './bench.js';
 import type { WebSocketCases } from './cases.js';
 import { NODE } from './settings.js';
 
-/** Requests and answers, in both directions, with their three results. */
+/** Cases for requests in both directions, covering success, failure and an unknown outcome. */
 export const requestCases: WebSocketCases = {
   'asks, and each request gets its own answer': manyAnswers,
   'answers what the node asks': answersBack,
@@ -46,14 +46,14 @@ async function refused(bench: WebSocketBench): Promise<void> {
 async function lost(bench: WebSocketBench): Promise<void> {
   const requests = await connect(bench);
   const pending = failure(requests.request(NODE, { type: 'wait', value: null }));
-  await requests.request(NODE, { type: 'double', value: 1 }); // now the first one has arrived, too
+  await requests.request(NODE, { type: 'double', value: 1 }); // proves that the first request has arrived
   await bench.control.cut();
   const error = await pending;
   assert(isQuorateError(error, 'connection-lost'), 'an error with code connection-lost', error);
   same('the outcome', error.outcome, 'unknown');
 }
 
-/** What a request fails with. */
+/** Resolves with the request's error, or with its response if it succeeds. */
 function failure(request: Promise<unknown>): Promise<unknown> {
   return request.then(
     (answer) => answer,

@@ -1,35 +1,35 @@
 import type { WebSocketConstructor } from 'quorate/transport/websocket';
 
-/** Where the other side of the WebSocket cases is, as plain data that can be handed to a page. */
+/** The addresses of the test servers, as plain data that can be passed to a page. */
 export interface WebSocketSettings {
-  /** Serves the page, and what {@link GroupControl} asks for. */
+  /** The HTTP server that serves the page and handles the commands of `Control`. */
   readonly origin: string;
-  /** Node {@link NODE}, which accepts WebSockets of pages from `origin`. */
+  /** The address of {@link NODE}, which accepts WebSockets from pages at `origin`. */
   readonly address: string;
-  /** A node with that id and that secret, too, which accepts no pages. */
+  /** The address of a second node with the same id and secret, which refuses every origin. */
   readonly addressWithoutPages: string;
 }
 
-/** What the cases dial with; left out for the WebSocket of the platform. */
+/** The WebSocket class to dial with. Defaults to the platform's. */
 export interface Dialer {
   readonly WebSocket?: WebSocketConstructor;
 }
 
-/** What is known at the other side. */
+/** The state of the server side. */
 export interface NodeStatus {
   /** The peers that are connected. */
   readonly connected: readonly string[];
-  /** What the node refused. */
+  /** The node's refusal counts, by reason. */
   readonly refused: Readonly<Record<string, number>>;
-  /** What the node that accepts no pages refused. */
+  /** The refusal counts of the node that allows no origin, by reason. */
   readonly refusedWithoutPages: Readonly<Record<string, number>>;
-  /** How many messages of each client it sent back, or tried to. */
+  /** The number of messages that the node echoed or tried to echo, by client. */
   readonly echoed: Readonly<Record<string, number>>;
-  /** Open sockets between clients and the node, on either side of what can cut them. */
+  /** The number of open sockets on both sides of the relay between the clients and the node. */
   readonly sockets: number;
 }
 
-/** What the other side can be told to do. */
+/** A command for the server side. */
 export type Order = 'status' | 'cut' | 'restart';
 
 export const NODE = 'node';

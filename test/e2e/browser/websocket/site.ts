@@ -5,7 +5,10 @@ import type { NodeStatus, Order, WebSocketSettings } from './settings.js';
 
 const PAGE = '<!doctype html><title>quorate</title>';
 
-/** Serves an empty page from a free port of loopback, where browsers have cryptography, and runs the nodes that it dials. */
+/**
+ * Serves an empty page on a free loopback port (a secure context, so Web Crypto is available), and runs the nodes that
+ * the page dials.
+ */
 export class Site {
   readonly settings: WebSocketSettings;
   readonly #server: Server;
