@@ -6,7 +6,7 @@ import { VirtualClock } from '../../src/entries/testing.js';
 import { drive } from '../services/jobs/drive.js';
 import { ModelEngine } from '../services/jobs/model-engine.js';
 
-/** Lets long chains of promises come to rest, before the time passes and after. */
+/** A virtual clock that lets pending promise chains settle before and after it advances. */
 export class PatientClock extends VirtualClock {
   override async run(ms: number): Promise<void> {
     await new Promise(setImmediate);
@@ -15,14 +15,14 @@ export class PatientClock extends VirtualClock {
   }
 }
 
-/** Queues in virtual time, on an engine whose counts can be held up. */
+/** Job queues in virtual time, on an engine whose reads can be delayed or made to fail. */
 export class Queues {
   readonly clock = new PatientClock(0, 1_800_000_000_000);
   readonly engine = new ModelEngine(this.clock);
   readonly jobs = new Jobs(this.engine, { clock: this.clock, onError: () => {} });
-  /** Awaited before `queues` and `get` of the engine answer. */
+  /** A hook that is awaited before each call of `engine.queues` and `engine.get`. */
   before = async (): Promise<unknown> => undefined;
-  /** How often the engine was asked for its queues. */
+  /** The number of `engine.queues` calls. */
   reads = 0;
 
   constructor() {
@@ -32,14 +32,14 @@ export class Queues {
     onTestFinished(() => this.within(20_000, this.jobs.close()));
   }
 
-  /** Lets so much time pass, and gives the result. */
+  /** Advances the clock by `ms` and returns the result of `promise`. */
   async within<Result>(ms: number, promise: Promise<Result>): Promise<Result> {
     promise.catch(() => {});
     await this.clock.run(ms);
     return promise;
   }
 
-  /** Lets jobs with these inputs die, in this order. Their ids are `0`, `1` and so on. */
+  /** Creates a dead job for each input, in order, with the ids `0`, `1` and so on. */
   async kill(name: string, inputs: readonly unknown[], error = new Error('no such address')): Promise<Queue> {
     const queue = this.jobs.queue(name, { maxAttempts: 1 });
     await this.within(1, queue.addMany(inputs.map((input, at) => ({ input, id: String(at) }))));
@@ -51,8 +51,8 @@ export class Queues {
 }
 
 /**
- * Queues after 90 s of trouble. `mail` has no worker, and no process runs the schedules of `reports`. In `hooks`, the
- * job `failing` holds up its key, `slow` runs, and `quick` is done.
+ * Creates queues that have been stalled for 90 s. `mail` has no worker, and no process runs the schedules of `reports`.
+ * In `hooks`, the job `failing` blocks its key, `slow` is running, and `quick` is done.
  */
 export async function stalledQueues() {
   const clock = new PatientClock(0, 1_800_000_000_000);

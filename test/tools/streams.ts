@@ -2,13 +2,13 @@ import { onTestFinished } from 'vitest';
 import { memoryStreams, type Group } from '../../src/entries/stream.js';
 import { PatientClock } from './queues.js';
 
-/** Streams in virtual time, on an engine whose list can be held up. */
+/** Streams in virtual time, on an engine whose `list` can be delayed. */
 export class Logs {
   readonly clock = new PatientClock(0, 1_800_000_000_000);
   readonly streams = memoryStreams({ clock: this.clock, onError: () => {} });
-  /** Awaited before `list` of the engine answers. */
+  /** A hook that is awaited before each call of `engine.list`. */
   before = async (): Promise<unknown> => undefined;
-  /** How often the engine was asked for its streams. */
+  /** The number of `engine.list` calls. */
   lists = 0;
 
   constructor() {
@@ -18,7 +18,7 @@ export class Logs {
     onTestFinished(() => this.within(20_000, this.streams.close()));
   }
 
-  /** Lets so much time pass, and gives the result. */
+  /** Advances the clock by `ms` and returns the result of `promise`. */
   async within<Result>(ms: number, promise: Promise<Result>): Promise<Result> {
     promise.catch(() => {});
     await this.clock.run(ms);
@@ -30,7 +30,7 @@ export class Logs {
     await this.within(1, this.streams.stream(name).append(values.map((data) => ({ data }))));
   }
 
-  /** Appends records, and lets a group give up all that the stream has. */
+  /** Appends records, then has `group` dead-letter every record in the stream. */
   async kill(
     name: string,
     group: string,

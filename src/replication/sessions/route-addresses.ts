@@ -80,7 +80,7 @@ export class RouteAddresses {
     const address = peer?.address;
     if (typeof address === 'string' && address !== entry.inUse) {
       const since = entry.learned === '' ? this.#clock.now() - MIN_TRY_MS : this.#clock.now();
-      Object.assign(entry, { given: address, inUse: address, usesGiven: true, since, problem: undefined });
+      Object.assign(entry, { configured: address, inUse: address, usesConfigured: true, since, problem: undefined });
     }
     return peer;
   }

@@ -60,7 +60,7 @@ export class SessionTable {
     const fork = new SessionTable();
     fork.rules = this.rules;
     fork.limits = this.limits;
-    Object.assign(fork.time, this.time, { refused: { ...this.time.refusedClock } });
+    Object.assign(fork.time, this.time, { refusedClock: { ...this.time.refusedClock } });
     for (const session of this.sessions()) fork.add(copyOf(session));
     return fork;
   }

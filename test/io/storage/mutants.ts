@@ -294,7 +294,7 @@ export const storageMutants: readonly Mutant[] = [
     suite: 'test/io/storage/restoring.test.ts',
     file: 'io/storage/file/checkpoint-file.ts',
     find: 'carry: footer.carry.map((data) => new',
-    replace: 'carry: facts.carry.slice(-1).map((data) => new',
+    replace: 'carry: footer.carry.slice(-1).map((data) => new',
   },
   {
     name: 'frees a segment that holds only a vote of a quiet group',

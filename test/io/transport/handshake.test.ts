@@ -173,7 +173,7 @@ describe('a handshake', () => {
 describe('handshake rejection', () => {
   it('the dialer rejects an acceptor with a different secret', async () => {
     const verdicts = await new Pair(self('a', SECRET), self('b', `${SECRET}!`)).run();
-    expect(verdicts[1]).toMatchObject({ type: 'refused', reason: 'unauthenticated', aloud: true });
+    expect(verdicts[1]).toMatchObject({ type: 'refused', reason: 'unauthenticated', notifyPeer: true });
   });
 
   it('the acceptor rejects a dialer without a secret', async () => {
@@ -277,7 +277,7 @@ describe('handshake rejection', () => {
   ])('rejects a hello with %s', async (_name, fields) => {
     const hello = edit(new Handshake(self('a', SECRET), 'b', () => null).start('b'), fields);
     const acceptor = new Handshake(self('b', SECRET), null, () => null);
-    expect(await acceptor.receive(hello)).toMatchObject({ reason: 'malformed', aloud: false });
+    expect(await acceptor.receive(hello)).toMatchObject({ reason: 'malformed', notifyPeer: false });
   });
 });
 

@@ -199,7 +199,7 @@ export const hostMutants: readonly Mutant[] = [
     suite: 'test/replication/log/proposals.test.ts',
     file: 'replication/log/proposals.ts',
     find: 'const unsubmitted = this.#openBatch?.proposals ?? [];',
-    replace: 'const gathered: Proposal<Result>[] = [];',
+    replace: 'const unsubmitted: Proposal<Result>[] = [];',
   },
   {
     name: 'a proposal at the index of a snapshot is never answered',

@@ -66,6 +66,6 @@ export const tooLargeMutants: readonly Mutant[] = [
     suite,
     file: 'replication/consensus/leader-log/snapshot-sending.ts',
     find: 'Math.min(server.options.snapshotChunkBytes, Math.max(peer.batchBytes ?? peer.maxBytes ?? Infinity, 1))',
-    replace: 'raft.options.snapshotChunkBytes',
+    replace: 'server.options.snapshotChunkBytes',
   },
 ];

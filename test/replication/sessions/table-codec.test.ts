@@ -8,8 +8,12 @@ import { cut } from './ledger.js';
 it("a session table's rules, limits, time and sessions survive a snapshot round trip", async () => {
   const table = new SessionTable();
   table.upgradeRules(2);
-  Object.assign(table.time, { nowMs: 5000, cutAtMs: 4000, refused: { usedAtMs: 3000, aheadMs: -10, furthestMs: 20 } });
-  const spare = { ...newSession(7, 'a', { usedAtMs: 4500, aheadMs: 30, furthestMs: 70 }), isSpare: true };
+  Object.assign(table.time, {
+    nowMs: 5000,
+    cappedAtMs: 4000,
+    refusedClock: { usedAtMs: 3000, aheadMs: -10, furthestMs: 20 },
+  });
+  const spare = { ...newSession(7, 'a', { usedAtMs: 4500, aheadMs: 30, furthestMs: 70 }), isEvictable: true };
   table.add(spare);
   const read = await readTable(new SnapshotReader(cut(joinBytes([...encodeTable(table)]), 10)));
   expect([read.rules, read.limits, { ...read.time }, ...read.sessions()]).toEqual([

@@ -5,7 +5,7 @@ import { ClockCheck } from '../../../src/replication/state/clock-check.js';
 /** Sets up a `ClockCheck` with the given peer clock offsets. Responses take 100 ms; a `null` peer never responds. */
 function checking(ahead: Record<string, number | null>) {
   const clock = new VirtualClock();
-  const time = { own: () => clock.now(), agree: vi.fn(), aheadMs: 0, disagrees: false };
+  const time = { localTime: () => clock.now(), agree: vi.fn(), aheadMs: 0, disagrees: false };
   const askedAt = new Set<number>();
   const timeOf = (id: string) =>
     new Promise((resolve) => {

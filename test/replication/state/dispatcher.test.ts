@@ -12,8 +12,8 @@ async function afterSlowCommand() {
     clock,
     peers,
     machine: { contents: { chain: {}, store: { agenda: {}, canRedo: true }, speculation: { drop() {} } } },
-    versions: { migrating: [], serving: [...'abcd'], migrationOf: () => null },
-    kind: { goesBack: () => false },
+    versions: { migrating: [], serving: [...'abcd'], migrationTarget: () => null },
+    kind: { shouldSwitchBack: () => false },
   } as never);
   onTestFinished(() => dispatcher.close());
   dispatcher.answer({ $slow: 700 });

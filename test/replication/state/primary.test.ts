@@ -54,7 +54,7 @@ class Pair {
   readonly clock = new VirtualClock(0, 1_700_000_000_000);
   readonly members = [0, 1].map(() => new StateLog(state, { clock: this.clock }));
   readonly proposed: { data: Uint8Array; resolve(answer: Answer): void; reject(reason: unknown): void }[] = [];
-  goesBack = false;
+  shouldSwitchBack = false;
   #primary = this.#newPrimary();
 
   static async start(): Promise<Pair> {
@@ -77,8 +77,12 @@ class Pair {
       migrationFailed() {},
       report() {},
     };
-    const versions = { own: 1, migrationOf: () => null, refusalOfCall: () => null };
-    return new Primary({ ...options, versions, kind: { goesBack: () => this.goesBack } } as unknown as PrimaryOptions);
+    const versions = { program: 1, migrationTarget: () => null, refusalOfCall: () => null };
+    return new Primary({
+      ...options,
+      versions,
+      kind: { shouldSwitchBack: () => this.shouldSwitchBack },
+    } as unknown as PrimaryOptions);
   }
 
   /** Resolves with the answers, or with the error. */
@@ -246,7 +250,7 @@ describe.each(['the log', 'a snapshot'])('a new primary whose state came from %s
 it('the command index keeps increasing after switching back to replicating calls', async () => {
   const pair = await Pair.start();
   await pair.run(...Array.from({ length: 50 }, () => call('add')));
-  pair.goesBack = true;
+  pair.shouldSwitchBack = true;
   await pair.run(call('add'));
   for (const member of pair.members) expect((member.call('stamp') as number[])[0]).toBeGreaterThan(50);
 });

@@ -26,7 +26,7 @@ function outdated() {
     peers,
     cluster,
     onRequest,
-    machine: { time: { own: () => 7 }, effects: { all: ['effect'] } },
+    machine: { time: { localTime: () => 7 }, effects: { all: ['effect'] } },
     versions: { refusalOfQuery: refusal, refusalOfCall: refusal, serving: [...'abc'] },
     dispatcher: { answer: () => 'dispatched' },
   } as never);

@@ -18,16 +18,16 @@ async function lostDuringHandler(count: number, size: number, end = () => {}) {
   const run = {
     assignment: { offset: 0, requireValid() {} },
     source: { log: { link: { clock } } },
-    handling: {
+    processor: {
       parts: { rules: {} },
       counts: { handled: 0 },
-      judge: vi.fn(),
-      inPlace: (work: () => unknown) => work(),
+      handleFailure: vi.fn(),
+      withSlot: (work: () => unknown) => work(),
     },
     signal,
     releasing: signal,
     read,
-    handover: {},
+    committer: {},
     begin: vi.fn(),
     advance: vi.fn(),
     crashes: { blame() {}, isSuspect: () => false },
@@ -47,14 +47,14 @@ it('reads no more than 10,000 records ahead', async () => {
 });
 
 it('does not advance past a record whose handler returns after the partition is lost', async () => {
-  const { advance, handling } = await lostDuringHandler(1, 3);
+  const { advance, processor: handling } = await lostDuringHandler(1, 3);
   expect(advance).toHaveBeenLastCalledWith(0);
   expect(handling.counts.handled).toBe(0);
 });
 
 it('does not count a failure when a handler throws after the partition is lost', async () => {
-  const { handling } = await lostDuringHandler(1, 3, () => {
+  const { processor: handling } = await lostDuringHandler(1, 3, () => {
     throw new Error('aborted');
   });
-  expect(handling.judge).not.toHaveBeenCalled();
+  expect(handling.handleFailure).not.toHaveBeenCalled();
 });

@@ -15,7 +15,7 @@ function open(death: string | null = null, offsets = [3, 5, 8]) {
   let written: string[] = [];
   const handler = vi.fn<(offset: number, attempt: number) => void>();
   const commit = vi.fn<(written: string[]) => void>();
-  const judge = vi.fn((_record: unknown, attempts: number): object => ({ death: attempts }));
+  const judge = vi.fn((_record: unknown, attempts: number): object => ({ deadLetterCause: attempts }));
   const page = { records: offsets.map((offset) => ({ offset })), next: 11 };
   const report = vi.fn();
   const batching = new BatchLimiter(clock, report);
@@ -27,11 +27,11 @@ function open(death: string | null = null, offsets = [3, 5, 8]) {
       opened: { info: infoOf() },
       log: { link: { clock, newId: () => 'me' } },
     },
-    handling: {
-      parts: { group: 'g', batching, onClaim() {} },
+    processor: {
+      parts: { group: 'g', batchLimiter: batching, onClaim() {} },
       counts: { handled: 0 },
-      judge,
-      inPlace: (work: () => unknown) => work(),
+      handleFailure: judge,
+      withSlot: (work: () => unknown) => work(),
     },
     releasing: releasing.signal,
     signal: lost.signal,
@@ -39,11 +39,11 @@ function open(death: string | null = null, offsets = [3, 5, 8]) {
     lastBefore: vi.fn(),
     advance: vi.fn(),
     read: vi.fn().mockResolvedValueOnce(page).mockRejectedValue(new Error('no further page')),
-    handover: {},
+    committer: {},
     crashes: { blame() {}, isSuspect: () => false },
     watch: (_record: unknown, attempt: () => unknown) => attempt(),
     originalOf: (record: unknown) => record,
-    bury: async ({ offset }: { offset: number }) => steps.push(`dead ${offset}`),
+    deadLetter: async ({ offset }: { offset: number }) => steps.push(`dead ${offset}`),
     async attempt({ offset }: { offset: number }, { attempt }: { attempt: number }) {
       written.push(`${offset}`);
       handler(offset, attempt);
@@ -64,7 +64,19 @@ function open(death: string | null = null, offsets = [3, 5, 8]) {
     },
   };
   const end = () => handleInTransactions(run as never, table as never).catch(() => steps);
-  return { clock, releasing, lost, handler, commit, judge, run, table, batching, report, end };
+  return {
+    clock,
+    releasing,
+    lost,
+    handler,
+    commit,
+    handleFailure: judge,
+    run,
+    table,
+    batchLimiter: batching,
+    report,
+    end,
+  };
 }
 
 it('a transaction that runs out of time stores the position of the first unhandled record', async () => {
@@ -73,7 +85,7 @@ it('a transaction that runs out of time stores the position of the first unhandl
   expect(await end()).toEqual(['3 5 to 8', '8 to 11']);
   expect(run.advance.mock.calls).toEqual([[8], [11]]);
   expect(run.begin).toHaveBeenCalledWith(3, undefined);
-  expect(run.handling.counts.handled).toBe(3);
+  expect(run.processor.counts.handled).toBe(3);
 });
 
 it('releasing a partition commits the current record and starts no other', async () => {
@@ -83,7 +95,7 @@ it('releasing a partition commits the current record and starts no other', async
 });
 
 it('commits nothing and counts no failure once the partition is lost', async () => {
-  const { lost, handler, judge, end } = open(null, [3]);
+  const { lost, handler, handleFailure: judge, end } = open(null, [3]);
   handler.mockImplementationOnce(() => lost.abort());
   expect(await end()).toEqual([]);
   expect(judge).not.toHaveBeenCalled();
@@ -106,7 +118,7 @@ it('only the record that makes a commit fail becomes a dead letter', async () =>
 });
 
 it('counts attempts separately for each record', async () => {
-  const { handler, judge, end } = open();
+  const { handler, handleFailure: judge, end } = open();
   handler.mockImplementation((offset) => {
     if (offset > 3) throw new Error('failed');
   });
@@ -129,7 +141,7 @@ it.each([
   ['database-unavailable', 0],
   ['missing-table', 1],
 ] as const)('a handler error caused by %s counts as %i failed attempt(s)', async (code, times) => {
-  const { handler, judge, end } = open();
+  const { handler, handleFailure: judge, end } = open();
   handler.mockImplementationOnce(() => {
     throw new Error('wrapped', { cause: new QuorateError(code, 'failed') });
   });
@@ -147,7 +159,7 @@ it.each([
   ['postgres', 1],
   ['sqlite', Infinity],
 ])('a transaction retried on %s handles one record, and leaves the batch limit at %d', async (dialect, limit) => {
-  const { table, batching, end } = open();
+  const { table, batchLimiter: batching, end } = open();
   vi.spyOn(Object.assign(table.database, { dialect }), 'transaction').mockImplementationOnce((work) =>
     work().then(() => table.database.transaction(work)),
   );
@@ -165,7 +177,7 @@ it('counts a deadlock against a record only after batching has been disabled', a
 });
 
 it('keeps a lowered batch limit for ten minutes, and ignores a stale conflict', () => {
-  const { clock, batching } = open();
+  const { clock, batchLimiter: batching } = open();
   const first = {};
   batching.lower(Infinity);
   batching.lower(1);

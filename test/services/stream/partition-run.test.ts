@@ -15,14 +15,14 @@ function open(until = Infinity) {
   });
   const commit = vi.fn((_offset: number) => pause(clock, 10));
   const release = vi.fn();
-  const handling = { parts: { link: { clock }, rules: { drainMs: 1000 } }, intake: { hold: () => release } };
+  const handling = { parts: { link: { clock }, rules: { drainMs: 1000 } }, readLimiter: { hold: () => release } };
   const assignment = { partition: 0, offset: 0, signal, releasing: signal, read, commit };
   const call = (signal: AbortSignal, request: (signal: AbortSignal) => unknown) => request(signal);
   const log = { link: { clock, call, engine: { caps: {} } }, read: vi.fn(), bounds: async () => [{ start: 0 }] };
   const trail = { intactUntil: async () => 5 };
   const run = new PartitionRun(
     assignment as never,
-    { log, trail, opened: {}, until } as never,
+    { log, truncationCheck: trail, opened: {}, until } as never,
     handling as never,
     vi.fn(),
   );

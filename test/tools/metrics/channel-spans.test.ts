@@ -6,7 +6,10 @@ import { Traces } from './real-opentelemetry.js';
 type Run = () => Promise<unknown>;
 const nothing: Run = () => Promise.resolve();
 
-/** Announces work on its channel as the library does, and returns it with what the listeners have added. */
+/**
+ * Publishes an operation on its diagnostics channel as the library does, and returns the message with the fields that
+ * subscribers added.
+ */
 async function traced(name: string, facts: object, run = nothing): Promise<object> {
   const work: { around?: (run: Run) => Promise<unknown> } = { ...facts };
   channel(`tracing:quorate:${name}:start`).publish(work);
@@ -18,7 +21,7 @@ it.each([
   [['request', 'serve'], { channel: 'x' }, 'caller > request x > serve x'],
   [['outbox', 'relay', 'inbox'], { name: 'x' }, 'caller > create x > send x > process x'],
   [['job-add', 'job-run'], { queue: 'x', ids: ['1'] }, 'caller > send x > process x'],
-])('a trace is carried through %j, whatever span is active there', async (steps, facts, path) => {
+])('propagates a trace through %j, regardless of the span active at each step', async (steps, facts, path) => {
   const traces = new Traces();
   let work: object = facts;
   for (const step of steps)
@@ -35,13 +38,13 @@ it.each([
   ['serve', { channel: 'x' }, 'inner'],
   ['propose', {}, 'inner'],
   ['batch', {}, 'inner'],
-])('work within %s of %j without a trace of its own is at %s', async (name, facts, path) => {
+])('a span started inside %s %j with no trace context has the path %s', async (name, facts, path) => {
   const traces = new Traces();
   await traces.within('caller', () => traced(name, facts, () => traces.within('inner', nothing)));
   expect(traces.paths('inner')).toEqual([path]);
 });
 
-it('requests and proposals in the background have no spans, nor has anything after the end', async () => {
+it('creates no spans for background requests and proposals, or after tracing is stopped', async () => {
   const traces = new Traces();
   for (const name of ['request', 'serve', 'propose']) await traced(name, { channel: 'x' });
   traces.end();
@@ -58,7 +61,7 @@ it('the span of a failed call has the code of the error, but not its message', a
   ]);
 });
 
-it('a request that outlives the span in which it was planned gets no span', async () => {
+it('creates no span for a request that starts after its parent span has ended', async () => {
   const traces = new Traces();
   let fire = (): void => {};
   const fired = new Promise<void>((resolve) => (fire = resolve));
@@ -68,7 +71,7 @@ it('a request that outlives the span in which it was planned gets no span', asyn
   expect(traces.spans.map(({ name }) => name)).toEqual(['caller']);
 });
 
-it('the span of a batch has the number of its messages', async () => {
+it('the span of a batch records its message count', async () => {
   const traces = new Traces();
   await traced('stream-append', { stream: 'x', ids: ['1', '2', '3'] });
   expect(traces.spans[0]!.attributes).toMatchObject({ 'messaging.batch.message_count': 3 });

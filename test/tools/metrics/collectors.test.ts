@@ -26,13 +26,13 @@ import { ids, StoreCluster } from '../../services/coordination/embedded/store-cl
 import { catalog } from './catalog.js';
 import { valuesOf, type Values } from './values.js';
 
-/** Those that begin with a text, added up. */
+/** Sums the series whose names start with `prefix`. */
 function sumOf(values: Values, begin: string): number {
   return Object.entries(values).reduce((sum, [series, value]) => sum + (series.startsWith(begin) ? value : 0), 0);
 }
 
 describe('raftMetrics', () => {
-  it('say on each member who leads, and on the leader what the others lack', async () => {
+  it('reports leadership on every member, and peer lag on the leader', async () => {
     const cluster = await StoreCluster.start();
     const leader = cluster.leader!;
     await cluster.settled(cluster.members.get(leader)!.put('a', '1'));
@@ -56,7 +56,7 @@ describe('raftMetrics', () => {
     }
   });
 
-  it('count proposals that are refused where another member leads', async () => {
+  it('counts a proposal rejected by a follower as failed', async () => {
     const cluster = await StoreCluster.start();
     const follower = cluster.members.get(ids.find((id) => id !== cluster.leader)!)!.node;
     const failed = valuesOf(raftMetrics(follower))['quorate_raft_proposals_failed_total']!;
@@ -64,19 +64,19 @@ describe('raftMetrics', () => {
     expect(valuesOf(raftMetrics(follower))).toMatchObject({ quorate_raft_proposals_failed_total: failed + 1 });
   });
 
-  it('tell the time from a heartbeat to its answer', async () => {
+  it('measures the heartbeat round-trip time to each peer', async () => {
     const cluster = await StoreCluster.start();
     await cluster.clock.run(500);
     const { roundTripSeconds } = cluster.members.get(cluster.leader!)!.node.status().metrics;
     expect(Object.keys(roundTripSeconds)).toHaveLength(2);
     for (const { sum, count } of Object.values(roundTripSeconds)) {
       expect(count).toBeGreaterThan(0);
-      expect(sum).toBe(0); // no time passes on the way
+      expect(sum).toBe(0); // the simulated network has no latency
     }
   });
 });
 
-it('storeMetrics and sessionMetrics say what a store keeps', async () => {
+it('storeMetrics and sessionMetrics report keys, leases and sessions', async () => {
   const cluster = await StoreCluster.start();
   const store = cluster.members.get(cluster.leader!)!;
   await cluster.settled(store.put('a', '1'));
@@ -101,7 +101,7 @@ it('membershipMetrics count members by state', async () => {
   });
 });
 
-it('rpcMetrics have calls, their time and their errors by method', async () => {
+it('rpcMetrics reports calls, durations and errors by method', async () => {
   const clock = new VirtualClock();
   const calls = callMetrics({ clock });
   const call = { service: 'stock', method: 'reserve', metadata: {} } as CallContext;
@@ -120,7 +120,7 @@ it('rpcMetrics have calls, their time and their errors by method', async () => {
   });
 });
 
-it('serverMetrics have the state of each server', async () => {
+it('serverMetrics reports the state of each server', async () => {
   await using balanced = balancedFetch({ servers: ['http://10.0.0.1'] });
   expect(valuesOf(serverMetrics(balanced))).toMatchObject({
     'quorate_server_state{server="http://10.0.0.1",state="up"}': 1,
@@ -129,7 +129,7 @@ it('serverMetrics have the state of each server', async () => {
   });
 });
 
-it('limitMetrics have what the limit counts, and nothing else', () => {
+it('limitMetrics exports only the metrics that apply to the type of limiter', () => {
   const clock = new VirtualClock();
   const rate = new RateLimiter({ limit: 1, windowMs: 1000, clock });
   rate.allow('a');
@@ -144,7 +144,7 @@ it('limitMetrics have what the limit counts, and nothing else', () => {
   expect(valuesOf(limitMetrics(new ConcurrencyLimiter({ clock })))).toMatchObject({ quorate_limit_running: 0 });
 });
 
-it('breakerMetrics have 1 for the state of the breaker', () => {
+it('breakerMetrics reports 1 for the current state and 0 for the other states', () => {
   expect(valuesOf(breakerMetrics(new CircuitBreaker({ clock: new VirtualClock() })))).toMatchObject({
     'quorate_breaker_state{state="closed"}': 1,
     'quorate_breaker_state{state="open"}': 0,
@@ -167,7 +167,7 @@ describe('a member on TCP with a file journal', () => {
   const folder = mkdtempSync(join(tmpdir(), 'quorate-metrics-'));
   afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-  it('has bytes by peer, and the time of each sync', async () => {
+  it('reports bytes per peer and fsync durations', async () => {
     const ports = await freePorts(2);
     const members = { a: `127.0.0.1:${ports[0]}`, b: `127.0.0.1:${ports[1]}` };
     const open = (id: string) =>
@@ -186,21 +186,21 @@ describe('a member on TCP with a file journal', () => {
   });
 });
 
-describe('the metrics of the library', () => {
+describe('built-in metrics', () => {
   const all = Object.values(catalog).flat();
 
-  it('have names of their own', () => {
+  it('every metric has a unique name', () => {
     expect(new Set(all.map(({ name }) => name)).size).toBe(all.length);
   });
 
-  it('begin with quorate_, and are explained in a sentence', () => {
+  it('every metric has the `quorate_` prefix and a full sentence as its help text', () => {
     const isGood = ({ name, help }: (typeof all)[number]): boolean =>
       name.startsWith('quorate_') && /^[A-Z].*\.$/.test(help);
     expect(all.filter((metric) => !isGood(metric))).toEqual([]);
   });
 });
 
-it('raftMetrics have series for members, and none for the clients of their transport', async () => {
+it('raftMetrics exports peer series for members but not for clients', async () => {
   const { node } = (await StoreCluster.start()).members.get('a')!;
   const withAddresses = { status: () => ({ ...node.status(), addresses: { b: 'b:1' } }) };
   const counts = { connected: true, sent: 1, sentBytes: 1, dropped: 0, received: 1, receivedBytes: 1, queuedBytes: 0 };

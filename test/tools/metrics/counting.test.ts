@@ -16,7 +16,7 @@ async function counting() {
   return { clock, end, count, onError, read };
 }
 
-it('counts are missing after a failure, until the next count', async () => {
+it('returns no counts after a failed refresh, until the next refresh succeeds', async () => {
   const { clock, count, onError, read } = await counting();
   count.mockRejectedValueOnce(new Error('away'));
   await clock.run(70);
@@ -25,15 +25,18 @@ it('counts are missing after a failure, until the next count', async () => {
   expect(read()).toEqual({ at: 140, ageMs: 3 });
 });
 
-it.each(['its signal', 'a closed engine'])('counting ends quietly at %s', async (why) => {
-  const { clock, count, end, onError, read } = await counting();
-  if (why === 'its signal') end.abort();
-  else count.mockRejectedValueOnce(new QuorateError('closed', 'closed'));
-  await clock.run(300);
-  expect([read(), onError.mock.calls]).toEqual([null, []]);
-});
+it.each(['its signal', 'a closed engine'])(
+  'background counting ends without an error when stopped by %s',
+  async (why) => {
+    const { clock, count, end, onError, read } = await counting();
+    if (why === 'its signal') end.abort();
+    else count.mockRejectedValueOnce(new QuorateError('closed', 'closed'));
+    await clock.run(300);
+    expect([read(), onError.mock.calls]).toEqual([null, []]);
+  },
+);
 
-it('counts from before a freeze are left out', async () => {
+it('drops stale counts after a long process freeze', async () => {
   const { clock, read } = await counting();
   clock.advance(40_067);
   expect(read()).toEqual({ at: 0, ageMs: 40_070 });

@@ -6,10 +6,10 @@ interface Context {
   readonly span?: string;
 }
 
-/** Does what `@opentelemetry/api` and an SDK do together, and remembers what it was told. */
+/** A fake of `@opentelemetry/api` plus an SDK, which records spans and measurements. */
 export class FakeOpenTelemetry {
   readonly spans: { readonly name: string; readonly parent?: string; readonly attributes: object }[] = [];
-  /** The messages of statuses, and the exceptions, of all spans. */
+  /** Status messages and exceptions from all spans. */
   readonly errors: unknown[] = [];
   readonly recorded: (readonly [name: string, value: number, attributes: object])[] = [];
   readonly #provider = {};
@@ -68,13 +68,13 @@ export class FakeOpenTelemetry {
     },
   };
 
-  /** As an SDK does when it starts. `null`: none has started. */
+  /** Registers a global provider, as an SDK does at startup. Pass `null` to simulate having no SDK. */
   register(provider: object | null = this.#provider): void {
     const shared = provider === null ? undefined : { version: '1.4.0', metrics: provider, trace: provider };
     Object.assign(globalThis, { [SHARED]: shared });
   }
 
-  /** As an exporter does. */
+  /** Runs the observable callbacks, as an exporter does. */
   collect(): void {
     for (const callback of this.#callbacks.values()) callback();
   }

@@ -14,7 +14,7 @@ import { catchWarnings } from '../../support/warnings.js';
 const OPEN = 'application/openmetrics-text; version=1.0.0; charset=utf-8';
 const TEXT = 'text/plain; version=0.0.4; charset=utf-8';
 
-/** Without what `Metrics` says of itself. */
+/** Renders the metrics, without the built-in `quorate_metrics_*` series. */
 function bodyOf(metrics: readonly Metric<null>[], accept?: string): string {
   const all = new Metrics();
   all.add({ read: () => null, metrics });
@@ -43,7 +43,7 @@ describe('a label', () => {
   });
 });
 
-it.each([TEXT, OPEN])('a help text has each backslash and line break escaped in %s', (accept) => {
+it.each([TEXT, OPEN])('escapes every backslash and newline in help text for %s', (accept) => {
   expect(bodyOf([gauge('x', 'a\\b\\c\nd\ne', () => 1)], accept)).toContain('# HELP x a\\\\b\\\\c\\nd\\ne\n');
 });
 
@@ -59,7 +59,7 @@ describe('a value', () => {
     expect(valueText(value)).toBe(expected);
   });
 
-  it.each([null, undefined, 'text' as unknown as number])('%s leaves its metric out', (value) => {
+  it.each([null, undefined, 'text' as unknown as number])('omits a metric whose value is %s', (value) => {
     catchWarnings();
     expect(bodyOf([gauge('x', 'X.', () => value)])).toBe('');
   });
@@ -84,7 +84,7 @@ it('a histogram ignores Infinity and NaN', () => {
   expect(seen.status()).toEqual(observed().status());
 });
 
-it('a counter is x_total in the text format also after a scrape as OpenMetrics', () => {
+it("keeps a counter's `_total` suffix in the text format, even after an OpenMetrics scrape", () => {
   const metrics = new Metrics();
   metrics.add(collector(() => 3, [counter('x_total', 'It has a "quote".', (count) => count)]));
   const text = '# HELP x_total It has a "quote".\n# TYPE x_total counter\nx_total 3\n';
@@ -93,7 +93,7 @@ it('a counter is x_total in the text format also after a scrape as OpenMetrics',
   expect(metrics.render(TEXT).body).toContain(text);
 });
 
-describe('the format', () => {
+describe('content negotiation', () => {
   it.each([
     ['nothing', undefined, TEXT],
     ['null', null, TEXT],
@@ -108,11 +108,11 @@ describe('the format', () => {
       'application/openmetrics-text;version=1.0.0;escaping=allow-utf-8;q=0.5,application/openmetrics-text;version=0.0.1;q=0.4,text/plain;version=1.0.0;escaping=allow-utf-8;q=0.3,text/plain;version=0.0.4;q=0.2,*/*;q=0.1',
       OPEN,
     ],
-    ['one that prefers text', 'application/openmetrics-text;q=0.2, text/plain;q=0.9', TEXT],
-    ['one that refuses OpenMetrics', 'application/openmetrics-text;version=1.0.0;q=0', TEXT],
-    ['one with a later version', 'application/openmetrics-text;version=2.0.0', TEXT],
+    ['a client that prefers plain text', 'application/openmetrics-text;q=0.2, text/plain;q=0.9', TEXT],
+    ['a client that refuses OpenMetrics', 'application/openmetrics-text;version=1.0.0;q=0', TEXT],
+    ['a client that needs OpenMetrics 2', 'application/openmetrics-text;version=2.0.0', TEXT],
     ['nonsense', ';;q=x,,=;version', TEXT],
-  ])('for %s fits its header Accept, and the content type says it', (_, accept, expected) => {
+  ])('picks the format and content type from the Accept header for %s', (_, accept, expected) => {
     const { contentType, body } = new Metrics().render(accept);
     expect(contentType).toBe(expected);
     expect(body.endsWith('\n# EOF\n')).toBe(expected === OPEN);

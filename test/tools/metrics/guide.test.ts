@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { catalog } from './catalog.js';
 
-/** The rows that the guide must have: name, type, labels, and what it says. */
+/** The table rows that the guide must contain: name, type, labels and help text. */
 const rows = Object.entries(catalog).flatMap(([collector, metrics]) =>
   metrics.map(({ name, type, labels, help }) => {
     const label = labels.map((each) => `\`${each}\``).join(', ');
@@ -10,7 +10,7 @@ const rows = Object.entries(catalog).flatMap(([collector, metrics]) =>
   }),
 );
 
-it('the guide lists all metrics as they are, below the name of their collector', () => {
+it("the guide has an up-to-date row for every metric under its collector's heading", () => {
   const guide = readFileSync('docs/guide/metrics.md', 'utf8').replace(/ +/g, ' ');
   const sections = new Map(guide.split(/^### /m).map((text) => [/^`?(\w+)/.exec(text)?.[1], text]));
   const missing = rows.filter(([collector, row]) => sections.get(collector)?.includes(row) !== true);

@@ -23,7 +23,7 @@ describe('jobMetrics', () => {
     return [metrics, errors];
   }
 
-  it('shows the counts of each queue, and scrapes do not ask the engine', async () => {
+  it('exports the counts of each queue without querying the engine on a scrape', async () => {
     const scene = new Queues();
     const mail = await scene.kill('mail', [1]);
     await scene.within(3000, mail.addMany([{ input: 1 }, { input: 2, delayMs: 60_000 }]));
@@ -70,7 +70,7 @@ describe('jobMetrics', () => {
   it.each([
     ['refuses', () => Promise.reject(new QuorateError('unavailable', 'connection refused')), 10_001],
     ['hangs', () => new Promise(() => {}), 30_001],
-  ])('leaves the counts out, and says why, while the engine %s', async (_, before, ms) => {
+  ])('omits the counts and calls `onError` while the engine %s', async (_, before, ms) => {
     const scene = new Queues();
     await scene.jobs.queue('mail').pause();
     const [metrics, errors] = await measured(scene);
@@ -83,14 +83,14 @@ describe('jobMetrics', () => {
     expect(linesOf(metrics)).toContain('quorate_jobs_up 1');
   });
 
-  it('leaves out the counts from before a freeze', async () => {
+  it('omits stale counts after a long process freeze', async () => {
     const scene = new Queues();
     const [metrics] = await measured(scene);
     scene.clock.advance(50_001);
     expect(linesOf(metrics)).toEqual(['quorate_jobs_up 0']);
   });
 
-  it.each(['its signal', 'close'])('ends quietly at %s', async (end) => {
+  it.each(['its signal', 'close'])('ends without an error when stopped by %s', async (end) => {
     const [scene, controller] = [new Queues(), new AbortController()];
     const [metrics, errors] = await measured(scene, { signal: controller.signal });
     if (end === 'close') await scene.jobs.close();
@@ -100,7 +100,7 @@ describe('jobMetrics', () => {
     expect(scene.reads).toBeLessThanOrEqual(2);
   });
 
-  it('refuses what is not a Jobs', () => {
+  it('rejects an argument that is not a `Jobs`', () => {
     expect(() => jobMetrics(new Queues().jobs.queue('mail') as never)).toThrow('jobs.engine');
   });
 });
@@ -129,8 +129,8 @@ it('workerMetrics counts attempts, and how long they waited and ran', async () =
   ]);
 });
 
-describe('the spans of jobs', () => {
-  it('go from add to each attempt, and into the handler', async () => {
+describe('job spans', () => {
+  it('traces a job from `add` through each attempt into the handler', async () => {
     const [scene, traces] = [new Queues(), new Traces()];
     const mail = scene.jobs.queue('mail', { backoffMs: 0 });
     mail.work(async ({ attempt }) => {
@@ -155,7 +155,7 @@ describe('the spans of jobs', () => {
     ]);
   });
 
-  it('keep apart the traces of calls that share a request, and cover children', async () => {
+  it('keeps the traces of batched calls separate, and traces child jobs', async () => {
     const [scene, traces] = [new Queues(), new Traces()];
     const mail = scene.jobs.queue('mail');
     mail.work(() => {});
@@ -168,7 +168,7 @@ describe('the spans of jobs', () => {
     expect(traces.spans.filter(({ attributes }) => attributes['messaging.batch.message_count'] === 2)).toHaveLength(1);
   });
 
-  it('fail with the reason of an abort, also if the handler never returns', async () => {
+  it('marks the span with the abort reason, even if the handler never returns', async () => {
     const [scene, traces] = [new Queues(), new Traces()];
     const mail = scene.jobs.queue('mail', { timeoutMs: 100, maxAttempts: 1 });
     mail.work(() => new Promise(() => {}));
@@ -176,7 +176,7 @@ describe('the spans of jobs', () => {
     expect(traces.spans.at(-1)).toMatchObject({ name: 'process mail', attributes: { 'error.type': 'timeout' } });
   });
 
-  it('store nothing while nobody listens; such a job begins a trace of its own', async () => {
+  it('stores no trace context while tracing is off, so the job starts a new trace', async () => {
     const scene = new Queues();
     const mail = scene.jobs.queue('mail');
     await scene.within(1, mail.add(1, { id: 'a' }));

@@ -13,7 +13,7 @@ import {
 } from '../../../src/entries/metrics.js';
 import { StoreCluster } from '../../services/coordination/embedded/store-cluster.js';
 
-/** What was called, with its arguments. */
+/** Creates stub functions that record their name and arguments in `calls`. */
 function recorded(): {
   readonly calls: unknown[][];
   readonly record: (name: string) => (...values: unknown[]) => void;
@@ -30,8 +30,8 @@ function recorded(): {
 
 const error = new Error('broken');
 
-describe('a log', () => {
-  it('gives pino the fields before the text, and errors by the name that it shows', () => {
+describe('log adapters', () => {
+  it('`pinoLog` passes the fields before the message, and renames `error` to `err`', () => {
     const { calls, record } = recorded();
     const levels = ['trace', 'debug', 'info', 'warn', 'error', 'fatal'] as const;
     const logger = Object.fromEntries(levels.map((level) => [level, record(level)]));
@@ -44,7 +44,7 @@ describe('a log', () => {
     ]);
   });
 
-  it('gives winston the text before the fields, and only levels that it has', () => {
+  it("`winstonLog` passes the message before the fields, and maps to winston's levels", () => {
     const { calls, record } = recorded();
     const log = winstonLog({ log: record('log') });
     log('fatal', 'over', { error });
@@ -55,7 +55,7 @@ describe('a log', () => {
     ]);
   });
 
-  it('leaves an error to pino under its own name err, and one with toJSON to hide what it hides', () => {
+  it("passes `err` to pino unchanged, and respects an error's `toJSON` redaction", () => {
     const { calls, record } = recorded();
     const careful = Object.assign(new Error('refused'), { token: 'hunter2' });
     Object.defineProperty(careful, 'toJSON', { value: () => ({ status: 401 }) });
@@ -65,7 +65,7 @@ describe('a log', () => {
     expect(JSON.stringify(calls).match(/hunter2|"status":401/g)).toEqual(['"status":401', '"status":401']);
   });
 
-  it('on the console leaves the standard output to the JSON of the program', () => {
+  it('`consoleLog` writes to stderr and leaves stdout untouched', () => {
     const written = { stdout: '', stderr: '' };
     const stream = (name: keyof typeof written): Writable =>
       new Writable({ write: (chunk, _, done) => ((written[name] += String(chunk)), done()) });
@@ -75,7 +75,7 @@ describe('a log', () => {
     expect(written).toEqual({ stdout: '', stderr: "info: leader changed { leader: 'a' }\ntrace: step\n" });
   });
 
-  it('counts its lines by level, from 0', () => {
+  it('`countLines` counts lines by level, starting every level at 0', () => {
     const log = countLines(() => {});
     log('warn', 'a');
     log('warn', 'b');
@@ -86,7 +86,7 @@ describe('a log', () => {
     expect(body).toContain('quorate_log_lines_total{level="fatal"} 0\n');
   });
 
-  it('has the events of a node', async () => {
+  it('`logEvents` logs the events of a node', async () => {
     const cluster = await StoreCluster.start();
     const { calls, record } = recorded();
     const member = cluster.members.get('a')!;

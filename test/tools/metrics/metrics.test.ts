@@ -28,7 +28,7 @@ describe('Metrics', () => {
     expect(metrics.render().body).toContain('jobs 2\n');
   });
 
-  it('tells collectors of one kind apart by their labels, and writes their lines together', () => {
+  it('distinguishes collectors of the same kind by label, and groups their series', () => {
     const metrics = new Metrics({ labels: { worker: '3' } });
     metrics.add(jobs(1), { queue: 'mail' });
     metrics.add(collector(() => 0, [gauge('others', 'Others.', () => 7)]));
@@ -50,7 +50,7 @@ describe('Metrics', () => {
     expect(metrics.render().body).toContain('jobs 2\n');
   });
 
-  it('leaves out what a collector that throws has, shows the others, and counts the error', () => {
+  it('omits the metrics of a collector that throws, keeps the rest, and counts the error', () => {
     const errors: unknown[] = [];
     const metrics = new Metrics({ onError: (error) => errors.push(error) });
     const fail = (): never => {
@@ -63,7 +63,7 @@ describe('Metrics', () => {
     expect(errors).toEqual([new Error('broken'), new Error('broken')]);
   });
 
-  it('shows maxSeries at most, and says how many are missing', () => {
+  it('exports at most `maxSeries` series and reports how many were dropped', () => {
     const metrics = new Metrics({ maxSeries: 2 });
     metrics.add(collector(() => ['x', 'y', 'z'], [gauge('a', 'A.', ['p'], (all) => all.map((p) => [p, 1]))]));
     metrics.add(jobs(1));
@@ -92,7 +92,7 @@ describe('Metrics', () => {
         ),
     ],
     [
-      'many of its kind',
+      'many instances',
       (metrics) =>
         range(100).map((i) =>
           metrics.add(
@@ -101,7 +101,7 @@ describe('Metrics', () => {
           ),
         ),
     ],
-  ])('lets no collector with %s use up maxSeries for a later one', (_, flood) => {
+  ])('does not let a collector with %s starve a later collector of `maxSeries`', (_, flood) => {
     const metrics = new Metrics({ maxSeries: 10 });
     flood(metrics);
     metrics.add(collector(() => 0, [wide('lag'), one('has_leader')]));
@@ -110,7 +110,7 @@ describe('Metrics', () => {
     expect(lines).toEqual(expect.arrayContaining(['has_leader 1', 'quorate_metrics_missing_series 191']));
   });
 
-  it('shows a series once that comes twice', () => {
+  it('keeps only the first of two duplicate series', () => {
     const metrics = new Metrics();
     const rows = [
       ['x', 1],
@@ -127,7 +127,7 @@ describe('Metrics', () => {
     expect(metrics.render().body).not.toMatch(/^[ab]_total/m);
   });
 
-  it('shows the numbers of each worker, told apart, where one process answers for all', () => {
+  it('merges the metrics of several workers and keeps their labels', () => {
     const workers = ['1', '2'].map((worker) => {
       const metrics = new Metrics({ labels: { worker } });
       metrics.add(jobs(Number(worker) * 10));
@@ -140,7 +140,7 @@ describe('Metrics', () => {
   });
 });
 
-describe('Metrics refuses', () => {
+describe('Metrics validation', () => {
   const add = (metric: ReturnType<typeof gauge>, labels = {}) => {
     new Metrics().add(
       collector(() => 0, [metric]),
@@ -148,17 +148,17 @@ describe('Metrics refuses', () => {
     );
   };
 
-  it.each(['', '1x', 'a-b', 'a.b', 'x_total', 'x_count', 'x_bucket', 'ä'])('the name %j of a gauge', (name) => {
+  it.each(['', '1x', 'a-b', 'a.b', 'x_total', 'x_count', 'x_bucket', 'ä'])('rejects the gauge name %j', (name) => {
     expect(() => add(gauge(name, 'X.', () => 1))).toThrow(/name is .* it must be/);
   });
 
-  it('a counter without _total', () => {
+  it('rejects a counter name without `_total`', () => {
     expect(() => add(counter('x', 'X.', () => 1))).toThrow(
       'name is "x"; it must be a name that ends in _total, as for every counter',
     );
   });
 
-  it.each(['le', '__name__', 'a-b', ''])('the label %j', (label) => {
+  it.each(['le', '__name__', 'a-b', ''])('rejects the label name %j', (label) => {
     expect(() => add(gauge('x', 'X.', [label], () => []))).toThrow(/labels is/);
     expect(() =>
       add(
@@ -169,14 +169,14 @@ describe('Metrics refuses', () => {
     expect(() => new Metrics({ labels: { [label]: 'a' } })).toThrow(/labels is/);
   });
 
-  it('two collectors with the same metrics and labels', () => {
+  it('rejects two collectors with the same metrics and labels', () => {
     const metrics = new Metrics();
     metrics.add(jobs(1), { a: '1', b: '2' });
     expect(() => metrics.add(jobs(2), { b: '2', a: '1' })).toThrow(/labels is "a=1, b=2"; it must be different/);
     expect(() => metrics.add(jobs(2), { a: '1', b: '3' })).not.toThrow();
   });
 
-  it('a metric with the name of another type', () => {
+  it("rejects a histogram that reuses a counter's name", () => {
     const metrics = new Metrics();
     metrics.add(collector(() => 0, [counter('jobs_total', 'Jobs.', () => 1)]));
     const other = { ...gauge('x', 'X.', () => 1), name: 'jobs_total', type: 'counter' as const };
@@ -188,12 +188,12 @@ describe('Metrics refuses', () => {
     ).toThrow(/name is/);
   });
 
-  it.each([{ maxSeries: 0 }, { maxSeries: NaN }, { labels: [] as never }])('the options %j', (options) => {
+  it.each([{ maxSeries: 0 }, { maxSeries: NaN }, { labels: [] as never }])('rejects the options %j', (options) => {
     expect(() => new Metrics(options)).toThrow(/must be/);
   });
 });
 
-it('a name has one type, and a label stands once', () => {
+it('rejects a metric name with two types, and a duplicate label name', () => {
   const metrics = new Metrics({ labels: { worker: '1' } });
   metrics.add(
     collector(() => 1, [gauge('jobs', 'Jobs.', (n) => n)]),
@@ -207,7 +207,7 @@ it('a name has one type, and a label stands once', () => {
   );
 });
 
-describe('what a collector gives', () => {
+describe('collector output', () => {
   const OPEN = 'application/openmetrics-text';
   const counted = (limits: readonly number[], value = 3): Histogram => {
     const values = new Histogram(limits);
@@ -224,7 +224,7 @@ describe('what a collector gives', () => {
     return { body, lines: linesOf(body).slice(0, -2), errors };
   }
 
-  it.each(['42', '42.00', 42n])('may be the number %o', (value) => {
+  it.each(['42', '42.00', 42n])('accepts %o as a number', (value) => {
     expect(scrape([gauge('a', 'A.', () => value as never)])).toMatchObject({ lines: ['a 42'], errors: [] });
   });
 
@@ -247,7 +247,7 @@ describe('what a collector gives', () => {
     [histogram, 'a', () => ({ limits: [1], within: [1], count: 1, sum: null })],
     [histogram, 'a', () => ({ limits: [2, 1], within: [0, 0], count: 0, sum: 0 })],
     [histogram, 'a', () => ({ limits: [1, 2], within: [2, 1], count: 3, sum: 0 })],
-  ])('is reported if it is not a value, and the other series stay (%#)', (make, name, read) => {
+  ])('reports an invalid value and keeps the other series (%#)', (make, name, read) => {
     const wrong = make(name, 'A.', ['p'], () => [
       ['x', read() as never],
       ['y', read() as never],
@@ -257,7 +257,7 @@ describe('what a collector gives', () => {
     expect([lines, errors]).toEqual([['b 1'], [expect.stringContaining(`${name} is `)]]);
   });
 
-  it('is reported if source or rows are promised, or a row has too few labels', () => {
+  it('reports a promise as source or rows, and a row with too few labels', () => {
     const rejected = (): never => Promise.reject(new Error('broken')) as never;
     expect(scrape([gauge('a', 'A.', () => null)], OPEN, rejected).errors).toEqual([expect.stringContaining('promise')]);
     expect(scrape([gauge('a', 'A.', ['p'], rejected)]).errors).toEqual([expect.stringContaining('promise')]);
@@ -265,11 +265,11 @@ describe('what a collector gives', () => {
     expect([lines, errors]).toEqual([['a{p="x"} 2'], [expect.stringContaining('a row of a')]]);
   });
 
-  it('may be an info', () => {
+  it('accepts a gauge whose name ends in `_info`', () => {
     expect(scrape([gauge('a_info', 'A.', ['version'], () => [['1.4', 1]])]).lines).toEqual(['a_info{version="1.4"} 1']);
   });
 
-  it('may be a Histogram itself, with limits in any order, twice, and Infinity', () => {
+  it('accepts histogram limits that are unsorted, duplicated or Infinity', () => {
     expect(scrape([histogram('a', 'A.', () => counted([1e21, Infinity, 2.5, 5, 5]).status())]).lines).toEqual([
       ...['2.5"} 0', '5.0"} 1', '1e+21"} 1', '+Inf"} 1'].map((end) => `a_bucket{le="${end}`),
       'a_sum 3',
@@ -278,11 +278,14 @@ describe('what a collector gives', () => {
     expect(() => new Histogram([NaN])).toThrow('limits');
   });
 
-  it.each([counted([-1]), counted([1], -3)])('has no sum in OpenMetrics if that may shrink (%#)', (values) => {
-    const shown = [histogram('a', 'A.', () => values as never)];
-    expect(scrape(shown, OPEN).body).not.toMatch(/a_sum|a_count/);
-    expect(scrape(shown).body).toMatch(/a_sum .*\na_count 1/);
-  });
+  it.each([counted([-1]), counted([1], -3)])(
+    "omits a histogram's sum in OpenMetrics if the sum can decrease (%#)",
+    (values) => {
+      const shown = [histogram('a', 'A.', () => values as never)];
+      expect(scrape(shown, OPEN).body).not.toMatch(/a_sum|a_count/);
+      expect(scrape(shown).body).toMatch(/a_sum .*\na_count 1/);
+    },
+  );
 
   it.each([
     ['a_total', gauge('a', 'A.', () => 1)],
@@ -290,19 +293,19 @@ describe('what a collector gives', () => {
     ['a_count_total', histogram('a', 'A.', () => counted([1]).status())],
     ['a_total_total', counter('a_total', 'A.', () => 1)],
     ['a_created_total', counter('a_total', 'A.', () => 1)],
-  ])('keeps the series %s where OpenMetrics would take it for a part of another metric (%#)', (name, other) => {
+  ])('types %s as `unknown` in OpenMetrics when its name clashes with another metric (%#)', (name, other) => {
     const shown = [counter(name, 'B.', () => 7), other];
     expect(scrape(shown, OPEN).body).toContain(`# TYPE ${name} unknown\n${name} 7\n`);
     expect(scrape(shown).body).toContain(`# TYPE ${name} counter\n`);
   });
 
-  it('is refused without help, or with two types for a name', () => {
+  it('rejects a metric without help text, and two types for one name', () => {
     expect(() => scrape([gauge('a', undefined as never, () => 1)])).toThrow('help is undefined');
     expect(() => scrape([gauge('a', 'A.', () => 1), histogram('a', 'A.', () => null)])).toThrow('must be gauge');
   });
 });
 
-it('adding a collector does not look at the others', () => {
+it('adding a collector does not rescan the existing collectors', () => {
   const metrics = new Metrics();
   let looks = 0;
   const { read, metrics: shown } = jobs(1);
@@ -328,7 +331,7 @@ it('removing a collector frees only its own labels, and only once', () => {
   for (const queue of 'abc') expect(() => metrics.add(jobs(3), { queue })).toThrow('must be different');
 });
 
-it('removing a collector frees all its names, and tells all followers', () => {
+it('removing a collector frees all its names, and notifies all `follow` listeners', () => {
   const metrics = new Metrics();
   const sizes: number[] = [];
   const gauges = [...'abc'].map((name) => gauge(name, 'A.', () => 1));
@@ -339,7 +342,7 @@ it('removing a collector frees all its names, and tells all followers', () => {
   expect(sizes).toEqual([2, 2, 2]);
 });
 
-it('a worker that has another type for a name is left out of that metric', () => {
+it("omits a worker's samples when its metric type conflicts with the other workers", () => {
   const families = (['gauge', 'counter', 'gauge'] as const).map((type, value) => ({
     name: 'a',
     help: 'A.',

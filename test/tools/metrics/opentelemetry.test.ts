@@ -18,7 +18,7 @@ beforeEach(() => {
 
 afterEach(() => telemetry.register(null));
 
-it('exportMetrics gives OpenTelemetry the values that there are when it collects', () => {
+it('exportMetrics reads the current values when OpenTelemetry collects', () => {
   const metrics = new Metrics();
   const times = new Histogram([1]);
   metrics.add(
@@ -43,7 +43,7 @@ it('exportMetrics gives OpenTelemetry the values that there are when it collects
   expect(warnings).toEqual([]);
 });
 
-it('callSpans make the span of a server a child of that of its client, and record both durations', async () => {
+it('callSpans makes the server span a child of the client span, and records both durations', async () => {
   const stock = defineService('stock', { reserve: method({ input: type<number>(), output: type<number>() }) });
   const network = new MemoryNetwork();
   const reserve = (count: number): number => {
@@ -75,8 +75,8 @@ it('callSpans make the span of a server a child of that of its client, and recor
   await server.close();
 });
 
-describe('a warning comes', () => {
-  it('when no SDK is registered', () => {
+describe('OpenTelemetry setup warnings', () => {
+  it('warns when no SDK is registered', () => {
     telemetry.register(null);
     exportMetrics(new Metrics(), telemetry.api, { onWarning });
     callSpans(telemetry.api, { side: 'client', onWarning });
@@ -86,7 +86,7 @@ describe('a warning comes', () => {
     ]);
   });
 
-  it('when the SDK has another copy of the API, with which spans do nothing', () => {
+  it('warns when the SDK uses a different copy of `@opentelemetry/api`', () => {
     telemetry.register({});
     callSpans(telemetry.api, { side: 'client', onWarning });
     expect(warnings).toEqual([expect.stringContaining('another copy of @opentelemetry/api, 1.4.0')]);
@@ -110,7 +110,7 @@ it('exportMetrics creates each instrument once, with its kind and unit', () => {
   ]);
 });
 
-it('callSpans record the seconds and the error of a call that fails', async () => {
+it('callSpans records the duration and the error of a failed call', async () => {
   const clock = new VirtualClock();
   const error = new Error('sold out');
   clock.advance(17);
@@ -123,7 +123,7 @@ it('callSpans record the seconds and the error of a call that fails', async () =
   expect(telemetry.errors).toEqual(['sold out', error]);
 });
 
-it('exportMetrics gives every series once, also of metrics that were added later', () => {
+it('exportMetrics exports every series once, including metrics added later', () => {
   const metrics = new Metrics();
   const add = (name: string) =>
     metrics.add(collector(() => [2, 3, 5], [counter(name, 'X.', ['n'], (all) => all.map((n) => [`${n}`, n]))]));

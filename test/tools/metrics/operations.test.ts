@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { catalog } from './catalog.js';
 import { dashboard, queries, rules } from './operations.js';
 
-/** All series that there can be, by the names of their samples. */
+/** The names of all series that the library can export. */
 const series = Object.values(catalog)
   .flat()
   .flatMap(({ type, name }) =>
@@ -13,18 +13,18 @@ const unknownIn = (expr: string): string[] =>
   (expr.match(/quorate_\w+/g) ?? []).filter((name) => !series.includes(name));
 
 describe('alerts', () => {
-  it.each(rules)('$alert asks for metrics that exist', ({ expr }) => {
+  it.each(rules)('$alert queries only metrics that exist', ({ expr }) => {
     expect(unknownIn(expr)).toEqual([]);
   });
 });
 
 describe('the dashboard', () => {
-  it.each(queries)('asks for metrics that exist: $title', ({ expr }) => {
+  it.each(queries)('queries only metrics that exist: $title', ({ expr }) => {
     expect(unknownIn(expr)).toEqual([]);
     expect(expr).toContain('{job=~"$job"}');
   });
 
-  it('has no panel on top of another', () => {
+  it('has no overlapping panels', () => {
     const cells = dashboard.panels.flatMap(({ gridPos: { x, y, w, h } }) =>
       Array.from({ length: w * h }, (_, i) => `${x + (i % w)},${y + Math.floor(i / w)}`),
     );

@@ -12,7 +12,7 @@ interface Registered {
 const OPEN = 'application/openmetrics-text; version=1.0.0';
 const jobs = (read = () => 1) => collector(read, [gauge('jobs', 'Jobs.', (count) => count)]);
 
-/** Metrics in a mock registry, which has a histogram `http` of its own. */
+/** Registers a `Metrics` with a mock registry that already contains a histogram named `http`. */
 function registered(contentType = 'text/plain') {
   const all = new Map<string, Registered>([['http', { name: 'http', type: 'histogram' }]]);
   const metrics = new Metrics();
@@ -28,7 +28,7 @@ function registered(contentType = 'text/plain') {
   return { all, metrics, stop };
 }
 
-it('a registry has a metric until the last of its collectors is removed', () => {
+it('a registry keeps a metric until the last of its collectors is removed', () => {
   const { all, metrics } = registered();
   const removals = ['a', 'b', 'c'].map((queue) => metrics.add(jobs(), { queue }));
   expect(
@@ -39,7 +39,7 @@ it('a registry has a metric until the last of its collectors is removed', () => 
   ).toEqual([true, true, false]);
 });
 
-it('a registry has only its own metrics after the end', () => {
+it('unregistering removes all quorate metrics from the registry', () => {
   const { all, metrics, stop } = registered();
   expect(all.has('quorate_metrics_errors_total')).toBe(true);
   stop();
@@ -47,11 +47,14 @@ it('a registry has only its own metrics after the end', () => {
   expect([...all.keys()]).toEqual(['http']);
 });
 
-it.each(['http_total', 'http_count_total'])('%s is refused beside a histogram http, and is not added', (name) => {
-  const { metrics } = registered();
-  expect(() => metrics.add(collector(() => 1, [counter(name, 'Calls.', () => 1)]))).toThrow('already has http');
-  expect(metrics.render().body).not.toContain('http');
-});
+it.each(['http_total', 'http_count_total'])(
+  "rejects %s because it clashes with the registry's `http` histogram",
+  (name) => {
+    const { metrics } = registered();
+    expect(() => metrics.add(collector(() => 1, [counter(name, 'Calls.', () => 1)]))).toThrow('already has http');
+    expect(metrics.render().body).not.toContain('http');
+  },
+);
 
 it('each scrape of a registry reads the collectors once', async () => {
   const { all, metrics } = registered();
@@ -83,7 +86,7 @@ it('a registry gets the series of all collectors, to be summed over workers', as
 it.each([
   ['text/plain', 'runs_total', ['bucket', 'bucket', 'sum', 'count']],
   [OPEN, 'runs', ['bucket', 'bucket']],
-])('a registry of %s gets the names of that format', async (type, name, endings) => {
+])("names series according to the registry's content type %s", async (type, name, endings) => {
   const { all, metrics } = registered(type);
   const drift = { limits: [-1], within: [2], count: 3, sum: -7 };
   metrics.add(collector(() => 1, [counter('runs_total', 'Runs.', () => 1), histogram('drift', 'Drift.', () => drift)]));
@@ -93,7 +96,7 @@ it.each([
   });
 });
 
-it('a registry may rename and reset a metric without effect, and gets no values while it fails', async () => {
+it('ignores a rename or reset by the registry, and returns no values for a failing collector', async () => {
   const { all, metrics } = registered();
   metrics.add(jobs(() => JSON.parse('{')));
   const metric = Object.assign(all.get('jobs')!, { name: 'other' });

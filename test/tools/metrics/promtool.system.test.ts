@@ -21,12 +21,12 @@ import { ALERTS, queries } from './operations.js';
 import { promtool } from './promtool.js';
 
 describe.runIf(isInstalled('prometheus'))('promtool', () => {
-  it('sees the alerts fire when they should', () => {
+  it('passes the unit tests of the alert rules', () => {
     expect(promtool(['check', 'rules', ALERTS])).toBe('');
     expect(promtool(['test', 'rules', 'test/tools/metrics/alerts.test.yml'])).toBe('');
   });
 
-  it('can read the queries of the dashboard', () => {
+  it('parses all dashboard queries', () => {
     const named = queries.map(({ expr }, i) => ({
       record: `query_${i}`,
       expr: expr.replaceAll('$__rate_interval', '1m'),
@@ -41,7 +41,7 @@ describe.runIf(isInstalled('prometheus'))('promtool', () => {
     }
   });
 
-  it('accepts escaped texts, and each type of metric', () => {
+  it('accepts escaped strings and every metric type', () => {
     const seen = new Histogram([0.1, 1]);
     for (const value of [0.05, 0.1, 0.5, 2]) seen.add(value);
     const metrics = new Metrics();

@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { findProgram } from '../../support/servers/installed.js';
 
-/** Runs `promtool`, and returns what it has to say against its input: nothing if all is well. */
+/** Runs `promtool` and returns its errors and warnings, or an empty string if there are none. */
 export function promtool(args: readonly string[], input = ''): string {
   const { status, stdout, stderr } = spawnSync(findProgram('promtool')!, args, { input, encoding: 'utf8' });
   return status === 0 ? stderr : `${stdout}${stderr}` || `exit code ${status}`;

@@ -8,10 +8,10 @@ import {
 import { onTestFinished } from 'vitest';
 import { channelSpans } from '../../../src/entries/metrics.js';
 
-/** The SDK of OpenTelemetry with `channelSpans`, until the test is over. */
+/** Runs the real OpenTelemetry SDK with `channelSpans` until the test ends. */
 export class Traces {
   readonly #exporter = new InMemorySpanExporter();
-  /** Ends `channelSpans`. */
+  /** Stops `channelSpans`. */
   readonly end: () => void;
 
   constructor() {
@@ -27,17 +27,17 @@ export class Traces {
     });
   }
 
-  /** Those that have ended. */
+  /** The finished spans. */
   get spans(): readonly ReadableSpan[] {
     return this.#exporter.getFinishedSpans();
   }
 
-  /** Runs something in a span of the application. */
+  /** Calls `run` inside an application span. */
   within<Result>(name: string, run: () => Promise<Result>): Promise<Result> {
     return api.trace.getTracer('test').startActiveSpan(name, (span) => run().finally(() => span.end()));
   }
 
-  /** For each span of this name, the names from the root of its trace to it. */
+  /** Returns the path from the trace root, like `a > b > c`, for each span with this name. */
   paths(name: string): string[] {
     const byId = new Map(this.spans.map((span) => [span.spanContext().spanId, span]));
     const pathOf = (span: ReadableSpan | undefined): string => {

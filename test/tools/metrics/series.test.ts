@@ -19,10 +19,10 @@ import {
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { valuesOf } from './values.js';
 
-/** A part with this status. The numbers of a status differ, so a metric that reads the wrong one fails. */
+/** Mocks a component with this status. Tests use distinct numbers, to catch a metric that reads the wrong field. */
 const partWith = (status: object) => ({ status: () => status, contents: () => status, members: () => [] }) as never;
 
-it('raftMetrics give each number its own series', () => {
+it('raftMetrics maps each status field to the right series', () => {
   const status = {
     id: 'a',
     leader: null,
@@ -72,7 +72,7 @@ it('raftMetrics give each number its own series', () => {
   });
 });
 
-it('storeMetrics give each number its own series', () => {
+it('storeMetrics maps each status field to the right series', () => {
   const status = { keys: 1, bytes: 2, maxBytes: 3, revision: 4, leases: 5, leasedKeys: 6, watches: 7 };
   expect(valuesOf(storeMetrics(partWith(status)))).toMatchObject({
     quorate_store_keys: 1,
@@ -85,7 +85,7 @@ it('storeMetrics give each number its own series', () => {
   });
 });
 
-it('sessionMetrics give each number its own series', () => {
+it('sessionMetrics maps each status field to the right series', () => {
   const status = { sessions: { sessions: 1, results: 2, limits: { maxSessions: 3 } } };
   expect(valuesOf(sessionMetrics(partWith(status)))).toMatchObject({
     quorate_sessions: 1,
@@ -94,7 +94,7 @@ it('sessionMetrics give each number its own series', () => {
   });
 });
 
-it('transportMetrics give each number its own series', () => {
+it('transportMetrics maps each status field to the right series', () => {
   const status = {
     peers: [
       { id: 'b', connected: false, sent: 1, sentBytes: 2, dropped: 3, received: 4, receivedBytes: 5, queuedBytes: 6 },
@@ -114,7 +114,7 @@ it('transportMetrics give each number its own series', () => {
   });
 });
 
-it('membershipMetrics give each number its own series', () => {
+it('membershipMetrics maps each status field to the right series', () => {
   const status = {
     slowness: 1,
     queuedNews: 2,
@@ -137,7 +137,7 @@ it('membershipMetrics give each number its own series', () => {
   });
 });
 
-it('primaryBackupMetrics give each number its own series', () => {
+it('primaryBackupMetrics maps each status field to the right series', () => {
   const status = { id: 'a', inSync: ['b', 'c', 'd'], copies: 2 };
   expect(valuesOf(primaryBackupMetrics(partWith(status)))).toMatchObject({
     quorate_primary_backup_in_sync_members: 3,
@@ -146,7 +146,7 @@ it('primaryBackupMetrics give each number its own series', () => {
   });
 });
 
-it('serverMetrics give each number its own series', () => {
+it('serverMetrics maps each status field to the right series', () => {
   const status = [{ url: 'a', state: 'ejected', weight: 2, inFlight: 3, requests: 5, failures: 4 }];
   expect(valuesOf(serverMetrics(partWith(status)))).toMatchObject({
     'quorate_server_state{server="a",state="up"}': 0,
@@ -158,7 +158,7 @@ it('serverMetrics give each number its own series', () => {
   });
 });
 
-it('limitMetrics give each number its own series', () => {
+it('limitMetrics maps each status field to the right series', () => {
   const status = { passed: 1, refused: 2, timedOut: 3, limit: 4, inFlight: 5, queued: 6, keys: 7 };
   expect(valuesOf(limitMetrics(partWith(status)))).toMatchObject({
     quorate_limit_allowed_total: 1,
@@ -171,7 +171,7 @@ it('limitMetrics give each number its own series', () => {
   });
 });
 
-it('breakerMetrics give each number its own series', () => {
+it('breakerMetrics maps each status field to the right series', () => {
   const status = { state: 'half-open', calls: 4, failures: 3, refused: 2 };
   expect(valuesOf(breakerMetrics(partWith(status)))).toMatchObject({
     'quorate_breaker_state{state="closed"}': 0,
@@ -182,7 +182,7 @@ it('breakerMetrics give each number its own series', () => {
   });
 });
 
-it('cacheMetrics give each number its own series', () => {
+it('cacheMetrics maps each status field to the right series', () => {
   const status = {
     entries: 1,
     bytes: 2,
@@ -209,7 +209,7 @@ it('cacheMetrics give each number its own series', () => {
   });
 });
 
-it('transactionMetrics give each number its own series', () => {
+it('transactionMetrics maps each status field to the right series', () => {
   const status = { running: 4, waiting: 3, missing: ['a', 'b'], storeProblem: 'away' };
   expect(valuesOf(transactionMetrics(partWith(status)))).toMatchObject({
     quorate_transactions_running: 4,
@@ -222,7 +222,7 @@ it('transactionMetrics give each number its own series', () => {
   });
 });
 
-it('commitMetrics give each number its own series', () => {
+it('commitMetrics maps each status field to the right series', () => {
   const status = { coordinating: 3, inDoubt: [{}, {}] };
   expect(valuesOf(commitMetrics(partWith(status)))).toMatchObject({
     quorate_commit_coordinating: 3,
@@ -230,7 +230,7 @@ it('commitMetrics give each number its own series', () => {
   });
 });
 
-it('replicaRouterMetrics give each number its own series', () => {
+it('replicaRouterMetrics maps each status field to the right series', () => {
   const status = {
     servers: [{ name: 'b', role: 'replica', lagMs: 1250 }],
     reads: { replica: 2, fallback: 3 },
@@ -246,7 +246,7 @@ it('replicaRouterMetrics give each number its own series', () => {
   });
 });
 
-it('jobMetrics give each number its own series', () => {
+it('jobMetrics maps each queue count to the right series', () => {
   const { metrics } = jobMetrics({ engine: {} as never }, { clock: new VirtualClock(), onError() {} });
   const queue = { name: 'a', waiting: 7, running: 2, done: 3, dead: 4, delayed: 5, oldestMs: 1250, isPaused: true };
   expect(valuesOf({ metrics, read: () => ({ queues: [queue], ageMs: 0 }) })).toMatchObject({
@@ -260,7 +260,7 @@ it('jobMetrics give each number its own series', () => {
   });
 });
 
-it('workerMetrics give each number its own series', () => {
+it('workerMetrics maps each status field to the right series', () => {
   const took = (sum: number) => ({ limits: [], within: [], count: 1, sum });
   const status = () => ({ running: 1, done: 2, retried: 3, dead: 4, lost: 5 });
   const durations = () => ({ waitSeconds: took(6), runSeconds: took(7) });
@@ -275,7 +275,7 @@ it('workerMetrics give each number its own series', () => {
   });
 });
 
-it('jobMetrics have no counts and no error while the engine is away', () => {
+it('jobMetrics exports only `quorate_jobs_up 0` while the engine is unavailable', () => {
   const values = valuesOf(jobMetrics({ engine: {} as never }, { clock: new VirtualClock(), onError() {} }));
   expect(Object.entries(values).filter(([name]) => name.startsWith('quorate_jobs'))).toEqual([['quorate_jobs_up', 0]]);
 });

@@ -11,7 +11,7 @@ function linesOf<Source>(collector: Collector<Source>): string[] {
 }
 
 describe('streamMetrics', () => {
-  it('shows streams and groups from one list of the streams, and scrapes do not ask the engine', async () => {
+  it('exports streams and groups from one `list` call, without querying the engine on a scrape', async () => {
     const scene = new Logs();
     await scene.kill('orders', 'mail', [1]);
     await scene.append('orders', [2, 3]);
@@ -35,7 +35,7 @@ describe('streamMetrics', () => {
     expect(scene.lists).toBe(1);
   });
 
-  it('leaves the counts out while the engine hangs, and does not bring back a stream that is deleted meanwhile', async () => {
+  it('omits the counts while the engine hangs, and does not recreate a deleted stream', async () => {
     const [scene, errors] = [new Logs(), [] as unknown[]];
     const { engine } = scene.streams;
     await scene.append('orders', [1]);
@@ -51,7 +51,7 @@ describe('streamMetrics', () => {
   });
 });
 
-it('consumerMetrics has the counts of a consumer, and for how long it has stalled', async () => {
+it("consumerMetrics reports a consumer's counts and how long it has been stalled", async () => {
   const scene = new Logs();
   const handler = ({ data }: { data: unknown }): unknown =>
     data === 'bad' ? Promise.reject(new Error('no')) : data === 'good' || new Promise(() => {});
@@ -75,8 +75,8 @@ it('shardMetrics counts shards and members', () => {
   expect(lines).toEqual(['quorate_shards_owned 2', 'quorate_shards_free 1', 'quorate_shards_members 1']);
 });
 
-describe('the spans of streams', () => {
-  it('go from append to each attempt, also to the replay of a dead letter', async () => {
+describe('stream spans', () => {
+  it('traces a record from `append` to each attempt, including a dead-letter replay', async () => {
     const [scene, traces] = [new Logs(), new Traces()];
     const orders = scene.streams.stream('orders');
     let isMended = false;
@@ -102,7 +102,7 @@ describe('the spans of streams', () => {
     ]);
   });
 
-  it('keep apart the traces of appends that share a request, and begin anew for a wrong header', async () => {
+  it('keeps the traces of batched appends separate, and starts a new trace for a bad header', async () => {
     const [scene, traces] = [new Logs(), new Traces()];
     const orders = scene.streams.stream('orders');
     await traces.within('start', async () => orders.consume('mail', () => {}));

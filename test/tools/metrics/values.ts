@@ -3,7 +3,7 @@ import { Metrics, type Collector } from '../../../src/entries/metrics.js';
 
 export type Values = Readonly<Record<string, number>>;
 
-/** The values by series. */
+/** Scrapes a collector and returns its values, keyed by series. */
 export function valuesOf<Source>(collector: Collector<Source>): Values {
   const metrics = new Metrics();
   metrics.add(collector);

@@ -17,7 +17,7 @@ const runIn = (directory: string): Run =>
     directory,
     id: {},
     wasStopped: true,
-    hold: (action: () => void) => action(),
+    suspendDuring: (action: () => void) => action(),
     ended: () => Promise.resolve({ code: 3, signal: null }),
   }) as never;
 

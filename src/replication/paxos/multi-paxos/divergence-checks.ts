@@ -140,7 +140,7 @@ export class LogSampler {
   readonly #options: LogSamplerOptions;
   readonly #members = new Map<NodeId, SampleProgress>();
   /** The round of the current ballot, and this node's chosen index when the first reply in that ballot arrived. */
-  #leadership = { round: 0, brought: 0 };
+  #leadership = { round: 0, initialIndex: 0 };
 
   constructor(options: LogSamplerOptions) {
     this.#options = options;
@@ -150,7 +150,7 @@ export class LogSampler {
     const { state } = this.#options;
     if (!isCurrentReply(state, message)) return;
     if (this.#leadership.round !== message.ballot.round) {
-      this.#leadership = { round: message.ballot.round, brought: state.chosenIndex };
+      this.#leadership = { round: message.ballot.round, initialIndex: state.chosenIndex };
       this.#members.clear();
     }
     let member = this.#members.get(from);
@@ -162,7 +162,7 @@ export class LogSampler {
     member.round = Math.max(member.round, message.round);
     const index = Math.min(member.initialIndex, state.chosenIndex);
     if (index <= member.sent) return;
-    if (member.sent === 0 && this.#leadership.brought < index) this.#send(from, this.#leadership.brought);
+    if (member.sent === 0 && this.#leadership.initialIndex < index) this.#send(from, this.#leadership.brought);
     member.sent = index;
     this.#send(from, index);
   }

@@ -81,12 +81,12 @@ function byTime(a: Timed, b: Timed): number {
 export function sortLifetimes(lifetimes: readonly ValueLifetime[]): ValueLifetime[] {
   const boundsOf = ({ put, taken }: ValueLifetime): readonly number[] => [taken.until, put.until, put.from, taken.from];
   return lifetimes
-    .map((lifetime) => ({ fate: lifetime, at: boundsOf(lifetime) }))
+    .map((lifetime) => ({ lifetime, at: boundsOf(lifetime) }))
     .sort((a, b) => {
       const i = a.at.findIndex((bound, k) => bound !== b.at[k]);
       return i === -1 ? 0 : a.at[i]! - b.at[i]!;
     })
-    .map(({ fate: lifetime }) => lifetime);
+    .map(({ lifetime }) => lifetime);
 }
 
 /**

@@ -45,7 +45,7 @@ export const multiPaxosMutants: readonly Mutant[] = [
     suite: explorer,
     file: 'replication/paxos/multi-paxos/election.ts',
     find: 'compareBallots(vote.ballot, highest.ballot) > 0',
-    replace: 'compareBallots(vote.ballot, known.ballot) < 0',
+    replace: 'compareBallots(vote.ballot, highest.ballot) < 0',
   },
   {
     name: 'Multi-Paxos proposes its own value for a slot with an accepted value',

@@ -42,7 +42,7 @@ async function openKeeper(others = 0) {
     node: { on, status: () => ({ id: 'a', leader: 'a' }), read: async () => {} },
   };
   const keeper = new LeaseKeeper({
-    ...({ replica, upkeep } as unknown as LeaseKeeperOptions),
+    ...({ replica, maintenance: upkeep } as unknown as LeaseKeeperOptions),
     clock: time.clock,
     random: undefined,
     report,

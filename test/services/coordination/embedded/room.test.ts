@@ -98,7 +98,7 @@ test.each([
 );
 
 /** Creates the quota for a store whose only key, `a`, uses 600 bytes. */
-function openRoom({ maxBytes = 1000, leases = 0, leads = true } = {}) {
+function openRoom({ maxBytes = 1000, leases = 0, isLeader: leads = true } = {}) {
   const local = { size: () => ({ bytes: 600, leases }), get: (key: string) => (key === 'a' ? [taking(600)] : null) };
   const callsIn = vi.fn().mockReturnValue([]);
   const room = new StoreQuota({
@@ -146,7 +146,7 @@ test('a put that shrinks a value frees no quota for its batch, since the put may
 });
 
 test('a follower does not apply its own limit', async () => {
-  expect(await openRoom({ leads: false }).verdictOn(['put', 'b', taking(401)])).toBe('admitted');
+  expect(await openRoom({ isLeader: false }).verdictOn(['put', 'b', taking(401)])).toBe('admitted');
 });
 
 test.each([
@@ -172,11 +172,11 @@ test('both branches of a transaction may replace the same value in a full store'
 
 test('small writes have a separate in-flight budget, so large writes do not block them', async () => {
   const local = { size: () => ({ bytes: 0, leases: 0 }), get: () => null };
-  const limit = { share: 10_000, allowsLease: () => true, maxBytes: () => MIB };
+  const limit = { budgetBytes: 10_000, allowsLease: () => true, maxBytes: () => MIB };
   const room = new StoreQuota({
     local,
     limit,
-    leads: () => true,
+    isLeader: () => true,
     callsIn: () => [{ name: 'put', args: ['k', ''] }],
   } as never);
   const admits = (bytes: number): boolean => {

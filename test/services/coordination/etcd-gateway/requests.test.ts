@@ -41,7 +41,7 @@ it.each([true, false])(
   (takesFragments) => {
     const create_request = { key, watch_id: 7, filters: [1], fragment: true, progress_notify: true };
     expect(toWatchRequest(new JsonFields({ create_request }), takesFragments)).toMatchObject({
-      create: { id: 7n, leftOut: new Set(['NODELETE']), notesProgress: true, takesFragments },
+      create: { id: 7n, filters: new Set(['NODELETE']), progressNotify: true, allowsFragments: takesFragments },
     });
   },
 );

@@ -76,7 +76,7 @@ it.each([
 
 it('a member that has not joined refuses to list the members', async () => {
   const store = { transport: { id: 'a' }, node: { status: () => ({ id: 'a', addresses: {}, learners: [] }) } };
-  const member = new EtcdMember(store as never, 'shop', { ofMembers: { ofOthers: () => new Map() } } as never);
+  const member = new EtcdMember(store as never, 'shop', { clientUrls: { fetchPeerUrls: () => new Map() } } as never);
   await expect(member.list({ host: 'own' })).rejects.toThrow('no leader');
 });
 

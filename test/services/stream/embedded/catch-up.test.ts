@@ -23,7 +23,7 @@ it.each([
     list: async () => new Map(Object.entries({ old: 5, f: size })),
     remove: vi.fn(),
     truncate: vi.fn(),
-    adopt: vi.fn(),
+    markUnsynced: vi.fn(),
     setManifest: vi.fn(),
   };
   const state = { segments: () => new Map([['f', { name: 'f', from: 1000, to: 1100 }]]) };

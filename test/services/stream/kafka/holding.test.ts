@@ -19,13 +19,13 @@ async function open(marks: readonly KafkaCommit[] = [{ offset: 0, token: 0, seek
   const holder = {
     member: { run, report: vi.fn(), starts: new Map([7, 8].entries()) },
     reader: { forget: vi.fn() },
-    retrying: { clock, backoffMs: 10, maxBackoffMs: 10 },
-    failed: vi.fn(),
+    retryOptions: { clock, backoffMs: 10, maxBackoffMs: 10 },
+    reportFailure: vi.fn(),
     joins: 1,
     isRebalancing: false,
     isWorking: true,
     checkSession: vi.fn(),
-    marks: async () => marks,
+    readCommits: async () => marks,
     commit: vi.fn(async () => {}),
   };
   const holding = new OwnedPartition(holder as never, 1);
@@ -53,7 +53,7 @@ function readBack(...marks: KafkaCommit[]) {
     offset: mark.offset ?? -1,
     metadata: toMetadata(mark),
   }));
-  const topics = { groupIds: { idOf: () => 'g' }, ask: async () => [{ partitions }] };
+  const topics = { groupIds: { idOf: () => 'g' }, callAdmin: async () => [{ partitions }] };
   return readCommits(topics as never, { partitions: marks.length } as never, 'g');
 }
 

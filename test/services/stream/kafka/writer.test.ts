@@ -20,7 +20,7 @@ function open() {
   const topics = {
     clock: new VirtualClock(),
     kafka: { producer: () => ({ async connect() {}, async disconnect() {}, send }) },
-    checked: (_stream: unknown, _signal: unknown, request: () => unknown) => request(),
+    withLayoutCheck: (_stream: unknown, _signal: unknown, request: () => unknown) => request(),
   };
   return { requests, send, writer: new Writer(topics as never, {}) };
 }

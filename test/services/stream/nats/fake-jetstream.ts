@@ -73,8 +73,8 @@ export class FakeJetStream {
     const connection = { flush: async () => {}, isClosed: () => isClosed };
     const jetStream = { connection, manager: { streams: this.#manager }, client: { publish: this.#publish } };
     const link = {
-      hear: (listener: (hint: string) => void) => this.#listeners.add(listener),
-      tell: (hint: string) => this.#listeners.forEach((listener) => listener(hint)),
+      subscribeToHints: (listener: (hint: string) => void) => this.#listeners.add(listener),
+      publishHint: (hint: string) => this.#listeners.forEach((listener) => listener(hint)),
     };
     const server: Pick<Server, keyof Server> = {
       open: { headers, connection, link } as never,

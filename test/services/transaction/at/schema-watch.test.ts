@@ -21,16 +21,17 @@ function start(isStrict = false, lost: TableName[] | null = []) {
     })),
     update: vi.fn(async ({ table }: TableName) => outdated.delete(table)),
     refuseOrWarn: vi.fn(),
-    doubt: vi.fn(),
+    warnInexact: vi.fn(),
     warn: vi.fn(),
   };
   const dialect = {
     ...mysql,
-    touched: async () => seen,
-    installed: async () => tables,
+    touchedTables: async () => seen,
+    installedTables: async () => tables,
     withoutTriggers: async () => lost,
-    obstacle: async (_: unknown, { table }: TableName) => (cascading.has(table) ? 'without cascades' : undefined),
-    doubts: async () => [],
+    unmetRequirement: async (_: unknown, { table }: TableName) =>
+      cascading.has(table) ? 'without cascades' : undefined,
+    warnings: async () => [],
     dependentTable: async (_: unknown, _table: unknown, seqs: readonly string[]) =>
       seqs.length > 0 ? 'notes' : undefined,
   };
@@ -78,7 +79,7 @@ it.each([
   outdated.add('y');
   installer.update.mockRejectedValue(error);
   expect(await Promise.allSettled([run()])).toMatchObject([{ status }]);
-  expect(installer.doubt).toHaveBeenCalledTimes(warnings);
+  expect(installer.warnInexact).toHaveBeenCalledTimes(warnings);
 });
 
 it.each([

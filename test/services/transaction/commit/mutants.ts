@@ -78,7 +78,7 @@ export const commitMutants: readonly Mutant[] = [
     suite: cost,
     file: `${folder}/two-phase/coordinator.ts`,
     find: "if (vote === 'yes') entry.prepared",
-    replace: "if (vote !== 'no') open.prepared",
+    replace: "if (vote !== 'no') entry.prepared",
   },
   {
     name: 'a participant is sent the decision although an operator settled it the other way',

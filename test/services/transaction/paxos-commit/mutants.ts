@@ -35,7 +35,7 @@ export const paxosCommitMutants: readonly Mutant[] = [
     suite: machine,
     file: `${folder}/ending.ts`,
     find: 'if (owing === null || owing.length > 0 || isBusy(tx)) return;',
-    replace: 'if (owing === null || isBusy(known)) return;',
+    replace: 'if (owing === null || isBusy(tx)) return;',
   },
   {
     name: 'Paxos Commit proposes the votes of the lowest ballot',
@@ -105,7 +105,7 @@ export const paxosCommitMutants: readonly Mutant[] = [
     suite: roles,
     file: `${folder}/context.ts`,
     find: 'return haveSameParticipants(tx.roles, roles) ? tx : undefined;',
-    replace: 'return known;',
+    replace: 'return tx;',
   },
   {
     name: 'Paxos Commit has acceptors answer for each participant',
@@ -140,7 +140,7 @@ export const paxosCommitMutants: readonly Mutant[] = [
     suite: machine,
     file: `${folder}/machine.ts`,
     find: 'else if (decision === null) beginBallot(pc, tx);',
-    replace: 'else if (decision === null) awaitLeader(pc, known);',
+    replace: 'else if (decision === null) awaitLeader(pc, tx);',
   },
   {
     name: 'Paxos Commit exceeds maxTransactions',

@@ -12,7 +12,7 @@ function setUp() {
   const clock = new VirtualClock();
   const { signal } = new AbortController();
   const call = { stream: 'none', timeoutMs: 70, onMetadata: vi.fn() };
-  const connection = { isLost: false, probe: vi.fn(), remove: vi.fn(), answered() {}, countReset() {} };
+  const connection = { isLost: false, probe: vi.fn(), remove: vi.fn(), markAnswered() {}, countReset() {} };
   const target = { path: 's/m', contentType: HEAD['content-type'], codecs: jsonCodec().of('s', 'm') };
   const owner = { clock, delete: vi.fn() };
   const sent = {
