@@ -162,7 +162,7 @@ export class LogSampler {
     member.round = Math.max(member.round, message.round);
     const index = Math.min(member.initialIndex, state.chosenIndex);
     if (index <= member.sent) return;
-    if (member.sent === 0 && this.#leadership.initialIndex < index) this.#send(from, this.#leadership.brought);
+    if (member.sent === 0 && this.#leadership.initialIndex < index) this.#send(from, this.#leadership.initialIndex);
     member.sent = index;
     this.#send(from, index);
   }
