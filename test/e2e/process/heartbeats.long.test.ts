@@ -15,16 +15,16 @@ import type { HeartbeatsProcessOptions } from './heartbeats-process.js';
 const program = bundledForTests(['test/e2e/process/heartbeats-process.ts']);
 /** With the default detector a process is suspected after two and a half seconds of silence. */
 const INTERVAL_MS = 500;
-/** How long anything here may take: far more than it does. */
+/** A generous timeout for every wait in this file. */
 const BOUND_MS = 30_000;
 
-/** Something that was said, by the monitor here or by a process. */
+/** An event from the local monitor or from the child process. */
 interface Said {
   readonly event: string;
   readonly value: { readonly peer?: string; readonly run?: string; readonly reason?: string };
 }
 
-/** What was said so far, and waiting for more of it. */
+/** Records events, and lets a test wait for them. */
 class Notes {
   readonly all: Said[] = [];
   readonly #watchers = new Set<() => void>();
@@ -34,12 +34,12 @@ class Notes {
     this.look();
   }
 
-  /** Something may have changed. */
+  /** Re-evaluates the conditions of all waiters. */
   look(): void {
     for (const look of this.#watchers) look();
   }
 
-  /** Resolves once something holds, which is looked at whenever something is said. */
+  /** Resolves once the condition holds. It is checked on every event. */
   until(what: string, holds: () => boolean): Promise<void> {
     return new Promise((resolve, reject) => {
       const bound = AbortSignal.timeout(BOUND_MS);
@@ -56,14 +56,14 @@ class Notes {
     });
   }
 
-  /** Resolves with the first of these events that came after `from` others. */
+  /** Resolves with the first event of this name at index `from` or later. */
   async event(event: string, from = 0): Promise<Said['value']> {
     const find = (): Said | undefined => this.all.slice(from).find((said) => said.event === event);
     await this.until(event, () => find() !== undefined);
     return find()!.value;
   }
 
-  /** The names of all events but pauses: whoever shares a machine may stand still for a moment. */
+  /** The names of all events except `paused`, which can occur at any time on a shared machine. */
   get names(): string[] {
     return this.all.map(({ event }) => event).filter((event) => event !== 'paused');
   }
@@ -79,7 +79,7 @@ interface Monitor {
   readonly address: string;
 }
 
-/** The monitor, in this process. */
+/** Starts the monitor in this process. */
 async function startMonitor({ onTestFinished }: TestContext): Promise<Monitor> {
   const listen = { host: '127.0.0.1', port: 0 };
   const transport = await openTcpTransport({ id: 'monitor', cluster: 'test', listen });
@@ -88,7 +88,7 @@ async function startMonitor({ onTestFinished }: TestContext): Promise<Monitor> {
     channel: (name: string): Channel => lookingOn(transport.channel(name), () => notes.look()),
   };
   const gpid = localGpid({ ip: '127.0.0.1' });
-  const pauseToleranceMs = BOUND_MS; // tests share the machine, and may stand still for a moment
+  const pauseToleranceMs = BOUND_MS; // a busy machine may pause this process briefly
   const heartbeats = new Heartbeats({ transport: watched, gpid, intervalMs: INTERVAL_MS, pauseToleranceMs });
   const events: (keyof HeartbeatsEvents)[] = ['trusted', 'suspected', 'restarted', 'stopped', 'paused', 'error'];
   for (const event of events)
@@ -102,7 +102,7 @@ async function startMonitor({ onTestFinished }: TestContext): Promise<Monitor> {
   return { heartbeats, notes, address: transport.address! };
 }
 
-/** A channel that calls `look` whenever a message has come. */
+/** Wraps a channel to call `onMessage` after each message. */
 function lookingOn(channel: Channel, look: () => void): Channel {
   return {
     name: channel.name,
@@ -119,7 +119,7 @@ function lookingOn(channel: Channel, look: () => void): Channel {
   };
 }
 
-/** The process that is watched. Killed when the test ends. */
+/** The monitored process. It is killed when the test ends. */
 class Child {
   readonly notes = new Notes();
   readonly process: ChildProcess;
@@ -148,23 +148,23 @@ class Child {
   }
 }
 
-/** Resolves when so many more heartbeats have come. */
+/** Resolves after `more` additional heartbeats have arrived. */
 function moreBeats({ heartbeats, notes }: Monitor, more: number): Promise<void> {
   const beats = (): number => heartbeats.peer('child')!.heartbeats;
   const enough = beats() + more;
   return notes.until(`${more} heartbeats`, () => beats() >= enough);
 }
 
-/** Uses up as much of the processors as it is given, a little behind the tests themselves. */
+/** Starts a process that spins the CPU, at a slightly lower priority than the tests. */
 function burn({ onTestFinished }: TestContext): void {
   const burner = spawn(process.execPath, ['-e', 'for (;;);'], { stdio: 'ignore' });
   setPriority(burner.pid!, constants.priority.PRIORITY_BELOW_NORMAL);
   onTestFinished(() => void burner.kill('SIGKILL'));
 }
 
-// The quick tests see the same of the processes of the example.
+// The quick tests cover the same behaviour through the example's processes.
 describe.concurrent('heartbeats of a real process', () => {
-  it('stop with SIGSTOP and SIGKILL, return with SIGCONT, and tell a restart on the same port from a return', async (context) => {
+  it('detects SIGSTOP and SIGKILL, and distinguishes SIGCONT from a restart on the same port', async (context) => {
     const monitor = await startMonitor(context);
     const { notes } = monitor;
     const [port] = (await freePorts(1)) as [number];
@@ -176,7 +176,8 @@ describe.concurrent('heartbeats of a real process', () => {
     child.signal('SIGCONT');
     await notes.until('trusted again', () => notes.names.length === 3);
     expect(notes.all.filter(({ event }) => event === 'trusted').map(({ value }) => value.run)).toEqual([run, run]);
-    // It stood still for longer than its own detector allows, and knows that this is no sign of the monitor's death.
+    // The child was paused for longer than its own detector's timeout, but must not suspect the monitor because of
+    // that.
     await child.notes.event('paused');
     await moreBeats(monitor, 8);
     expect(child.notes.names).toEqual(['trusted']);
@@ -191,7 +192,7 @@ describe.concurrent('heartbeats of a real process', () => {
     expect(notes.names).toEqual(['trusted', 'suspected', 'trusted', 'suspected', 'restarted']);
   });
 
-  it('stop while its event loop is blocked, and not while it lacks processors', async (context) => {
+  it('suspects a process whose event loop is blocked, but not a process that competes for CPU', async (context) => {
     const monitor = await startMonitor(context);
     const { notes } = monitor;
     const [port] = (await freePorts(1)) as [number];
@@ -213,7 +214,7 @@ describe.concurrent('heartbeats of a real process', () => {
     expect(monitor.heartbeats.peer('child')).toMatchObject({ condition: 'trusted' });
   });
 
-  it('end in good order with SIGTERM, which nobody suspects', async (context) => {
+  it('reports `stopped` rather than `suspected` after a graceful shutdown on SIGTERM', async (context) => {
     const monitor = await startMonitor(context);
     const { notes } = monitor;
     const [port] = (await freePorts(1)) as [number];

@@ -9,19 +9,19 @@ import { journalPrograms } from './journal-servers.js';
 
 const { start, quorate } = journalPrograms();
 
-describe('the command quorate as a process', () => {
-  it('ends with 0 after --help', async () => {
+describe('the `quorate` CLI as a process', () => {
+  it('exits with code 0 for `--help`', async () => {
     const { code, out, error } = await quorate('--help');
     expect({ code, error }).toEqual({ code: 0, error: '' });
     expect(out).toContain('quorate journal check DIRECTORY');
   });
 
-  it('ends with 2 after a wrong call', async () => {
+  it('exits with code 2 on a usage error', async () => {
     const { code, out, error } = await quorate('journal');
     expect({ code, out, error }).toEqual({ code: 2, out: '', error: expect.stringContaining('see quorate --help') });
   });
 
-  it('ends with 1 when a journal is damaged', async () => {
+  it('exits with code 1 if `journal check` finds corruption', async () => {
     const directory = join(await temporaryDirectory(), 'journal');
     await withJournal(journalOptions(directory), async (journal) => {
       for (const index of [1, 2]) await journal.append([entry('g', index)]);
@@ -35,8 +35,8 @@ describe('the command quorate as a process', () => {
   });
 });
 
-describe('a backup of a server', () => {
-  it('makes three servers that serve what was backed up during writes, after the old ones are gone', async () => {
+describe('`quorate journal backup` and `restore`', () => {
+  it('restores a backup taken during writes into a working three-server cluster', async () => {
     const root = await temporaryDirectory();
     const old = join(root, 'old');
     const [port, ...ports] = await freePorts(4);
@@ -82,7 +82,7 @@ describe('a backup of a server', () => {
     for (const server of servers) await server.stop();
   });
 
-  it('makes a journal that the old member cannot be started on', async () => {
+  it('restores a journal that cannot be opened under the old cluster name', async () => {
     const root = await temporaryDirectory();
     const [port] = await freePorts(1);
     const server = start({

@@ -9,7 +9,7 @@ const programs = journalPrograms();
 
 const IDS = ['a', 'b', 'c'];
 
-it('a server whose journal is gone ends with journal-lost and does not vote, and the others go on', async () => {
+it('a server whose journal was deleted fails with `journal-lost`, and the others continue', async () => {
   const root = await temporaryDirectory();
   const ports = await freePorts(3);
   const members = Object.fromEntries(IDS.map((id, i) => [id, `127.0.0.1:${ports[i]}`]));

@@ -1,7 +1,7 @@
 /*
- * A Raft server as a process: `journal-server.ts OPTIONS`, with its options as JSON. Says what happens and answers as
- * lines of JSON; each line on standard input is a command for the log, or `read` alone for all lines. Ends with its
- * standard input.
+ * Runs a Raft server. Usage: `journal-server.ts OPTIONS`, with the options as JSON. Prints events and responses as JSON
+ * lines. Each stdin line is proposed as a command, except `read`, which returns all stored lines. Exits when stdin
+ * closes.
  */
 import { createInterface } from 'node:readline';
 import { isQuorateError } from '../../../src/entries/core.js';
@@ -10,7 +10,6 @@ import { openFileJournal } from '../../../src/entries/storage/file.js';
 import { openTcpTransport } from '../../../src/entries/transport/tcp.js';
 import { Lines } from './lines.js';
 
-/** What a test chooses. */
 export interface ServerOptions {
   readonly id: string;
   readonly cluster: string;

@@ -6,15 +6,15 @@ import type { ServerOptions } from './journal-server.js';
 
 type Line = Readonly<Record<string, unknown>>;
 
-/** What a test file has for journals of servers. */
+/** Starts the processes that the journal tests need. */
 export interface JournalPrograms {
-  /** Starts a Raft server in a process of its own; killed when the test ends. */
+  /** Starts a Raft server process, which is killed when the test ends. */
   start(options: ServerOptions): Server;
-  /** Runs the command `quorate` as a process. */
+  /** Runs the `quorate` CLI as a process. */
   quorate(...args: readonly string[]): Promise<Run>;
 }
 
-/** Prepares a test file, at its top, for servers and the command. */
+/** Bundles the server and the CLI. Call it at the top level of a test file. */
 export function journalPrograms(): JournalPrograms {
   const program = bundledForTests(['test/e2e/process/journal-server.ts', 'src/tools/cli/main.ts']);
   return {
@@ -23,7 +23,7 @@ export function journalPrograms(): JournalPrograms {
   };
 }
 
-/** A Raft server in a process of its own. */
+/** A Raft server in a child process. */
 export class Server {
   readonly lines: Line[] = [];
   readonly #process: ChildProcess;
@@ -41,7 +41,7 @@ export class Server {
     onTestFinished(() => this.kill());
   }
 
-  /** The first line from now or before, from `from` on, that fits. Bounded by the time of the test. */
+  /** Resolves with the first matching output line at index `from` or later. Only the test's timeout limits the wait. */
   async line(fits: (line: Line) => boolean, from = 0): Promise<Line> {
     return new Promise((resolve, reject) => {
       const look = (): void => {
@@ -56,19 +56,19 @@ export class Server {
     });
   }
 
-  /** Resolves to who leads, once somebody does. */
+  /** Resolves with the first leader that the server reports. */
   async leader(): Promise<string> {
     return (await this.line(({ leader }) => typeof leader === 'string')).leader as string;
   }
 
-  /** Sends a line and resolves to the answer. One at a time. */
+  /** Sends a line and resolves with the response. Calls must not overlap. */
   async ask(text: string): Promise<Line> {
     const from = this.lines.length;
     this.#process.stdin!.write(`${text}\n`);
     return this.line((line) => 'stored' in line || 'lines' in line || 'error' in line, from);
   }
 
-  /** Ends it as it should, and resolves when it has. */
+  /** Shuts the server down gracefully and waits for it to exit. */
   async stop(): Promise<void> {
     this.#process.stdin!.end();
     await this.#ended;
@@ -80,7 +80,7 @@ export class Server {
   }
 }
 
-/** How a run of the command `quorate` ended. */
+/** The exit code and output of a `quorate` CLI run. */
 export interface Run {
   readonly code: number | null;
   readonly out: string;

@@ -7,14 +7,14 @@ import { systemClock, type Cancel, type NodeId } from '../../../src/entries/core
 import { openRequests, type Requests } from '../../../src/entries/host.js';
 import { openTcpTransport, type TcpTransport } from '../../../src/entries/transport/tcp.js';
 
-/** How long anything here may take: far more than it does. */
+/** A generous timeout for every wait in this file. */
 const BOUND_MS = 10_000;
-/** How long a read of a server waits for its answer: longer than that server is kept from giving one. */
+/** The read timeout. It is longer than any pause or partition in the tests. */
 const READ_MS = 20_000;
 const READ_EVERY_MS = 50;
 const STATUS_MS = 250;
 const STATUS_PAUSE_MS = 20;
-/** About how many calls there are: so few that every one is kept. */
+/** The expected number of calls: low enough that the history keeps every call. */
 const CALLS = 10_000;
 
 /** Counts the puts that were acknowledged. */
@@ -38,7 +38,7 @@ class Puts implements History {
 
   close(): void {}
 
-  /** Resolves when so many are acknowledged. */
+  /** Resolves when `count` puts have been acknowledged. */
   reached(count: number): Promise<void> {
     return new Promise((resolve, reject) => {
       const bound = AbortSignal.timeout(BOUND_MS);
@@ -57,9 +57,9 @@ class Puts implements History {
 }
 
 /**
- * Clients of the replicated map of the example. Some follow the leader: they write and read the same few keys. Others read
- * those keys from each server all the time, whether it leads or not, answers or not. Every call is recorded, and in the
- * end all must fit together.
+ * Clients for the replicated-kv example. Some follow the leader, and write and read a few shared keys. Others keep
+ * reading those keys from every server, even a follower or an unresponsive one. All calls are recorded and finally
+ * checked for linearizability.
  */
 export class KvClients {
   readonly #ids: readonly NodeId[];
@@ -82,39 +82,39 @@ export class KvClients {
     this.#waiting = new Map(ids.map((id) => [id, new Set()]));
     this.#contention = new Contention(following, this.#history, 0);
     this.#contending = this.#contention.run();
-    this.#contending.catch(() => {}); // `finish` tells
+    this.#contending.catch(() => {}); // `finish` reports the error
     this.#readEverywhere();
   }
 
-  /** Connects, and begins to write and to read. */
+  /** Connects, and starts writing and reading. */
   static async open(addresses: Readonly<Record<NodeId, string>>): Promise<KvClients> {
     const options = { id: 'readers', cluster: CLUSTER, listen: null, addresses, reconnectMaxMs: 200 };
     return new KvClients(Object.keys(addresses), await KvClient.open(addresses), await openTcpTransport(options));
   }
 
-  /** Resolves when so many more puts are acknowledged. */
+  /** Resolves when `count` more puts have been acknowledged. */
   morePuts(count: number): Promise<void> {
     return this.#puts.reached(this.#puts.acknowledged + count);
   }
 
-  /** Resolves once somebody leads in a later term than this one. */
+  /** Resolves once a server is leader in a term after `term`. */
   leaderAfter(term: number): Promise<StatusReply> {
     return this.#status(`a leader after term ${term}`, (status) => status.role === 'leader' && status.term > term);
   }
 
-  /** Resolves once a server follows the leader of this term, or of a later one, and has applied what it has committed by now. */
+  /** Resolves once the server is a follower in `term` or later, and has applied the log up to `commitIndex`. */
   follower(id: NodeId, { term, commitIndex }: StatusReply): Promise<StatusReply> {
     const follows = (status: StatusReply): boolean =>
       status.node === id && status.role === 'follower' && status.term >= term && status.appliedIndex >= commitIndex;
     return this.#status(`${id} as a follower in term ${term} with entry ${commitIndex}`, follows);
   }
 
-  /** The reads of a server that wait for its answer. Each resolves with that, or when it is given up. */
+  /** The pending reads to a server. Each resolves when the read succeeds or fails. */
   waitingFor(id: NodeId): readonly Promise<void>[] {
     return [...this.#waiting.get(id)!];
   }
 
-  /** Ends all calls, and judges them. */
+  /** Stops the workload and checks the history for linearizability. */
   async finish(): Promise<Consistency> {
     this.#contention.stop();
     await this.#contending;
@@ -124,7 +124,7 @@ export class KvClients {
     return this.#history.check();
   }
 
-  /** Gives up everything that is under way. */
+  /** Aborts all calls in flight. */
   async close(): Promise<void> {
     this.#stopReading();
     this.#contention.stop();
@@ -140,7 +140,7 @@ export class KvClients {
       for (const reply of await Promise.allSettled(asked)) {
         if (reply.status === 'fulfilled' && holds(reply.value as StatusReply)) return reply.value as StatusReply;
       }
-      await new Promise<void>((resolve) => systemClock.after(STATUS_PAUSE_MS, resolve)); // no event comes from there
+      await new Promise<void>((resolve) => systemClock.after(STATUS_PAUSE_MS, resolve)); // poll: the servers push no events
     }
     throw new Error(`there was not, within ${BOUND_MS} ms: ${what}`);
   }
@@ -153,7 +153,10 @@ export class KvClients {
     this.#stopReading = systemClock.after(READ_EVERY_MS, () => this.#readEverywhere());
   }
 
-  /** One read of one server. A caller makes one call at a time, so each of these has one of its own. */
+  /**
+   * Reads once from one server. Each read gets a new process id, because a process in a history makes one call at a
+   * time.
+   */
   async #read(id: NodeId): Promise<void> {
     const key = CONTENDED_KEYS[this.#processes % CONTENDED_KEYS.length]!;
     await noted(
@@ -164,6 +167,6 @@ export class KvClients {
         repeats: false,
         describe: (reply) => ({ outcome: 'ok', ...reply }),
       },
-    ).catch(() => {}); // refused, or given up: what became of it is noted
+    ).catch(() => {}); // the history has already recorded the failure
   }
 }

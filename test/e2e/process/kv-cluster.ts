@@ -4,13 +4,13 @@ import type * as example from '../../../examples/replicated-kv/cluster.js';
 import { bundledForTests } from './bundle.js';
 
 /**
- * Prepares a test file, at its top, for clusters of the example. Returns what starts three servers, each a process with its
- * journal in this directory; they are killed when the test ends.
+ * Bundles the replicated-kv example; call it at the top level of a test file. Returns a function that starts three
+ * server processes with their journals in the given directory. They are killed when the test ends.
  */
 export function kvClusters(): (directory: string) => Promise<example.Cluster> {
   const program = bundledForTests(['examples/replicated-kv/cluster.ts', 'examples/replicated-kv/server.ts']);
   return async (directory) => {
-    // From the bundle: it starts processes of the program that lies beside it.
+    // Import from the bundle, because `Cluster` starts the server program that is next to its own file.
     const { Cluster } = (await import(pathToFileURL(program('cluster')).href)) as typeof example;
     const cluster = new Cluster(3, directory);
     onTestFinished(() => cluster.killAll());

@@ -1,6 +1,6 @@
 import type { CommittedCommand, StateMachine } from '../../../src/entries/host.js';
 
-/** A state machine that keeps each command as a line, and answers with how many there are. */
+/** A state machine that stores each command as a line, and returns the line count. */
 export class Lines implements StateMachine<number> {
   lines: string[] = [];
 

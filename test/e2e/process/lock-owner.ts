@@ -1,22 +1,23 @@
 /*
- * A process that takes turns at a document with others: `lock-owner.ts PORT`, where a member of the embedded store listens. The document
- * is at its parent, which it asks by messages. It never looks whether it still has the lock, and ends with its parent.
+ * Repeatedly locks and updates a shared document. Usage: `lock-owner.ts PORT`, with the port of an embedded store
+ * member. The parent process holds the document and is reached over IPC. This process never checks that it still holds
+ * the lock, and exits with its parent.
  */
 import { Mutex, type CoordinationStore } from '../../../src/entries/coordination.js';
 import { connectStore } from '../../../src/entries/coordination/node.js';
 
 /** A request to the document. */
 export interface DocumentRequest {
-  /** The version that a new one is made of; none to read. */
+  /** The version that a write is based on. Omitted for a read. */
   readonly seen?: number;
   readonly engine: string;
   readonly token: string;
 }
 
-/** The version that was read or written, or why the document has refused it. */
+/** The version that was read or written, or an error code. */
 export type DocumentAnswer = number | string;
 
-/** All that depends on the engine. */
+/** The only engine-specific code. */
 const open = (port: string): Promise<CoordinationStore> => connectStore({ members: { a: `127.0.0.1:${port}` } });
 
 function ask(request: DocumentRequest): Promise<DocumentAnswer> {

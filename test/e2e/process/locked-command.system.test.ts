@@ -12,7 +12,7 @@ import { freePorts } from './free-ports.js';
 
 const program = bundledForTests(['src/tools/cli/main.ts']);
 
-/** Runs a script under a lock of a new store. */
+/** Runs a shell script under a lock in a new store. */
 async function runLocked(verb: string, script: string): Promise<{ quorate: ChildProcess; store: CoordinationStore }> {
   const address = `127.0.0.1:${(await freePorts(1))[0]}`;
   const directory = join(await temporaryDirectory(), 'a');
@@ -24,7 +24,7 @@ async function runLocked(verb: string, script: string): Promise<{ quorate: Child
   return { quorate, store };
 }
 
-/** Waits until the only lease is renewed: then quorate is done with starting the command. */
+/** Waits until the only lease is renewed, which shows that quorate has finished starting the command. */
 async function untilRenewed(store: CoordinationStore): Promise<void> {
   const access = accessOf(store);
   const ids = (await access.with({}).leasesAfter(0)).map(([, id]) => id);
@@ -37,7 +37,7 @@ async function untilRenewed(store: CoordinationStore): Promise<void> {
   await expect.poll(hasRisen).toBe(true);
 }
 
-/** What a script writes after quorate is killed. Its output ends when the last of its processes has. */
+/** Kills quorate while the script runs, and returns the script's output once all its processes have exited. */
 async function outputAfterKill(verb: string, script: string): Promise<string> {
   const { quorate, store } = await runLocked(verb, script);
   const output = text(quorate.stdout!);
@@ -48,17 +48,17 @@ async function outputAfterKill(verb: string, script: string): Promise<string> {
 }
 
 describe('a command under a lock', () => {
-  it.each(['lock', 'elect'])('gets SIGTERM when quorate %s is killed', async (verb) => {
+  it.each(['lock', 'elect'])('receives SIGTERM when `quorate %s` is killed', async (verb) => {
     const script = `trap 'echo ended; exit' TERM; echo started; sleep 10 & wait`;
     expect(await outputAfterKill(verb, script)).toBe('started\nended\n');
   });
 
-  it('is killed with all that it has started when it ignores that', async () => {
+  it('is killed together with its children if it ignores SIGTERM', async () => {
     const script = `trap '' TERM; (echo started; sleep 10; echo late) & wait`;
     expect(await outputAfterKill('lock', script)).toBe('started\n');
   });
 
-  it('keeps what it leaves running when it ends by itself', async () => {
+  it('keeps its background processes if it exits normally', async () => {
     const { quorate } = await runLocked('lock', '(sleep 0.5; echo later) &');
     expect(await text(quorate.stdout!)).toBe('later\n');
   });

@@ -12,10 +12,10 @@ import { pause } from './pause.js';
 
 const program = bundledForTests(['test/e2e/process/lock-owner.ts']);
 
-/** A document that stops owners between reading and writing, until others have written. */
+/** Serves a document, and pauses a lock owner between its read and its write until other owners have written. */
 class PausingServer {
   readonly document = new SharedDocument();
-  /** What became of the writes of owners that had been stopped. */
+  /** The outcomes of the writes by owners that had been paused. */
   readonly late: string[] = [];
   #stopped: { readonly owner: ChildProcess; readonly version: number; readonly goOn: () => Promise<void> } | null =
     null;
@@ -46,13 +46,13 @@ class PausingServer {
     }
   }
 
-  /** Lets the one go on that stands still. */
+  /** Resumes the paused owner, if any. */
   async close(): Promise<void> {
     await this.#stopped?.goOn();
   }
 }
 
-it('an owner that SIGSTOP stops longer than its lock lasts changes nothing after SIGCONT', async () => {
+it("a lock owner paused by SIGSTOP beyond the lock's TTL cannot write after SIGCONT", async () => {
   const [port] = await freePorts(1);
   const directory = await temporaryDirectory();
   const store = await openStore({ id: 'a', members: { a: `127.0.0.1:${port}` }, directory });

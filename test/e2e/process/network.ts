@@ -1,12 +1,12 @@
 import { spawnSync } from 'node:child_process';
 
-/** The end of a link is called after where it leads to: `to-n1`. */
+/** Each veth interface is named after the process it leads to, such as `to-n1`. */
 const end = (other: string): string => `to-${other}`;
 
-/** `ip` is often where only root looks. */
+/** `ip` is often only on root's PATH. */
 const env = { ...process.env, PATH: `${process.env.PATH}:/usr/sbin:/sbin` };
 
-/** Runs commands of `ip` in the network namespace of a process. */
+/** Runs `ip` commands in a process's network namespace. */
 function ip(pid: number, ...commands: readonly string[]): void {
   const input = commands.join('\n');
   const args = ['--target', `${pid}`, '--net', 'ip', '-batch', '-'];
@@ -15,14 +15,14 @@ function ip(pid: number, ...commands: readonly string[]): void {
 }
 
 /**
- * A network of processes, each in a network namespace of its own: a cable from each to each, so that any two can be parted.
- * Namespaces and cables have no names outside the processes, and are gone when these have ended, however they did.
+ * Connects processes in separate network namespaces with a full mesh of veth pairs, so that any two can be partitioned.
+ * The namespaces are anonymous, so they and their links disappear however the processes exit.
  */
 export class Network {
   /** The process in each namespace. */
   readonly #pids: ReadonlyMap<string, number>;
 
-  /** Lays the cables. @param pids - the process in each namespace, by a name of at most 12 characters */
+  /** Creates the links. @param pids - the process in each namespace, by a name of at most 12 characters */
   constructor(pids: ReadonlyMap<string, number>) {
     this.#pids = pids;
     const names = [...pids.keys()];
@@ -37,7 +37,7 @@ export class Network {
     return `10.0.0.${[...this.#pids.keys()].indexOf(name) + 1}`;
   }
 
-  /** Parts a process from others. It notices that, they do not: there is only silence. */
+  /** Partitions a process from the others. It sees its links go down; the others only stop receiving packets. */
   cut(name: string, others: readonly string[]): void {
     ip(this.#pids.get(name)!, ...others.map((other) => `link set ${end(other)} down`));
   }
@@ -54,26 +54,28 @@ export class Network {
     this.#connect(b, a);
   }
 
-  /** The system forgets the ways through a link that is down, so this says the way again. */
+  /** Brings a link up and adds its route again: the kernel deletes the routes of a link that goes down. */
   #connect(name: string, other: string): void {
     const way = `${this.address(other)}/32 dev ${end(other)} src ${this.address(name)}`;
     ip(this.#pids.get(name)!, `link set ${end(other)} up`, `route add ${way}`);
   }
 }
 
-/** What runs a program in a network namespace of its own, in which it may do what it wants; or why nothing does. */
+/**
+ * The command prefix that runs a program with full privileges in a new network namespace, or the reason why none works.
+ */
 export type Isolation = { readonly command: readonly string[] } | { readonly reason: string };
 
-/** Root needs nothing else; others become root in a user namespace, where the system lets them. */
+/** The first command works for root. Other users need a user namespace, if the system allows it. */
 const COMMANDS = [
   ['unshare', '--net'],
   ['unshare', '--map-root-user', '--net'],
 ];
 
-/** What {@link Network} needs: cables, and namespaces in which another process acts. */
+/** Probes for the features that {@link Network} needs: creating namespaces and veth pairs, and entering a namespace. */
 const NEEDED = 'unshare --net true && ip link add va type veth peer name vb && nsenter --target $$ --net true';
 
-/** What this machine allows. */
+/** Detects whether and how this machine can create network namespaces. */
 export function isolation(): Isolation {
   const reasons = new Set<string>();
   for (const command of COMMANDS) {

@@ -2,12 +2,12 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 
 /**
- * The process is stopped as long as whoever asked for it wants that, and lives: with its standard input the shell goes on,
- * also when this process is killed. Signals that reach a whole terminal do not end it before.
+ * A shell script that keeps the target stopped until its stdin closes, so the target resumes even if the test process
+ * is killed. It ignores signals sent to the whole terminal, which would end it too early.
  */
 const KEEPER = 'trap "" HUP INT TERM; kill -STOP "$0"; echo stopped; read -r _; kill -CONT "$0"';
 
-/** Stops a process by SIGSTOP. Resolves, when it stands still, to what lets it go on by SIGCONT. */
+/** Pauses a process with SIGSTOP. Resolves with a function that resumes it with SIGCONT. */
 export async function pause(pid: number): Promise<() => Promise<void>> {
   const keeper = spawn('sh', ['-c', KEEPER, `${pid}`], { stdio: ['pipe', 'pipe', 'inherit'] });
   const ended = once(keeper, 'close');

@@ -13,7 +13,7 @@ import { Lines } from './lines.js';
 
 const startKvCluster = kvClusters();
 
-/** Runs a server alone, and `use` once it leads. */
+/** Starts a single-node cluster, and calls `use` once the node is leader. */
 async function asLeader<T>(
   options: FileJournalOptions,
   use: (node: RaftNode<number>, lines: Lines) => Promise<T>,
@@ -26,7 +26,7 @@ async function asLeader<T>(
   return await use(node, stateMachine);
 }
 
-it(`a Raft server on ${SMALL_DISK} says journal-full, and with room again has all that it acknowledged`, async () => {
+it(`a Raft server on ${SMALL_DISK} fails with journal-full, and loses no acknowledged entry`, async () => {
   const disk = await smallDisk();
   const options = journalOptions(join(disk.directory, 'journal'), { fileLayer: disk.fileLayer });
   let acknowledged = 0;
@@ -48,7 +48,7 @@ it(`a Raft server on ${SMALL_DISK} says journal-full, and with room again has al
   });
 });
 
-/** A directory in which each of these names leads to a small disk of its own. */
+/** Creates a directory in which each name is a symlink to a separate small disk. */
 async function smallDisks(names: readonly string[]): Promise<{ directory: string; disks: Map<string, SmallDisk> }> {
   const directory = await temporaryDirectory();
   const disks = new Map<string, SmallDisk>();
@@ -60,7 +60,7 @@ async function smallDisks(names: readonly string[]): Promise<{ directory: string
   return { directory, disks };
 }
 
-/** Takes all the room that there is. */
+/** Uses up all free space on the disk. */
 async function fill({ directory }: SmallDisk): Promise<void> {
   const all = writeFile(join(directory, 'filler'), new Uint8Array(2 * 1024 * 1024));
   await expect(all).rejects.toMatchObject({ code: 'ENOSPC' });
@@ -71,7 +71,7 @@ const skipped = MAY_MOUNT
   : ' (skipped: mounting is not allowed, and an injected disk is not that of other processes)';
 
 it.runIf(isThorough && !skipped)(
-  `a leader in a process whose disk is full is replaced, and comes back when it has room; clients see one history${skipped}`,
+  `a leader with a full disk is replaced and later rejoins, with a linearizable history${skipped}`,
   async () => {
     const { directory, disks } = await smallDisks(['n1', 'n2', 'n3']);
     const cluster = await startKvCluster(directory);

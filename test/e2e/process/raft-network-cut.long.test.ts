@@ -9,7 +9,7 @@ import { isolation } from './network.js';
 const place = isolation();
 const skipped = 'reason' in place ? ` (skipped: this machine allows no network namespaces: ${place.reason})` : '';
 
-/** In a namespace of its own a server is to be reached from others. */
+/** Servers must listen on all interfaces to be reachable from other namespaces. */
 const [LISTEN, EVERYWHERE] = ['listen: { host: HOST, port }', "listen: { host: '0.0.0.0', port }"];
 
 const program = bundledForTests(['test/e2e/process/cut-run.ts', 'examples/replicated-kv/server.ts'], {
@@ -20,7 +20,9 @@ const program = bundledForTests(['test/e2e/process/cut-run.ts', 'examples/replic
   },
 });
 
-/** Starts the run in a namespace. `close` comes when it has ended and so have its servers: all hold its standard error. */
+/**
+ * Starts the run in a new namespace. `close` fires only after its servers have exited too, since they share its stderr.
+ */
 async function start(): Promise<{ child: ChildProcess; said: { output: string; errors: string } }> {
   const [command, ...args] = 'command' in place ? place.command : [];
   const child = spawn(command!, [...args, process.execPath, program('cut-run'), await temporaryDirectory()]);
@@ -36,7 +38,7 @@ async function start(): Promise<{ child: ChildProcess; said: { output: string; e
 }
 
 describe.runIf(!skipped)(`three servers, each in a network namespace${skipped}`, () => {
-  it('replace a leader that is cut off from them, or from clients too, and clients see one history', async () => {
+  it('stays linearizable while replacing a leader partitioned from its peers, or from clients too', async () => {
     const { child, said } = await start();
     await once(child, 'close');
     expect(said.errors).toBe('');
@@ -46,11 +48,14 @@ describe.runIf(!skipped)(`three servers, each in a network namespace${skipped}`,
     expect(leaders[2]).not.toBe(leaders[1]);
   });
 
-  // The namespaces have no names, so they are gone when the last process in them is.
-  it.each(['SIGINT', 'SIGKILL'] as const)('end with the run when %s ends it', async (signal) => {
-    const { child } = await start();
-    await once(child.stdout!, 'data');
-    child.kill(signal);
-    expect(await once(child, 'close')).toEqual([null, signal]);
-  });
+  // The namespaces are anonymous, so they disappear with their last process.
+  it.each(['SIGINT', 'SIGKILL'] as const)(
+    'all servers exit when the parent process is killed by %s',
+    async (signal) => {
+      const { child } = await start();
+      await once(child.stdout!, 'data');
+      child.kill(signal);
+      expect(await once(child, 'close')).toEqual([null, signal]);
+    },
+  );
 });

@@ -8,7 +8,7 @@ import { temporaryDirectory } from '../../io/storage/temporary-place.js';
 import { line, Notebook } from '../../replication/raft/node-cluster.js';
 
 const IDS = ['a', 'b', 'c'];
-/** How long anything here may take: far more than it does. */
+/** A generous timeout for every wait in this file. */
 const BOUND_MS = 15_000;
 
 interface Member {
@@ -18,7 +18,7 @@ interface Member {
   readonly transport: TcpTransport;
 }
 
-/** Resolves at the first event after which something holds; it may hold already. */
+/** Resolves once the condition holds. It is checked immediately and after each event. */
 function untilEvent(members: readonly Member[], name: keyof RaftNodeEvents, holds: () => boolean): Promise<void> {
   return new Promise((resolve, reject) => {
     const look = (): void => {
@@ -83,7 +83,7 @@ async function leaderOf(members: readonly Member[]): Promise<Member> {
   return one()!;
 }
 
-/** Does something on the leader, and again on the next one when it turns out to have led no more: nothing happened. */
+/** Runs `act` on the leader, and retries on the next leader if it failed without taking effect. */
 async function onLeader<T>(members: ReadonlyMap<string, Member>, act: (leader: Member) => Promise<T>): Promise<T> {
   for (;;) {
     try {
@@ -94,8 +94,8 @@ async function onLeader<T>(members: ReadonlyMap<string, Member>, act: (leader: M
   }
 }
 
-describe('three Raft nodes over TCP, each with a journal in files', () => {
-  it('keep what was acknowledged when the leader goes, and bring it up to date when it comes back', async () => {
+describe('a three-node Raft cluster with TCP and file journals', () => {
+  it('keeps acknowledged writes when the leader stops, and catches it up when it returns', async () => {
     const directory = await temporaryDirectory();
     const transports = await Promise.all(IDS.map((id) => listenOn(id)));
     const addresses = Object.fromEntries(transports.map((transport) => [transport.id, transport.status().address!]));

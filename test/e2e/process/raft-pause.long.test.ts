@@ -6,7 +6,7 @@ import { pause } from './pause.js';
 
 const startKvCluster = kvClusters();
 
-it('a leader that SIGSTOP stops is replaced, and answers nothing stale after SIGCONT, but follows', async () => {
+it('a leader paused by SIGSTOP is replaced, then resumes as a follower with no stale reads', async () => {
   const cluster = await startKvCluster(await temporaryDirectory());
   const clients = await KvClients.open(cluster.addresses);
   onTestFinished(() => clients.close());
@@ -18,7 +18,7 @@ it('a leader that SIGSTOP stops is replaced, and answers nothing stale after SIG
   const next = await clients.leaderAfter(old.term);
   expect(next.node).not.toBe(old.node);
   await clients.morePuts(50);
-  // Those that came last began after puts that the next leader has acknowledged.
+  // The latest of these reads started after puts that the new leader has acknowledged.
   const waiting = clients.waitingFor(old.node);
   expect(waiting.length).toBeGreaterThan(20);
   await goOn();

@@ -15,7 +15,7 @@ import { temporaryDirectory } from '../../io/storage/temporary-place.js';
 import { bundledForTests } from './bundle.js';
 import { Lines } from './lines.js';
 
-/** How long a process here may live: far longer than it needs to. */
+/** A generous limit on the lifetime of each child process. */
 const BOUND_MS = 30_000;
 const SERVER = fileURLToPath(new URL('./raft-server.ts', import.meta.url));
 const program = bundledForTests([SERVER, 'test/support/commands/replay.ts']);
@@ -48,7 +48,7 @@ class RecordedCluster {
     return [...this.nodes.values()].find((node) => node.status().role === 'leader')!;
   }
 
-  /** Lets clients of the leader write lines, one after the other or all at once. */
+  /** Proposes `count` lines on the leader, one every `everyMs`, or all at once if that is 0. */
   async write(count: number, everyMs: number): Promise<void> {
     for (let i = 0; i < count; i++) {
       void this.leader()
@@ -79,7 +79,9 @@ class RecordedCluster {
   }
 }
 
-/** Elections, lines one by one and many at once, a time without `a` that ends with a snapshot, another leader. */
+/**
+ * Records an election, single and batched writes, a partition of `a` that ends with a snapshot, and a leader change.
+ */
 async function record(seed: number): Promise<RecordingTransport> {
   const cluster = new RecordedCluster();
   await cluster.start(seed);
@@ -94,8 +96,8 @@ async function record(seed: number): Promise<RecordingTransport> {
 }
 
 /**
- * Whether `a` only followed, and no candidate asked it for a vote when it had just given up on the last leader: then
- * a fresh server may rightly not have.
+ * Whether `a` stayed a follower and received no pre-vote close to its election timeout. Near that timeout, a fresh
+ * server could legitimately answer differently.
  */
 function isSuitable(recording: Recording): boolean {
   const sent = typesOf(recording, 'send');
@@ -115,7 +117,7 @@ function typesOf({ events }: Recording, type: 'send' | 'receive'): Set<string> {
   return new Set(messages.map((message) => message.type));
 }
 
-/** A process that is gone when the test is over. */
+/** Starts a process that is killed when the test ends. */
 function start(name: string, args: readonly string[]): ChildProcess {
   const child = spawn(process.execPath, [program(name), ...args], {
     stdio: 'pipe',
@@ -146,7 +148,7 @@ interface Replayed {
   readonly result: { readonly mismatch: string | null; readonly compared: number };
 }
 
-/** Runs the command against a server that keeps its journal in the directory; both have ended then. */
+/** Replays a recording against a server whose journal is in `directory`, and waits for both processes to exit. */
 async function replayed(recording: string, directory: string): Promise<Replayed> {
   const path = join(directory, 'run.jsonl');
   writeFileSync(path, recording);
@@ -179,7 +181,7 @@ beforeAll(async () => {
 });
 
 describe('the recording of a Raft server', () => {
-  it('holds every message that a follower is sent', () => {
+  it('contains every type of message that a follower receives', () => {
     const recording = parseRecording(text);
     expect(recording.cut).toBe(false);
     expect(typesOf(recording, 'receive')).toEqual(
@@ -187,14 +189,14 @@ describe('the recording of a Raft server', () => {
     );
   });
 
-  it('replays over sockets against a fresh server with a clock and a disk of its own', async () => {
+  it('replays over TCP against a fresh server with a real clock and disk', async () => {
     const { code, result } = await replayed(text, await temporaryDirectory());
     expect(result).toMatchObject({ node: 'a', mismatch: null });
     expect(result.compared).toBeGreaterThan(50);
     expect(code).toBe(0);
   });
 
-  it.runIf(isThorough)('does not replay against a server that has a journal already', async () => {
+  it.runIf(isThorough)('reports a mismatch when replayed against a server with an existing journal', async () => {
     const directory = await temporaryDirectory();
     const election = text.slice(0, text.indexOf('appendEntries')).replace(/.*$/, '');
     await replayed(election, directory);

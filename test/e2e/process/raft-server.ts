@@ -1,6 +1,6 @@
 /*
- * A Raft server as a process: `raft-server.ts ID DIRECTORY OPTIONS`, with options of the node as JSON. Listens on a free
- * port and prints the address, keeps its journal in the directory, and ends when its standard input does.
+ * Runs a Raft server. Usage: `raft-server.ts ID DIRECTORY OPTIONS`, with the node's options as JSON. Listens on a free
+ * port, prints the address, keeps its journal in the directory, and exits when stdin closes.
  */
 import { RaftNode, type RaftNodeOptions } from '../../../src/entries/raft.js';
 import { openFileJournal } from '../../../src/entries/storage/file.js';

@@ -6,10 +6,10 @@ import { MemoryJournal } from '../../../src/entries/storage/memory.js';
 import { openTcpTransport, type TcpTransport } from '../../../src/entries/transport/tcp.js';
 import { Notebook } from '../../replication/log/log-cluster.js';
 
-/** How long anything here may take: far more than it does. */
+/** A generous timeout for every wait in this file. */
 const PATIENCE = { timeout: 60_000, interval: 5 };
 
-/** Nodes of a group on all transports. */
+/** Opens one consensus group, with a node on each transport. */
 function openAll(open: (options: object) => Promise<ReplicatedLog>, transports: readonly TcpTransport[]) {
   const members = Object.fromEntries(transports.map(({ id, address }) => [id, address!]));
   return Promise.all(
@@ -22,7 +22,7 @@ function openAll(open: (options: object) => Promise<ReplicatedLog>, transports: 
   );
 }
 
-/** Removes a member, and waits until the others know. */
+/** Removes a member, and waits until the other members have applied the change. */
 async function remove(nodes: readonly ReplicatedLog[], member: string): Promise<void> {
   await vi.waitFor(async () => {
     const leader = nodes.find((node) => node.status().leader === node.status().id);
@@ -32,7 +32,7 @@ async function remove(nodes: readonly ReplicatedLog[], member: string): Promise<
   await vi.waitFor(() => expect(others.map((node) => node.status().members.length)).toEqual([2, 2]), PATIENCE);
 }
 
-it('a removed member is dialled until no group on the transport has it, and stays connected', async () => {
+it('a removed member stays connected, and is dialed until every group has removed it', async () => {
   const open = (id: string): Promise<TcpTransport> =>
     openTcpTransport({ id, cluster: 'test', listen: { host: '127.0.0.1', port: 0 } });
   const transports = await Promise.all(['a', 'b', 'c'].map(open));
@@ -42,7 +42,7 @@ it('a removed member is dialled until no group on the transport has it, and stay
   const [a, b, c] = transports as [TcpTransport, TcpTransport, TcpTransport];
   const raft = await openAll((options) => RaftNode.open(options as never), transports);
   const paxos = await openAll((options) => MultiPaxosNode.open(options as never), transports);
-  /** Where the others dial c. */
+  /** The addresses that `a` and `b` dial for `c`. */
   const dialed = () => [a, b].map((transport) => transport.status().peers.find(({ id }) => id === 'c')?.address);
 
   await remove(raft, 'c');
@@ -50,7 +50,7 @@ it('a removed member is dialled until no group on the transport has it, and stay
   await remove(paxos, 'c');
   await vi.waitFor(() => expect(dialed()).toEqual([null, null]), PATIENCE);
   expect(a.status().peers.find(({ id }) => id === 'c')).toMatchObject({ connected: true });
-  expect(c.status().peers).toMatchObject([{ address: a.address }, { address: b.address }]); // it may have to ask them yet
+  expect(c.status().peers).toMatchObject([{ address: a.address }, { address: b.address }]); // `c` may still need to contact them
   await c.close();
   await vi.waitFor(() => expect(dialed()).toEqual([undefined, undefined]), PATIENCE);
 });

@@ -37,7 +37,7 @@ afterAll(async () => {
   rmSync(work, { recursive: true, force: true });
 });
 
-/** Runs the command and returns its exit code and what it said. */
+/** Runs the command and returns its exit code and output. */
 function replay(...args: readonly string[]): Promise<{ code: number | null; stdout: string; stderr: string }> {
   const child = spawn(process.execPath, [program('replay'), ...args]);
   const said = { stdout: '', stderr: '' };
@@ -47,7 +47,7 @@ function replay(...args: readonly string[]): Promise<{ code: number | null; stdo
 }
 
 describe('npm run replay', () => {
-  it('plays the peers of a script against a node and compares its answers', async () => {
+  it("replays the peers' messages against a node and compares its responses", async () => {
     const good = await replay(script, '--connect', node.address!, '--ignore', 'run', '--json');
     const bad = await replay(script, '--connect', node.address!);
     expect(good).toMatchObject({ code: 0 });
@@ -58,7 +58,7 @@ describe('npm run replay', () => {
     );
   });
 
-  it('takes from a module what may differ', async () => {
+  it('loads comparison rules from the `--rules` module', async () => {
     const rules = join(work, 'rules.mjs');
     const empty = join(work, 'empty.mjs');
     writeFileSync(rules, 'export const normalise = ({ answer }) => answer;\n');
@@ -73,7 +73,7 @@ describe('npm run replay', () => {
     expect(missing).toMatchObject({ code: 2, stderr: expect.stringContaining('cannot load') });
   });
 
-  it('explains itself, and what is wrong with a call', async () => {
+  it('prints help, and exits with code 2 on invalid arguments', async () => {
     const broken = join(work, 'broken.jsonl');
     writeFileSync(broken, 'hello\n');
     const [help, none, missing, malformed, listen, taken] = await Promise.all([

@@ -13,7 +13,7 @@ import { startRedis } from '../../support/servers/redis.js';
 import type { EngineServer } from '../../support/servers/server.js';
 import { freePorts } from './free-ports.js';
 
-/** Where the replicas of a kill test keep their data: among themselves, or on a server. */
+/** The setup of a kill test. The replicas store their data in an embedded cluster or on a database server. */
 export interface KillSetup {
   readonly history: string;
   readonly folder: string;
@@ -31,7 +31,7 @@ const onServer =
     return { server, engine: { url: urlOf(server.port) } };
   };
 
-/** What kill tests run on. Each keeps what it has acknowledged through a kill. */
+/** The engines that kill tests run on, each configured to keep acknowledged writes when killed. */
 const ENGINES: Record<string, Start> = {
   embedded: async () => {
     const ports = await freePorts(3);
@@ -49,7 +49,7 @@ const ENGINES: Record<string, Start> = {
   nats: onServer(startNats, (port) => `nats://127.0.0.1:${port}`),
 };
 
-/** Three replicas, which are killed and frozen. */
+/** Three replica processes that a test can kill and freeze. */
 class Replicas {
   readonly #setup: KillSetup;
   readonly #program: string;
@@ -60,7 +60,7 @@ class Replicas {
     this.#setup = setup;
   }
 
-  /** Kills a replica if it runs, and resolves when its successor has written a line. */
+  /** Kills the replica if it is running, starts it again, and waits for its first output. */
   async restart(id: string): Promise<void> {
     await this.#kill(id);
     const args = [this.#program, id, JSON.stringify(this.#setup)];
@@ -90,12 +90,12 @@ class Replicas {
   }
 }
 
-/** Those of some engines that this machine has. */
+/** Filters engine names to those available on this machine. */
 export function enginesHere(...names: readonly string[]): string[] {
   return names.filter((name) => name === 'embedded' || isInstalled(name as 'redis'));
 }
 
-/** Starts an engine and three replicas of a program, which end with the test. */
+/** Starts an engine and three replicas of a program. All are stopped when the test ends. */
 export async function startReplicas(program: string, name: string) {
   const folder = mkdtempSync(join(tmpdir(), 'quorate-kills-'));
   const { engine, server } = await ENGINES[name]!();

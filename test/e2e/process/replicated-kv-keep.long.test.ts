@@ -29,7 +29,7 @@ afterAll(() => {
   rmSync(work, { recursive: true, force: true });
 });
 
-/** A folder for temporary files, in which there is one cluster that stays at most. */
+/** Creates a fresh `TMPDIR`. Each can hold at most one `--keep` cluster. */
 function newFolder(): string {
   const folder = join(work, `${++folders}`);
   mkdirSync(folder);
@@ -40,7 +40,7 @@ function start(folder: string, ...args: readonly string[]): Running {
   return startDemo(work, folder, args);
 }
 
-/** Runs the demo to its end, as somebody in another terminal. */
+/** Runs a demo command to completion, as a user would in another terminal. */
 function demo(folder: string, ...args: readonly string[]): Promise<Ended> {
   return start(folder, ...args).ended;
 }
@@ -58,7 +58,7 @@ async function statusOf(folder: string): Promise<ServerLine[]> {
   return stdout.trim().split('\n').map((line) => JSON.parse(line) as ServerLine); // prettier-ignore
 }
 
-/** The place where other terminals look. */
+/** The directory through which other terminals find the cluster. */
 function placeIn(folder: string): string {
   const place = readdirSync(folder).find((name) => name.startsWith('quorate-demo-'));
   return join(folder, place ?? 'nowhere');
@@ -70,8 +70,9 @@ async function listenSomewhere(): Promise<{ server: Server; port: number }> {
   return { server, port: (server.address() as AddressInfo).port };
 }
 
-// Each cluster has a folder of its own, so all of them can be there at a time. The quick tests have one, with certificates.
-describe.runIf(isThorough).concurrent('a cluster that stays', () => {
+// Each cluster has its own folder, so the suites can run concurrently. The quick tests run only the cluster with
+// certificates.
+describe.runIf(isThorough).concurrent('a demo cluster started with `--keep`', () => {
   let folder: string;
   let cluster: Running;
 
@@ -86,7 +87,7 @@ describe.runIf(isThorough).concurrent('a cluster that stays', () => {
     await cluster.ended;
   }, TIMEOUT_MS);
 
-  it.sequential('stores values of other terminals and finds them', { timeout: TIMEOUT_MS }, async () => {
+  it.sequential('serves `put` and `get` from other terminals', { timeout: TIMEOUT_MS }, async () => {
     const put = await demo(folder, 'put', 'a', '{"b":[1]}', '--json');
     expect(put).toMatchObject({ code: 0, stderr: '' });
     expect(JSON.parse(put.stdout)).toEqual({ key: 'a', node: expect.any(String), term: expect.any(Number) });
@@ -95,22 +96,18 @@ describe.runIf(isThorough).concurrent('a cluster that stays', () => {
     expect(await demo(folder, 'get', 'a')).toMatchObject({ code: 0, stdout: '{"b":[1]}\n' });
   });
 
-  it.sequential('takes what is no JSON as a text', { timeout: TIMEOUT_MS }, async () => {
+  it.sequential('stores a value that is not JSON as a string', { timeout: TIMEOUT_MS }, async () => {
     expect(await demo(folder, 'put', 'text', 'a word')).toMatchObject({ code: 0 });
     expect(await demo(folder, 'get', 'text')).toMatchObject({ code: 0, stdout: 'a word\n' });
   });
 
-  it.sequential(
-    'has nothing under a key that nobody stored, and get exits with 1',
-    { timeout: TIMEOUT_MS },
-    async () => {
-      expect(await demo(folder, 'get', 'none')).toEqual({ code: 1, stdout: '', stderr: 'there is no "none"\n' });
-      const json = await demo(folder, 'get', 'none', '--json');
-      expect(json).toEqual({ code: 1, stdout: '{"key":"none","found":false,"value":null}\n', stderr: '' });
-    },
-  );
+  it.sequential('`get` exits with code 1 for a missing key', { timeout: TIMEOUT_MS }, async () => {
+    expect(await demo(folder, 'get', 'none')).toEqual({ code: 1, stdout: '', stderr: 'there is no "none"\n' });
+    const json = await demo(folder, 'get', 'none', '--json');
+    expect(json).toEqual({ code: 1, stdout: '{"key":"none","found":false,"value":null}\n', stderr: '' });
+  });
 
-  it.sequential('says where its servers stand', { timeout: TIMEOUT_MS }, async () => {
+  it.sequential('`status` lists the servers and their roles', { timeout: TIMEOUT_MS }, async () => {
     const servers = await statusOf(folder);
     expect(servers.map(({ node }) => node)).toEqual(['n1', 'n2', 'n3']);
     expect(servers.filter(({ role }) => role === 'leader')).toHaveLength(1);
@@ -120,30 +117,34 @@ describe.runIf(isThorough).concurrent('a cluster that stays', () => {
     });
   });
 
-  it.sequential('is the only one: a second one is refused', { timeout: TIMEOUT_MS }, async () => {
+  it.sequential('refuses to start a second `--keep` cluster', { timeout: TIMEOUT_MS }, async () => {
     const stderr = `a cluster stays already, that of process ${cluster.child.pid}; use it, or end it by npm run demo -- stop\n`;
     expect(await demo(folder, '--keep', '--ops', '10')).toEqual({ code: 2, stdout: '', stderr });
   });
 
-  it.sequential('lets nobody but its user in', () => {
+  it.sequential('makes its files accessible only to the current user', () => {
     const place = placeIn(folder);
     expect(statSync(place).mode & 0o777).toBe(0o700);
     expect(statSync(join(place, 'cluster.json')).mode & 0o777).toBe(0o600);
   });
 
-  it.sequential('goes on when its leader is killed, and starts it again', { timeout: TIMEOUT_MS }, async () => {
-    const leader = (await statusOf(folder)).find(({ role }) => role === 'leader')!;
-    const back = cluster.said(`${leader.node} is back, as process`);
-    process.kill(leader.pid, 'SIGKILL');
-    expect(await demo(folder, 'put', 'after', '1')).toMatchObject({ code: 0, stderr: '' });
-    expect(await demo(folder, 'get', 'after')).toMatchObject({ code: 0, stdout: '1\n' });
-    await back;
-    const again = (await statusOf(folder)).find(({ node }) => node === leader.node)!;
-    expect(again).toMatchObject({ address: leader.address, role: expect.any(String) });
-    expect(again.pid).not.toBe(leader.pid);
-  });
+  it.sequential(
+    'keeps serving when the leader is killed, and restarts that server',
+    { timeout: TIMEOUT_MS },
+    async () => {
+      const leader = (await statusOf(folder)).find(({ role }) => role === 'leader')!;
+      const back = cluster.said(`${leader.node} is back, as process`);
+      process.kill(leader.pid, 'SIGKILL');
+      expect(await demo(folder, 'put', 'after', '1')).toMatchObject({ code: 0, stderr: '' });
+      expect(await demo(folder, 'get', 'after')).toMatchObject({ code: 0, stdout: '1\n' });
+      await back;
+      const again = (await statusOf(folder)).find(({ node }) => node === leader.node)!;
+      expect(again).toMatchObject({ address: leader.address, role: expect.any(String) });
+      expect(again.pid).not.toBe(leader.pid);
+    },
+  );
 
-  it.sequential('ends with all that belongs to it when it is stopped', { timeout: TIMEOUT_MS }, async () => {
+  it.sequential('`stop` ends all servers and removes all files', { timeout: TIMEOUT_MS }, async () => {
     const servers = await statusOf(folder);
     expect(await demo(folder, 'stop')).toEqual({ code: 0, stdout: 'the cluster has ended\n', stderr: '' });
     expect(readdirSync(folder)).toEqual([]);
@@ -159,8 +160,8 @@ async function dialed(address: string): Promise<void> {
   await once(socket, 'connect').finally(() => socket.destroy());
 }
 
-describe.runIf(isThorough).concurrent('a cluster that is to stay', () => {
-  it('listens on the ports that are wished, and ends by Ctrl-C', { timeout: TIMEOUT_MS }, async () => {
+describe.runIf(isThorough).concurrent('starting and stopping a `--keep` cluster', () => {
+  it('listens on the port given by `--port`, and exits on Ctrl-C', { timeout: TIMEOUT_MS }, async () => {
     const folder = newFolder();
     const { server, port } = await listenSomewhere();
     server.close();
@@ -172,7 +173,7 @@ describe.runIf(isThorough).concurrent('a cluster that is to stay', () => {
     expect(readdirSync(folder)).toEqual([]);
   });
 
-  it('names the port that is in use, and what to do', { timeout: TIMEOUT_MS }, async () => {
+  it('reports a port that is in use, and suggests a fix', { timeout: TIMEOUT_MS }, async () => {
     const folder = newFolder();
     const { server, port } = await listenSomewhere();
     const { code, stderr } = await demo(folder, '--keep', '--nodes', '1', '--ops', '10', '--port', `${port}`);
@@ -184,7 +185,7 @@ describe.runIf(isThorough).concurrent('a cluster that is to stay', () => {
     expect(readdirSync(folder)).toEqual([]);
   });
 
-  it('cannot be used before its run is over, but stopped', { timeout: TIMEOUT_MS }, async () => {
+  it('rejects `get` but accepts `stop` while the initial workload is running', { timeout: TIMEOUT_MS }, async () => {
     const folder = newFolder();
     const { said, ended, child } = start(folder, '--keep', '--ops', '1000000');
     await said('are up');
@@ -199,12 +200,12 @@ describe.runIf(isThorough).concurrent('a cluster that is to stay', () => {
     expect(readdirSync(folder)).toEqual([]);
   });
 
-  it('leaves what is recognised and removed when it is killed', { timeout: TIMEOUT_MS }, async () => {
+  it('detects the files left by a killed cluster, and `stop` removes them', { timeout: TIMEOUT_MS }, async () => {
     const folder = newFolder();
     const { said, ended, child } = start(folder, '--keep', '--nodes', '1', '--ops', '10');
     await said(STAYS);
     child.kill('SIGKILL');
-    await ended; // the servers too
+    await ended; // also waits for the servers
     const died = `the cluster of process ${child.pid} died and left ${placeIn(folder)} behind; npm run demo -- stop removes it\n`;
     expect(await demo(folder, 'get', 'a')).toEqual({ code: 1, stdout: '', stderr: died });
     expect(await demo(folder, '--keep', '--ops', '10')).toEqual({ code: 2, stdout: '', stderr: died });
@@ -214,7 +215,7 @@ describe.runIf(isThorough).concurrent('a cluster that is to stay', () => {
 });
 
 describe.concurrent('a cluster with certificates', () => {
-  it('serves who has one, and nobody else', { timeout: TIMEOUT_MS }, async () => {
+  it("accepts only clients with a certificate from the cluster's CA", { timeout: TIMEOUT_MS }, async () => {
     const folder = newFolder();
     const { said, ended } = start(folder, '--keep', '--secure', '--ops', '20', '--json');
     await said(STAYS);
@@ -231,7 +232,7 @@ describe.concurrent('a cluster with certificates', () => {
     expect(readdirSync(folder)).toEqual([]);
   });
 
-  /** How it ends when a client with that certificate dials a server: connected, or why not. */
+  /** Dials a server with the given certificate. Resolves with 'connected' or the refusal reason. */
   async function meeting(node: string, address: string, tls: Identity): Promise<string> {
     const options = { id: 'x', cluster: CLUSTER, listen: null, addresses: { [node]: address }, tls };
     let refuse: (reason: string) => void;
@@ -242,9 +243,9 @@ describe.concurrent('a cluster with certificates', () => {
   }
 });
 
-describe.concurrent('another terminal', () => {
+describe.concurrent("the demo's client commands", () => {
   it.each([['get', 'a'], ['put', 'a', '1'], ['status'], ['stop']].slice(0, budget(1, 4)))(
-    'learns from %s that there is no cluster',
+    '`%s` reports that no cluster is running',
     { timeout: TIMEOUT_MS },
     async (...args) => {
       const stderr = 'no cluster is there; npm run demo -- --keep starts one that stays\n';
@@ -252,7 +253,7 @@ describe.concurrent('another terminal', () => {
     },
   );
 
-  it.runIf(isThorough)('does not trust a place that others can change', { timeout: TIMEOUT_MS }, async () => {
+  it.runIf(isThorough)('refuses a state directory that other users can access', { timeout: TIMEOUT_MS }, async () => {
     const folder = newFolder();
     const place = join(folder, `quorate-demo-${process.getuid!()}`);
     mkdirSync(place, { mode: 0o755 });
@@ -263,7 +264,7 @@ describe.concurrent('another terminal', () => {
     expect(readdirSync(place)).toEqual(['cluster.json']);
   });
 
-  it.runIf(isThorough)('is told what is wrong with a call', { timeout: TIMEOUT_MS }, async () => {
+  it.runIf(isThorough)('exits with code 2 and explains a usage error', { timeout: TIMEOUT_MS }, async () => {
     const [missing, option] = await Promise.all([
       demo(newFolder(), 'put', 'a'),
       demo(newFolder(), 'get', 'a', '--nodes', '3'),

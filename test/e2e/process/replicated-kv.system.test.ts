@@ -25,7 +25,7 @@ afterAll(() => {
 
 let started = 0;
 
-/** Starts the demo as it is; each time with a folder of its own, so that several can run at a time. */
+/** Starts the unmodified demo in a fresh folder, so that several can run concurrently. */
 function start(...args: readonly string[]): Running {
   return startIn(work, args);
 }
@@ -45,7 +45,7 @@ function file(name: string, content: string | Uint8Array): string {
 
 describe.concurrent('the replicated key-value example', () => {
   it.each(budget(['raft'], ['raft', 'paxos', 'zab']))(
-    'survives two kills without losing anything, and says so in one line of JSON, on %s',
+    'survives two kills on %s without data loss, and prints a one-line JSON summary',
     { timeout: TIMEOUT_MS },
     async (engine) => {
       const { ended, temporary } = start('--engine', engine, '--ops', '600', '--seed', '1', '--json');
@@ -72,44 +72,48 @@ describe.concurrent('the replicated key-value example', () => {
     },
   );
 
-  it('stores records of the user, prints a table, and notes every call', { timeout: TIMEOUT_MS }, async () => {
-    const input = file('input.jsonl', '{"key":"a","value":{"b":[1,null]}}\r\n\n{"key":"c","value":"d"}');
-    const history = join(work, 'history.jsonl');
-    const { ended } = start('--nodes', '1', '--ops', '30', '--input', input, '--history', history);
-    const { code, stdout, stderr } = await ended;
-    expect({ code, stderr }).toEqual({ code: 0, stderr: expect.stringContaining('no kill is survived here') });
-    expect(stdout).toMatch(/acknowledged writes lost +│ 0 /);
-    expect(stdout).toMatch(/replicas equal +│ yes /);
-    expect(stdout).toMatch(/history linearizable +│ yes /);
+  it(
+    'stores the `--input` records, prints a table, and writes every call to `--history`',
+    { timeout: TIMEOUT_MS },
+    async () => {
+      const input = file('input.jsonl', '{"key":"a","value":{"b":[1,null]}}\r\n\n{"key":"c","value":"d"}');
+      const history = join(work, 'history.jsonl');
+      const { ended } = start('--nodes', '1', '--ops', '30', '--input', input, '--history', history);
+      const { code, stdout, stderr } = await ended;
+      expect({ code, stderr }).toEqual({ code: 0, stderr: expect.stringContaining('no kill is survived here') });
+      expect(stdout).toMatch(/acknowledged writes lost +│ 0 /);
+      expect(stdout).toMatch(/replicas equal +│ yes /);
+      expect(stdout).toMatch(/history linearizable +│ yes /);
 
-    const lines = readFileSync(history, 'utf8')
-      .trim()
-      .split('\n')
-      .map((line) => JSON.parse(line) as HistoryLine);
-    const all = lines.filter((line) => line.type === 'call');
-    const calls = all.filter(({ key }) => !key!.startsWith('contended/'));
-    const contended = all.filter(({ key }) => key!.startsWith('contended/'));
-    const returns = new Map(lines.filter((line) => line.type === 'return').map((line) => [line.id, line]));
-    expect(returns.size).toBe(all.length);
-    expect(new Set(contended.map(({ key }) => key)).size).toBe(3);
-    expect(
-      checkLinearizability(parseKeyValueHistory(lines.map((line) => JSON.stringify(line))), keyValueModel()).verdict,
-    ).toBe('ok');
-    const puts = calls.filter(({ op }) => op === 'put');
-    expect(puts).toHaveLength(30);
-    expect(puts[3]).toMatchObject({ key: 'c#2', value: 'd' });
-    const finalReads = calls.filter(({ replica }) => replica === 'n1');
-    expect(finalReads.map(({ key }) => key)).toEqual(puts.map(({ key }) => key));
-    for (const { id, timeNs } of calls) {
-      expect(returns.get(id)).toMatchObject({ outcome: 'ok' });
-      expect(returns.get(id)!.timeNs).toBeGreaterThanOrEqual(timeNs);
-    }
-    expect(returns.get(finalReads[0]!.id)).toMatchObject({ found: true, value: { b: [1, null] } });
-  });
+      const lines = readFileSync(history, 'utf8')
+        .trim()
+        .split('\n')
+        .map((line) => JSON.parse(line) as HistoryLine);
+      const all = lines.filter((line) => line.type === 'call');
+      const calls = all.filter(({ key }) => !key!.startsWith('contended/'));
+      const contended = all.filter(({ key }) => key!.startsWith('contended/'));
+      const returns = new Map(lines.filter((line) => line.type === 'return').map((line) => [line.id, line]));
+      expect(returns.size).toBe(all.length);
+      expect(new Set(contended.map(({ key }) => key)).size).toBe(3);
+      expect(
+        checkLinearizability(parseKeyValueHistory(lines.map((line) => JSON.stringify(line))), keyValueModel()).verdict,
+      ).toBe('ok');
+      const puts = calls.filter(({ op }) => op === 'put');
+      expect(puts).toHaveLength(30);
+      expect(puts[3]).toMatchObject({ key: 'c#2', value: 'd' });
+      const finalReads = calls.filter(({ replica }) => replica === 'n1');
+      expect(finalReads.map(({ key }) => key)).toEqual(puts.map(({ key }) => key));
+      for (const { id, timeNs } of calls) {
+        expect(returns.get(id)).toMatchObject({ outcome: 'ok' });
+        expect(returns.get(id)!.timeNs).toBeGreaterThanOrEqual(timeNs);
+      }
+      expect(returns.get(finalReads[0]!.id)).toMatchObject({ found: true, value: { b: [1, null] } });
+    },
+  );
 });
 
 describe.runIf(isThorough).concurrent('the replicated key-value example with a planted bug', () => {
-  /** Runs a demo whose map differs from the real one in one statement. */
+  /** Runs the demo with one statement of its state machine replaced. */
   async function runWith(bug: { readonly find: string; readonly replace: string }, ...args: readonly string[]) {
     const bundle = mkdtempSync(join(work, 'bug-'));
     const change = (source: string, path: string): string => {
@@ -123,7 +127,7 @@ describe.runIf(isThorough).concurrent('the replicated key-value example with a p
   }
 
   it(
-    'that never overwrites a value exits with 1, though nothing is lost: only the history shows it, on a page of its own',
+    'exits with code 1 and draws the linearizability violation if values are never overwritten',
     { timeout: TIMEOUT_MS },
     async () => {
       const { code, stdout, stderr, pid, left, temporary } = await runWith({
@@ -145,7 +149,7 @@ describe.runIf(isThorough).concurrent('the replicated key-value example with a p
   );
 
   it(
-    'that forgets some writes exits with 1, names them, and leaves the page beside the history',
+    'exits with code 1, names the keys and writes a timeline if some writes are dropped',
     { timeout: TIMEOUT_MS },
     async () => {
       const history = join(work, 'forgetful.jsonl');
@@ -157,7 +161,7 @@ describe.runIf(isThorough).concurrent('the replicated key-value example with a p
       expect(result.lost).toBeGreaterThan(0);
       expect(stderr).toMatch(new RegExp(`^${result.lost} keys acknowledged and lost: "[^"]+#1", .* more$`, 'm'));
       expect(stderr).toContain(`a timeline of the violation: ${history}.html\n`);
-      // Of a key that was there already a get finds an old value.
+      // If the key already existed, the get returns a stale value.
       expect(readFileSync(`${history}.html`, 'utf8')).toMatch(/id="culprit".*get → /);
       expect(left).toEqual([]);
     },
@@ -173,7 +177,7 @@ interface HistoryLine {
   readonly replica?: string;
 }
 
-describe('a call that is wrong', () => {
+describe('invalid arguments to the replicated-kv example', () => {
   const wrong: readonly (readonly [string, () => readonly string[], RegExp])[] = [
     ['an unknown option', () => ['--speed', '3'], /unknown option '--speed'/],
     ['an argument too many', () => ['all'], /too many arguments/],
@@ -197,7 +201,7 @@ describe('a call that is wrong', () => {
     ['a history that cannot be written', () => ['--history', work], /cannot write the history to .*directory/],
   ];
 
-  /** Reads what the demo reads before it starts anything. */
+  /** Runs the demo's startup validation without starting any server. */
   function read(args: readonly string[]): void {
     const call = parseCall(args);
     if (!('run' in call)) return;
@@ -206,11 +210,11 @@ describe('a call that is wrong', () => {
     if (history !== undefined) openHistory(history).close();
   }
 
-  it.each(wrong)('is refused: %s', (_name, args, message) => {
+  it.each(wrong)('rejects %s', (_name, args, message) => {
     expect(() => read(args())).toThrow(message);
   });
 
-  it('says what and how to mend it in one line, and exits with 2', { timeout: TIMEOUT_MS }, async () => {
+  it('prints a one-line error and exits with code 2', { timeout: TIMEOUT_MS }, async () => {
     for (const [name, args, message] of wrong.slice(0, budget(1, wrong.length))) {
       const { ended, temporary } = start(...args());
       const { code, stdout, stderr } = await ended;
@@ -223,13 +227,13 @@ describe('a call that is wrong', () => {
   });
 });
 
-describe.concurrent('an interruption', () => {
+describe.concurrent('interrupting the replicated-kv example', () => {
   const signals = [
     ['SIGINT', 130],
     ['SIGTERM', 143],
   ] as const;
   it.each(signals.slice(0, budget(1, 2)))(
-    'by %s ends all processes and leaves nothing behind',
+    '%s stops all processes and leaves no files behind',
     { timeout: TIMEOUT_MS },
     async (signal, exitCode) => {
       const { child, said, ended, temporary } = start('--ops', '1000000');
@@ -242,7 +246,7 @@ describe.concurrent('an interruption', () => {
     },
   );
 
-  it.runIf(isThorough)('by SIGKILL of the demo ends its servers too', { timeout: TIMEOUT_MS }, async () => {
+  it.runIf(isThorough)('SIGKILL of the main process also stops its servers', { timeout: TIMEOUT_MS }, async () => {
     const { child, said, ended } = start('--ops', '1000000');
     await said('are up');
     child.kill('SIGKILL');

@@ -1,5 +1,6 @@
 /*
- * A program with three parts that stop on signals: `shutdown-program.ts WORD...`, where each word adds something to it.
+ * A program with three components that stop on signals. Usage: `shutdown-program.ts FLAG...`, where each flag enables
+ * an extra behaviour.
  */
 import { createServer } from 'node:net';
 import { ClosedError } from '../../../src/entries/core.js';
@@ -7,12 +8,12 @@ import { stopOnSignals } from '../../../src/entries/state/node.js';
 
 const has = (word: string): boolean => process.argv.includes(word);
 const say = (line: string): void => void process.stdout.write(`${line}\n`);
-/** Resolves when the test ends the input. */
+/** Resolves when the test closes stdin. */
 const released = new Promise((resolve) => process.stdin.resume().on('end', resolve));
 /** Keeps the process alive. */
 const server = createServer().listen(0, '127.0.0.1');
 
-/** Finishes a request that takes longer than all parts need to stop. */
+/** Simulates a request that is still running after all components have stopped. */
 async function finishRequests(): Promise<void> {
   say('handler');
   await released;
@@ -42,7 +43,7 @@ if (has('on')) process.on('SIGTERM', () => void finishRequests());
 if (has('raises')) {
   process.on('SIGTERM', function raise() {
     process.off('SIGTERM', raise).kill(process.pid, 'SIGTERM');
-    setImmediate(() => setImmediate(say, 'raised')); // when the signal has arrived
+    setImmediate(() => setImmediate(say, 'raised')); // after the signal has been delivered
   });
 }
 if (has('exit')) process.on('exit', () => say('flushed'));

@@ -7,7 +7,7 @@ import { bundledForTests } from './bundle.js';
 const program = bundledForTests(['test/e2e/process/shutdown-program.ts']);
 const IN_ORDER = ['server', 'worker begins', 'worker ends', 'store'];
 
-/** Runs a command as process 1 of a namespace, as a container does. */
+/** Runs a command as PID 1 of a new namespace, as in a container. */
 const UNSHARE = ['unshare', '--user', '--map-root-user', '--pid', '--fork', '--kill-child'];
 const canUnshare = spawnSync(UNSHARE[0]!, [...UNSHARE.slice(1), 'true']).status === 0;
 
@@ -27,19 +27,22 @@ async function start(words: readonly string[] = [], wrapper: readonly string[] =
 }
 
 describe('stopOnSignals', () => {
-  it.each(['SIGTERM', 'SIGINT'] as const)('stops the last part first, and ends the process by %s', async (signal) => {
-    const { child, ended } = await start();
-    child.kill(signal);
-    expect(await ended).toEqual({ end: signal, lines: IN_ORDER, errors: '' });
-  });
+  it.each(['SIGTERM', 'SIGINT'] as const)(
+    'stops components in reverse order, then terminates the process with %s',
+    async (signal) => {
+      const { child, ended } = await start();
+      child.kill(signal);
+      expect(await ended).toEqual({ end: signal, lines: IN_ORDER, errors: '' });
+    },
+  );
 
-  it('runs the listeners for exit, in which loggers write their last lines', async () => {
+  it('runs `exit` listeners, so that loggers can flush', async () => {
     const { child, ended } = await start(['exit']);
     child.kill('SIGTERM');
     expect(await ended).toMatchObject({ end: 'SIGTERM', lines: [...IN_ORDER, 'flushed'] });
   });
 
-  it.each(['once', 'on'])('lets a handler that was added by %s run once, and finish its request', async (how) => {
+  it.each(['once', 'on'])('lets a handler added with `process.%s` run once and finish its request', async (how) => {
     const { child, said, ended } = await start([how]);
     child.kill('SIGTERM');
     await said('store');
@@ -49,7 +52,7 @@ describe('stopOnSignals', () => {
     expect(lines.toSorted()).toEqual([...IN_ORDER, 'handler', 'request finished'].sort());
   });
 
-  it('ends the process by a signal for which the program has no handler', async () => {
+  it('terminates the process on a signal that the program does not handle itself', async () => {
     const { child, ended } = await start(['on']);
     child.kill('SIGINT');
     expect(await ended).toMatchObject({ end: 'SIGINT', lines: IN_ORDER });
@@ -59,14 +62,14 @@ describe('stopOnSignals', () => {
     ['onError', ['onError: Error'], /^$/],
     ['log', ['error: a part of the program did not stop'], /^$/],
     ['a warning', [], /QuorateWarning: a part of the program did not stop: the worker is stuck/],
-  ])('reports a stop that throws by %s, and stops the other parts', async (how, report, errors) => {
+  ])('reports a failing stop function through %s, and stops the other components', async (how, report, errors) => {
     const { child, ended } = await start(['throws', how]);
     child.kill('SIGTERM');
     const lines = ['server', 'worker begins', ...report, 'store'];
     expect(await ended).toEqual({ end: 'SIGTERM', lines, errors: expect.stringMatching(errors) });
   });
 
-  it('stops the next part after timeoutMs, and still waits for the late one', async () => {
+  it('stops the next component after `timeoutMs`, but waits for the slow one before exiting', async () => {
     const { child, said, ended } = await start(['hangs', 'limit', 'onError']);
     child.kill('SIGTERM');
     await said('store');
@@ -75,13 +78,13 @@ describe('stopOnSignals', () => {
     expect(await ended).toMatchObject({ end: 'SIGTERM', lines });
   });
 
-  it('goes on when a call that nobody awaits rejects because its part has closed', async () => {
+  it('ignores an unhandled `ClosedError` rejection during shutdown', async () => {
     const { child, ended } = await start(['closed']);
     child.kill('SIGTERM');
     expect(await ended).toEqual({ end: 'SIGTERM', lines: IN_ORDER, errors: '' });
   });
 
-  it.each([[[]], [['once']]])('ends the process at once on a second signal, with the handlers %j', async (words) => {
+  it.each([[[]], [['once']]])('terminates immediately on a second signal, with the handlers %j', async (words) => {
     const { child, said, ended } = await start(['hangs', ...words]);
     child.kill('SIGTERM');
     await said('worker begins');
@@ -89,7 +92,7 @@ describe('stopOnSignals', () => {
     expect(await ended).toMatchObject({ end: 'SIGTERM', lines: expect.not.arrayContaining(['store']) });
   });
 
-  it('finishes the parts when a handler removes itself and raises the signal again, as that of Nest does', async () => {
+  it('finishes the shutdown if a handler removes itself and re-raises the signal, as Nest does', async () => {
     const { child, said, ended } = await start(['hangs', 'raises']);
     child.kill('SIGTERM');
     await said('raised');
@@ -97,7 +100,7 @@ describe('stopOnSignals', () => {
     expect(await ended).toMatchObject({ end: 'SIGTERM', lines: expect.arrayContaining(IN_ORDER) });
   });
 
-  it.runIf(canUnshare)('ends process 1, which the system does not end by a signal', async () => {
+  it.runIf(canUnshare)('exits with code 143 as PID 1, which the kernel does not terminate by signal', async () => {
     const { child, said, ended } = await start([], UNSHARE);
     await said('ready as 1\n');
     process.kill(Number.parseInt(readFileSync(`/proc/${child.pid}/task/${child.pid}/children`, 'utf8')), 'SIGTERM');

@@ -9,7 +9,7 @@ import { freePorts } from './free-ports.js';
 
 const program = bundledForTests(['test/e2e/process/stopping-member.ts']);
 
-it('a signal stops a member in good order, though the program does not expect that its calls end', async () => {
+it("SIGTERM stops a member cleanly even if the program does not catch its pending call's error", async () => {
   const folder = await mkdtemp(join(tmpdir(), 'quorate-stopping-'));
   const [port] = await freePorts(1);
   const child = spawn(process.execPath, [program('stopping-member'), `127.0.0.1:${port}`, join(folder, 'a')]);

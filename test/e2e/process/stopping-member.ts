@@ -1,5 +1,6 @@
 /*
- * A member of a store that waits for a lock of its own when a signal comes: `stopping-member.ts ADDRESS DIRECTORY`.
+ * A store member that is blocked on a lock it already holds when a signal arrives. Usage:
+ * `stopping-member.ts ADDRESS DIRECTORY`.
  */
 import { Mutex } from '../../../src/entries/coordination.js';
 import { openStore } from '../../../src/entries/coordination/node.js';

@@ -4,7 +4,7 @@ import { bundledForTests } from './bundle.js';
 
 const program = bundledForTests(['test/e2e/process/store-waiter.ts']);
 
-/** 13 when the process ends in the middle of its wait; `null` when it does not end. */
+/** Returns 13 if the process exits while still waiting, and `null` if it never exits. */
 const exitCodeOf = (wait: string): number | null =>
   spawnSync(process.execPath, [program('store-waiter'), wait], { timeout: 15_000 }).status;
 
@@ -18,7 +18,7 @@ it.each([
   'an observer in an outage',
   'the end of a key',
   'an answer',
-])('a process lives as long as it waits for %s', (wait) => {
+])('a process stays alive while it waits for %s', (wait) => {
   expect(exitCodeOf(wait)).toBe(0);
 });
 

@@ -1,4 +1,7 @@
-/** Waits for what its argument names. Only the wait can keep it alive: timers of the system clock do not, and it has no socket. */
+/**
+ * Runs the wait named by the first argument. Only that wait can keep the process alive: system clock timers are
+ * unref'd, and there is no socket.
+ */
 import { once } from 'node:events';
 import {
   createStore,
@@ -26,7 +29,7 @@ async function readAll(source: AsyncIterable<unknown>): Promise<void> {
   for await (const _ of source);
 }
 
-/** Has a session that ends at once, and gets no other. */
+/** An engine whose first session expires at once, and which cannot open another. */
 function losingSession(): StoreEngine {
   let sessions = 0;
   return {

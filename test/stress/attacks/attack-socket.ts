@@ -3,30 +3,29 @@ import { connect as connectSecurely, type ConnectionOptions } from 'node:tls';
 import { WebSocket } from 'ws';
 import { sendInParts } from '../../../src/io/transport/websocket/message.js';
 
-/** A connection of an attack. Nothing fails: what comes after its end is lost. */
+/** A connection used by an attack. Its methods never throw: writes after it closes are dropped. */
 export interface AttackSocket {
-  /** Resolves when it is connected, or over. */
+  /** Resolves when the socket has connected or closed. */
   readonly connected: Promise<void>;
   readonly closed: Promise<void>;
   readonly over: boolean;
-  /** Writes, and waits while the other side takes nothing. */
+  /** Writes bytes, and waits if there is backpressure. */
   write(bytes: Uint8Array): Promise<void>;
   stopReading(): void;
   destroy(): void;
 }
 
-/** A socket of TCP, on which nothing is spoken yet. */
+/** Opens a raw TCP socket. */
 export function dialPlainly(port: number): AttackSocket {
   return new PlainSocket(connect(port, '127.0.0.1'), 'connect');
 }
 
-/** A socket with TLS, which shows that certificate, if any, and believes every other. */
+/** Opens a TLS socket with the given client certificate, if any. The server's certificate is not verified. */
 export function dialSecurely(port: number, options: ConnectionOptions): AttackSocket {
   const unchecked = { rejectUnauthorized: false, checkServerIdentity: () => undefined };
   return new PlainSocket(connectSecurely({ port, host: '127.0.0.1', ...unchecked, ...options }), 'secureConnect');
 }
 
-/** A WebSocket. */
 export function dialWebSocket(port: number): AttackSocket {
   return new UpgradedSocket(new WebSocket(`ws://127.0.0.1:${port}/`, { perMessageDeflate: false }));
 }

@@ -10,13 +10,13 @@ import type { FromServer, ServerSample, ToServer } from '../../support/commands/
 import { openTransport, type TransportChoice } from './attacked-transport.js';
 
 const IDS = ['a', 'b', 'c'];
-/** How many puts are under way at a time. */
+/** The number of concurrent puts. */
 const CALLERS = 16;
 const PUT_BYTES = 128;
 
-/** Three servers as processes, and honest clients that put all the time. */
+/** Three server processes, under continuous load from well-behaved clients. */
 export class AttackedCluster {
-  /** Puts that were acknowledged. */
+  /** The number of acknowledged puts. */
   acknowledged = 0;
   /** The address of the server that is attacked. */
   readonly address: string;
@@ -40,8 +40,8 @@ export class AttackedCluster {
   }
 
   /**
-   * @param script - the server, bundled
-   * @param over - what a node talks over
+   * @param script - the bundled server program
+   * @param over - returns the transport settings of a node
    */
   static async start(
     script: string,
@@ -81,7 +81,7 @@ export class AttackedCluster {
     return cluster;
   }
 
-  /** How the server that is attacked is; rejects when any has failed. */
+  /** Samples the state of the attacked server. Rejects if any server has died. */
   async sample(): Promise<ServerSample> {
     const dead = this.#servers.findIndex(({ exitCode, signalCode }) => exitCode !== null || signalCode !== null);
     if (dead >= 0) throw new Error(`server ${IDS[dead]} is dead`);
@@ -98,7 +98,7 @@ export class AttackedCluster {
     await rm(this.#directory, { recursive: true, force: true, maxRetries: 5 });
   }
 
-  /** Puts again and again, on the server that took the last one, else on the next. */
+  /** Sends puts in a loop, moving to the next server after a failure. */
   async #put(caller: number): Promise<void> {
     const body = new Uint8Array(PUT_BYTES).fill(caller);
     for (let at = caller; !this.#stopped;) {
@@ -116,7 +116,7 @@ export class AttackedCluster {
 
 type Told<T extends FromServer['type']> = Extract<FromServer, { type: T }>;
 
-/** The next message of that type from a server; rejects when it fails, ends, or says nothing for long. */
+/** Waits for a server's next message of the given type. Rejects if the server fails, exits or times out. */
 function answer<T extends FromServer['type']>(server: ChildProcess, type: T): Promise<Told<T>> {
   return new Promise((resolve, reject) => {
     const end = (settle: () => void): void => {

@@ -6,20 +6,20 @@ import {
 } from '../../../src/entries/transport/tcp.js';
 import { openWebSocketTransport } from '../../../src/entries/transport/websocket/node.js';
 
-/** What the cluster that is attacked talks over; `tls` is TCP with mutual TLS. */
+/** The transports that the attacked cluster can use. `tls` is TCP with mutual TLS. */
 export const TRANSPORTS = ['tcp', 'tls', 'websocket'] as const;
 
 /** One of {@link TRANSPORTS}. */
 export type TransportName = (typeof TRANSPORTS)[number];
 
-/** A transport by its name. */
+/** A transport's name and settings. */
 export interface TransportChoice {
   readonly transport: TransportName;
   /** For `tls`: the certificate of the node. */
   readonly tls?: TlsOptions;
 }
 
-/** Opens a node of the cluster, or a client of it, which does not listen. */
+/** Opens the transport of a cluster node, or of a client if `listens` is false. */
 export function openTransport(
   { transport, tls }: TransportChoice,
   options: StreamTransportOptions & { readonly addresses?: Readonly<Record<string, string>> },

@@ -8,31 +8,30 @@ import type { TransportName } from './attacked-transport.js';
 
 const codec = messagePackCodec();
 
-/** The name of channel 1 of a connection. */
+/** Builds the control frame that names channel 1. */
 export function channelName(name: string): Uint8Array {
   return frame(0, Uint8Array.of(1, ...Buffer.from(name)));
 }
 
-/** A message on channel 1. */
+/** Builds a message frame for channel 1. */
 export function message(value: unknown): Uint8Array {
   return frame(1, codec.encode(value));
 }
 
-/** As how many nodes an attack comes where a certificate must name each. */
+/** The number of node ids that an attack uses with TLS, where its certificate must list each id. */
 const CERTIFIED_IDS = 16;
 
-/** How an attack gets in. */
+/** The server under test and the credentials for connecting to it. */
 export interface Entrance {
-  /** Where the server is. */
   readonly address: string;
   readonly transport: TransportName;
-  /** For `tls`: a certificate of {@link idsOf} the attack by an authority that the server believes. */
+  /** For `tls`: a certificate for the attack's ids ({@link idsOf}), from a CA that the server trusts. */
   readonly certified?: ConnectionOptions;
-  /** For `tls`: a certificate by an authority that nobody knows. */
+  /** For `tls`: a certificate from an untrusted CA. */
   readonly foreign?: ConnectionOptions;
 }
 
-/** The ids by which an attack comes where certificates name them. */
+/** The node ids that an attack's certificate must list. */
 export function idsOf(attack: string): string[] {
   return ['somebody', ...Array.from({ length: CERTIFIED_IDS }, (_, i) => idOf(attack, i))];
 }
@@ -41,10 +40,10 @@ function idOf(attack: string, number: number): string {
   return `${attack.replaceAll(' ', '-')}-${number}`;
 }
 
-/** One attack while it runs: dials the node as often as it likes, and counts what it did. */
+/** The state of one running attack: opens, tracks and counts its connections to the node. */
 export class Attacker {
   readonly random: Random;
-  /** How many connections, or floods, there were. */
+  /** The number of connections opened so far. */
   count = 0;
   stopped = false;
   readonly entrance: Entrance;
@@ -65,24 +64,24 @@ export class Attacker {
     for (const socket of this.#sockets) socket.destroy();
   }
 
-  /** A connection of TCP on which nothing was said, not even what TLS or a WebSocket begins with. */
+  /** Opens a raw TCP connection, without a TLS or WebSocket handshake. */
   dialPlainly(): Promise<AttackSocket> {
     return this.#opened(dialPlainly(this.#port));
   }
 
-  /** A connection with TLS, which shows that certificate, if any. */
+  /** Opens a TLS connection with the given client certificate, if any. */
   dialSecurely(options: ConnectionOptions): Promise<AttackSocket> {
     return this.#opened(dialSecurely(this.#port, options));
   }
 
-  /** A connection that carries frames, on which no frame was said. */
+  /** Opens a connection that is ready for frames, but sends none. */
   dial(): Promise<AttackSocket> {
     const { transport, certified = {} } = this.entrance;
     if (transport === 'tls') return this.dialSecurely(certified);
     return transport === 'websocket' ? this.#opened(dialWebSocket(this.#port)) : this.dialPlainly();
   }
 
-  /** A connection that said hello, by an id that nobody else has, or by the given one. */
+  /** Opens a connection and sends a hello frame, with a fresh id by default. */
   async open(id = this.#newId()): Promise<AttackSocket> {
     const connection = await this.dial();
     await connection.write(helloFrame({ id, incarnation: String(this.count), maxFrameBytes: 1 << 20 }));
@@ -103,7 +102,6 @@ export class Attacker {
   }
 }
 
-/** Resolves after some milliseconds. */
 export function pause(ms: number): Promise<void> {
   return new Promise((resolve) => void systemClock.after(ms, resolve));
 }

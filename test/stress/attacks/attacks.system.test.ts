@@ -12,7 +12,7 @@ import { frameAttacks } from './frame-attacks.js';
 
 const certificates = await AttackCertificates.create();
 
-/** What comes before frames, and why the node refuses it; `null` where it only ends it. */
+/** The expected refusal reason for each transport-specific attack, or `null` if no refusal is counted. */
 const OWN: Readonly<Record<Exclude<TransportName, 'tcp'>, Readonly<Record<string, string | null>>>> = {
   tls: {
     'random bytes before TLS': 'tls',
@@ -58,7 +58,7 @@ describe.each(['tls', 'websocket'] as const)('attacks on %s', (transport) => {
     return transport === 'tls' ? { transport, tls: await certificates.of(id) } : { transport };
   }
 
-  /** A node that answers requests, and asks it as an honest client. */
+  /** Starts a node that serves requests, and a well-behaved client that calls it. */
   async function start(): Promise<{ node: StreamTransport; ask: () => Promise<unknown> }> {
     const node = await openTransport(await over('a'), { id: 'a', cluster: 'test', handshakeTimeoutMs: 200 }, true);
     const addresses = { a: node.address! };
@@ -83,12 +83,12 @@ describe.each(['tls', 'websocket'] as const)('attacks on %s', (transport) => {
     return attacker;
   }
 
-  it('are those by frames, and its own', () => {
+  it('lists the frame attacks followed by the transport-specific attacks', () => {
     expect(Object.keys(attacksOn(transport))).toEqual([...Object.keys(frameAttacks), ...Object.keys(OWN[transport])]);
   });
 
   it.each(Object.entries(OWN[transport]))(
-    '%s: refused as %s, and the honest client is answered',
+    'keeps serving a client during the attack "%s" (refusal reason: %s)',
     async (name, reason) => {
       const { node, ask } = await start();
       const attacker = await attackerOf(node, name);
@@ -100,10 +100,10 @@ describe.each(['tls', 'websocket'] as const)('attacks on %s', (transport) => {
     },
   );
 
-  it('get in as the ids that they may have', async () => {
+  it("accepts an attacker's connections if they use permitted ids", async () => {
     const { node } = await start();
     const attacker = await attackerOf(node, 'half a frame');
     void attacksOn(transport)['half a frame']!(attacker);
-    await expect.poll(() => node.status().peers.length).toBe(9); // eight of them, and the honest client
+    await expect.poll(() => node.status().peers.length).toBe(9); // eight attacker connections and the well-behaved client
   });
 });

@@ -10,7 +10,7 @@ const OWN: Readonly<Record<TransportName, Readonly<Record<string, Attack>>>> = {
   websocket: webSocketAttacks,
 };
 
-/** All that is done to a server over that transport, each by its name. */
+/** All attacks that apply to a transport, by name. */
 export function attacksOn(transport: TransportName): Readonly<Record<string, Attack>> {
   return { ...frameAttacks, ...OWN[transport] };
 }

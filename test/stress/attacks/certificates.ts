@@ -1,7 +1,7 @@
 import { Authority, type Identity } from '../../io/transport/certificates.js';
 import { idsOf } from './attacker.js';
 
-/** Certificates for a cluster that is attacked: of its nodes, and of the attackers, who may have some, too. */
+/** Issues certificates for the nodes of the attacked cluster and for the attackers. */
 export class AttackCertificates {
   readonly #authority: Authority;
   readonly #foreign: Authority;
@@ -15,12 +15,12 @@ export class AttackCertificates {
     return new AttackCertificates(await Authority.create('the authority'), await Authority.create('a foreign one'));
   }
 
-  /** A good certificate of a node. */
+  /** Issues a valid node certificate. */
   of(id: string): Promise<Identity> {
     return this.#authority.identity(id);
   }
 
-  /** Good certificates of the ids by which attacks come, and one by an authority that nobody knows. */
+  /** Issues a valid certificate for each attack's ids, and one certificate from an untrusted CA. */
   async ofAttackers(
     attacks: readonly string[],
   ): Promise<{ readonly certified: Record<string, Identity>; readonly foreign: Identity }> {

@@ -6,14 +6,17 @@ import { channelName, message, pause, type Attacker } from './attacker.js';
 import { again, bytewise, dial, flood, garbage, hold, open, silent, slowly, times, type Attack } from './tactics.js';
 
 const raft = raftCodec();
-/** Of a frame of eight times as much. */
+/** The first 1 MiB of an 8 MiB frame. */
 const HALF_A_FRAME = Buffer.concat([
   channelName('put'),
   Uint8Array.of(0, 0x7f, 0xff, 0xff, 1),
   new Uint8Array(1 << 20),
 ]);
 
-/** All but what any server may say of a newer term and be believed: that it leads, or that it stands for election. */
+/**
+ * Random Raft messages. Leader messages and vote requests get term 0, because Raft trusts any server that sends them
+ * with a newer term.
+ */
 function forged({ random }: Attacker): Uint8Array {
   const parts: Uint8Array[] = [];
   while (parts.length < 50) {
@@ -28,20 +31,20 @@ function misshapen({ random }: Attacker): Uint8Array {
   return Buffer.concat(Array.from({ length: 50 }, () => message(anyValue(random))));
 }
 
-/** Names that nobody knows, a message for each. */
+/** Random channel names, each followed by one message. */
 function strangeNames({ random }: Attacker): Uint8Array {
   return Buffer.concat(Array.from({ length: 50 }, () => Buffer.concat([channelName(random.name()), message(1)])));
 }
 
 function puts({ random }: Attacker): Uint8Array {
-  const body = new Uint8Array(2000); // twice as large as what is served
+  const body = new Uint8Array(2000); // twice the size that the server accepts
   const request = (): Uint8Array => message({ type: 'request', run: 1, id: random.below(2 ** 32), body });
   return Buffer.concat(Array.from({ length: 20 }, request));
 }
 
 const BOMBS = ['dd00ffffff'.repeat(10), '91'.repeat(200) + '00', 'df00ffffff', `dd00020000${'80'.repeat(0x2_0000)}`];
 
-/** By frames, or in their place, on connections that carry frames. Each by its name. */
+/** Attacks at the frame layer, by name. They apply to every transport. */
 export const frameAttacks: Readonly<Record<string, Attack>> = {
   'random bytes': again(garbage, dial),
   'random bytes after the hello': again(garbage, open),

@@ -21,7 +21,7 @@ interface Server {
   readonly node: RaftNode<string>;
 }
 
-/** One of three members, of which the others are not there. */
+/** Starts one member of a three-member cluster. The other two never start. */
 async function start(): Promise<Server> {
   const transport = await bench.node('a');
   const journal = new WatchedJournal();
@@ -32,7 +32,7 @@ async function start(): Promise<Server> {
   return { transport, journal, node };
 }
 
-/** A stranger on the channel of Raft. */
+/** Connects to the Raft channel as a non-member. */
 async function stranger({ transport }: Server, id = 'x'): Promise<Bare> {
   const bare = await bench.dial(transport);
   bare.write(Buffer.concat([helloFrame({ id, to: transport.id, maxFrameBytes: 1 << 20 }), channelName('raft')]));
@@ -41,17 +41,17 @@ async function stranger({ transport }: Server, id = 'x'): Promise<Bare> {
 
 const raftFrame = (message: RaftMessage): Uint8Array => frame(1, codec.encode(message));
 
-/** Resolves when all that a stranger sent so far was handled: a pre-vote behind it is answered. */
+/** Waits until the node has handled all earlier frames, by sending a pre-vote and awaiting its reply. */
 async function handled(bare: Bare): Promise<void> {
   const before = bare.received.length;
   bare.write(raftFrame({ type: 'preVote', term: 0, lastLogIndex: 0, lastLogTerm: 0 }));
   await spinUntil(() => bare.received.length > before, 'a pre-vote is answered');
 }
 
-describe('a Raft node that strangers talk to', () => {
+describe('a Raft node that receives messages from non-members', () => {
   afterEach(reset);
 
-  it('is not elected by their votes', async () => {
+  it('does not count votes from non-members', async () => {
     const alone = await start();
     const bares = await Promise.all(['x', 'y', 'z'].map((id) => stranger(alone, id)));
     await spinUntil(() => alone.node.status().role === 'preCandidate', 'it campaigns');
@@ -66,8 +66,8 @@ describe('a Raft node that strangers talk to', () => {
     expect(alone.node.status()).toMatchObject({ role: 'preCandidate', term });
   });
 
-  it('goes on leading while they answer with newer terms, and ask for votes', async () => {
-    const cluster = await startCluster(); // in virtual time, so that no other reason ends the term
+  it('stays leader when a non-member sends replies and vote requests with newer terms', async () => {
+    const cluster = await startCluster(); // virtual time, so that nothing else can end the term
     const leader = await cluster.leader();
     const { term } = leader.node.status();
     const channel = cluster.network.transport('x').channel('raft', { codec });
@@ -87,7 +87,7 @@ describe('a Raft node that strangers talk to', () => {
     expect(leader.node.status()).toMatchObject({ role: 'leader', term });
   });
 
-  it('notes no introductions of theirs', async () => {
+  it('does not write introductions from non-members to its journal', async () => {
     const alone = await start();
     const bare = await stranger(alone);
     const appends = alone.journal.appended.length;
@@ -96,7 +96,7 @@ describe('a Raft node that strangers talk to', () => {
     expect(alone.journal.appended.length).toBe(appends);
   });
 
-  it('counts what is no message of Raft, and what has wrong fields', async () => {
+  it('counts unknown messages and messages with invalid fields as malformed', async () => {
     const alone = await start();
     const bare = await stranger(alone);
     const wrong = [null, [], {}, { type: 'order' }, { type: 'preVote' }, { type: 'preVote', term: -1 }];

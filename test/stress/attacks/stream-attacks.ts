@@ -22,27 +22,27 @@ import { spinUntil } from '../../support/until.js';
 const codec = messagePackCodec();
 const SECRET = 'a secret of more than sixteen bytes';
 
-/** A message on channel 1, which was named before. */
+/** Builds a message frame for channel 1, which must have been named first. */
 const message = (value: unknown): Uint8Array => frame(1, codec.encode(value));
 const channelName = (name: string): Uint8Array => frame(0, Uint8Array.of(1, ...Buffer.from(name)));
 
-/** A connection on which not even TLS is spoken. */
+/** Opens a raw TCP connection, without TLS. */
 function dialPlainly(a: Transport): Promise<Bare> {
   const port = Number(/:(\d+)/.exec(a.status().address ?? ':1')![1]);
   return bareSocket(connect(port, '127.0.0.1'), 'connect');
 }
 
-/** A node `a` that echoes on channel `c`, and an honest peer of it. */
+/** A node `a` that echoes on channel `c`, and a well-behaved peer. */
 interface Scene {
   readonly a: StreamTransport;
   readonly honest: StreamTransport;
-  /** Fails when the honest peer is not answered. */
+  /** Asserts that the well-behaved peer still gets an echo. */
   honestIsAnswered(): Promise<void>;
 }
 
 /**
- * What peers of all kinds may do to a node over a connection, besides the bad bytes of `stream-suite.ts`: the node goes
- * on, within its limits, and another peer is served.
+ * Tests hostile peer behaviour beyond the malformed bytes of `stream-suite.ts`. The node must keep running, stay within
+ * its limits and serve other peers.
  */
 export function attackSuite(name: string, kind: StreamKind): void {
   const bench = new StreamBench(kind);
@@ -77,10 +77,10 @@ export function attackSuite(name: string, kind: StreamKind): void {
     return bare;
   }
 
-  describe(`${name}: a node goes on and serves others`, () => {
+  describe(`${name}: a node with a misbehaving peer`, () => {
     afterEach(bench.reset);
 
-    it('while half a hello is held open, which ends after handshakeTimeoutMs', async () => {
+    it('serves others while a partial hello is pending, and drops it after `handshakeTimeoutMs`', async () => {
       const { a, honestIsAnswered } = await scene({ handshakeTimeoutMs: 200 });
       const bare = await bench.dial(a);
       bare.write(helloFrame().subarray(0, 20));
@@ -89,19 +89,19 @@ export function attackSuite(name: string, kind: StreamKind): void {
       expect(a.status().refused).toEqual({ 'handshake-timeout': 1 });
     });
 
-    it('while strangers send their hello byte by byte: bytes do not put handshakeTimeoutMs off', async () => {
+    it('does not extend `handshakeTimeoutMs` for a hello sent byte by byte', async () => {
       const { a, honestIsAnswered } = await scene({ handshakeTimeoutMs: 200 });
       const bare = await bench.dial(a);
       let over = false;
       void bare.closed.then(() => (over = true));
       for (let sent = 0; !over; sent++) {
-        if (sent < 100) bare.write(Uint8Array.of(sent === 3 ? 200 : 0)); // the first four are a length
+        if (sent < 100) bare.write(Uint8Array.of(sent === 3 ? 200 : 0)); // the first four bytes are the frame length
         await honestIsAnswered();
       }
       expect(a.status().refused).toEqual({ 'handshake-timeout': 1 });
     });
 
-    it('while half a frame is held open after the hello, until its sender goes', async () => {
+    it('serves others while a peer holds a partial frame open', async () => {
       const { a, honestIsAnswered } = await scene();
       const bare = await openAs(a, 'x');
       bare.write(Buffer.concat([channelName('c'), Uint8Array.of(0, 0x40, 0, 0), new Uint8Array(50_000)]));
@@ -117,7 +117,7 @@ export function attackSuite(name: string, kind: StreamKind): void {
       expect(a.status().refused).toEqual({});
     });
 
-    it('while somebody gives thousands of names to channels: what is counted has one name', async () => {
+    it('counts messages for thousands of unknown channels under one refusal reason', async () => {
       const { a, honestIsAnswered } = await scene();
       const bare = await openAs(a, 'x');
       const count = 3000;
@@ -127,7 +127,7 @@ export function attackSuite(name: string, kind: StreamKind): void {
       expect(a.status().refused).toEqual({ 'unknown-channel': count });
     });
 
-    it('while somebody floods it and reads no answers: what waits for them is bounded', async () => {
+    it('bounds the send queue of a peer that floods it and never reads', async () => {
       const maxQueuedBytes = 300_000;
       const { a, honestIsAnswered } = await scene({ maxFrameBytes: 10_000, maxQueuedBytes });
       const bare = await openAs(a, 'x', { maxFrameBytes: 10_000 });
@@ -143,7 +143,7 @@ export function attackSuite(name: string, kind: StreamKind): void {
       await honestIsAnswered();
     });
 
-    it('while somebody floods it with small messages: in each turn others get through', async () => {
+    it('serves others while a peer floods it with small messages', async () => {
       const { a, honestIsAnswered } = await scene();
       const bare = await openAs(a, 'x');
       const flood = Buffer.concat([channelName('c'), ...Array.from({ length: 5000 }, () => message('flood'))]);
@@ -155,7 +155,7 @@ export function attackSuite(name: string, kind: StreamKind): void {
       await spinUntil(() => received() === 100_000, 'all of the flood was received');
     });
 
-    it('while a peer asks more than is served for one: the rest is told overloaded, and others are served', async () => {
+    it("rejects one peer's excess requests with `overloaded`, and still serves others", async () => {
       const { a, honest } = await scene();
       const maxServing = 10;
       const served = maxServing / 2;
@@ -177,7 +177,7 @@ export function attackSuite(name: string, kind: StreamKind): void {
       await Promise.all([asking.close(), requests.close()]);
     });
 
-    it('while somebody asks in no form that is known: all of it is counted', async () => {
+    it('counts malformed requests and still serves valid requests', async () => {
       const { a, honestIsAnswered } = await scene();
       const requests = openRequests(a.channel('requests'), { clock: systemClock, handler: () => 'answer' });
       const bare = await openAs(a, 'x', { maxFrameBytes: 1 << 20 });
@@ -200,10 +200,10 @@ export function attackSuite(name: string, kind: StreamKind): void {
     });
   });
 
-  describe(`${name}: strangers cannot keep peers out`, () => {
+  describe(`${name}: protection against connection exhaustion and impersonation`, () => {
     afterEach(bench.reset);
 
-    it('by taking all connections and saying nothing: the oldest of them gives way', async () => {
+    it('evicts the oldest silent connection to admit a peer at `maxConnections`', async () => {
       const a = await bench.node('a', { maxConnections: 8, handshakeTimeoutMs: 60_000 });
       const silent: Bare[] = [];
       for (let i = 0; i < 8; i++) silent.push(await bench.dial(a));
@@ -213,7 +213,7 @@ export function attackSuite(name: string, kind: StreamKind): void {
       expect(a.status().refused).toEqual({ 'too-many-connections': 1 });
     });
 
-    it('by coming back whenever they had to give way', async () => {
+    it('admits and keeps a peer even if evicted attackers keep reconnecting', async () => {
       const a = await bench.node('a', { maxConnections: 32, handshakeTimeoutMs: 60_000 });
       let attacking = true;
       const comeBack = async (): Promise<void> => {
@@ -224,14 +224,14 @@ export function attackSuite(name: string, kind: StreamKind): void {
       const honest = await bench.client('honest', [a]);
       await honest.connected('a');
       const refused = a.status().refused['too-many-connections']!;
-      await untilRefused(a, 'too-many-connections', refused + 40); // and it stays
+      await untilRefused(a, 'too-many-connections', refused + 40); // the peer must stay connected meanwhile
       expect(a.status().peers).toMatchObject([{ id: 'honest', connected: true }]);
       attacking = false;
       await a.close();
       await Promise.all(attackers);
     });
 
-    it('by being refused and not hanging up', async () => {
+    it('admits a peer even if refused connections never hang up', async () => {
       const a = await bench.node('a', { maxConnections: 4, closeGraceMs: 60_000 });
       for (let i = 0; i < 4; i++) {
         const bare = await bench.dial(a);
@@ -243,7 +243,7 @@ export function attackSuite(name: string, kind: StreamKind): void {
       await honest.connected('a');
     });
 
-    it('and connections that are open never give way', async () => {
+    it('never evicts a connection that has completed its handshake', async () => {
       const a = await bench.node('a', { maxConnections: 2 });
       const [x, y] = [await openAs(a, 'x'), await openAs(a, 'y')];
       for (let i = 0; i < 5; i++) await (await bench.dial(a)).closed;
@@ -252,7 +252,7 @@ export function attackSuite(name: string, kind: StreamKind): void {
       for (const bare of [x, y]) bare.reset();
     });
 
-    it('by claiming their id without the secret', async () => {
+    it('keeps a peer connected when an attacker claims its id without the secret', async () => {
       const { a, honestIsAnswered } = await scene({ secret: SECRET });
       const nonce = new Uint8Array(32);
       for (let i = 0; i < 20; i++) {

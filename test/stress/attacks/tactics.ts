@@ -1,21 +1,21 @@
 import type { AttackSocket } from './attack-socket.js';
 import { pause, type Attacker } from './attacker.js';
 
-/** Does what it does until it is stopped. */
+/** Runs until the attacker is stopped. */
 export type Attack = (attacker: Attacker) => Promise<void>;
 
-/** Makes a connection. */
+/** Opens a connection. */
 export type Dial = (attacker: Attacker) => Promise<AttackSocket>;
 
-/** A connection of TCP, whatever the node speaks over it. */
+/** Opens a raw TCP connection, regardless of the node's transport. */
 export const plain: Dial = (attacker) => attacker.dialPlainly();
 
-/** A connection that carries frames. */
+/** Opens a connection that is ready for frames. */
 export const dial: Dial = (attacker) => attacker.dial();
-/** A connection on which hello was said. */
+/** Opens a connection and sends a hello frame. */
 export const open: Dial = (attacker) => attacker.open();
 
-/** Says bytes to a new connection again and again, and waits each time until it is over. */
+/** Repeatedly opens a connection, sends the bytes, and waits up to 100 ms for the node to close it. */
 export function again(bytes: (attacker: Attacker) => Uint8Array, by: Dial): Attack {
   return async (attacker) => {
     while (!attacker.stopped) {
@@ -27,7 +27,7 @@ export function again(bytes: (attacker: Attacker) => Uint8Array, by: Dial): Atta
   };
 }
 
-/** Says the beginning of something, and holds the connection open. */
+/** Sends an incomplete message and holds the connection open. */
 export function hold(begin: (attacker: Attacker) => Uint8Array, by: Dial): Attack {
   return async (attacker) => {
     while (!attacker.stopped) {
@@ -38,14 +38,14 @@ export function hold(begin: (attacker: Attacker) => Uint8Array, by: Dial): Attac
   };
 }
 
-/** Says nothing. */
+/** Connects and sends nothing. */
 export function silent(by: Dial): Attack {
   return async (attacker) => {
     while (!attacker.stopped) await Promise.race([(await by(attacker)).closed, pause(60_000)]);
   };
 }
 
-/** Says a little every tenth of a second, and then nothing. */
+/** Sends one chunk every 100 ms, then goes silent. */
 export function slowly(parts: () => Iterable<Uint8Array>, by: Dial): Attack {
   return async (attacker) => {
     while (!attacker.stopped) {
@@ -60,7 +60,7 @@ export function slowly(parts: () => Iterable<Uint8Array>, by: Dial): Attack {
   };
 }
 
-/** Says something on one connection as fast as it is taken, and dials again when it is over. */
+/** Writes to one connection as fast as the node reads, and reconnects when it closes. */
 export function flood(begin: Uint8Array, bytes: (attacker: Attacker) => Uint8Array, reading = true, by = open): Attack {
   return async (attacker) => {
     while (!attacker.stopped) {
@@ -75,19 +75,19 @@ export function flood(begin: Uint8Array, bytes: (attacker: Attacker) => Uint8Arr
   };
 }
 
-/** The same attack several times at once. */
+/** Runs `count` copies of an attack concurrently. */
 export function times(count: number, attack: Attack): Attack {
   return async (attacker) => {
     await Promise.all(Array.from({ length: count }, () => attack(attacker)));
   };
 }
 
-/** What is said byte by byte. */
+/** Splits bytes into one-byte chunks. */
 export function* bytewise(bytes: Uint8Array): Iterable<Uint8Array> {
   for (const byte of bytes) yield Uint8Array.of(byte);
 }
 
-/** Bytes that mean nothing. */
+/** Returns random bytes. */
 export function garbage({ random }: Attacker): Uint8Array {
   return random.bytes(random.length(64, 5000));
 }

@@ -1,6 +1,6 @@
 import type { CommittedCommand, StateMachine } from '../../../src/entries/host.js';
 
-/** A state machine of constant size: counts commands, and answers with how many there were. */
+/** A constant-size state machine that counts commands and returns the count. */
 export class Tally implements StateMachine<number> {
   #count = 0;
 

@@ -14,7 +14,7 @@ import {
   type Dial,
 } from './tactics.js';
 
-/** The first half of the first message of a client (RFC 8446, section 4.1.2), behind the header of its record. */
+/** A TLS record header followed by the first half of a ClientHello (RFC 8446, section 4.1.2). */
 function halfAClientHello({ random }: Attacker): Uint8Array {
   const header = Uint8Array.of(0x16, 3, 1, 2, 0);
   return Buffer.concat([header, Uint8Array.of(1, 0, 1, 0xfc, 3, 3), random.bytes(32), random.bytes(218)]);
@@ -25,7 +25,7 @@ const CLIENT_HELLO_BEGINS = Uint8Array.of(0x16, 3, 1, 2, 0, 1, 0, 1, 0xfc, 3, 3,
 const withoutCertificate: Dial = (attacker) => attacker.dialSecurely({});
 const withForeignCertificate: Dial = (attacker) => attacker.dialSecurely(attacker.entrance.foreign ?? {});
 
-/** By what comes before frames where TLS is spoken, and by certificates. Each by its name. */
+/** Attacks on the TLS handshake and on certificate checks, by name. */
 export const tlsAttacks: Readonly<Record<string, Attack>> = {
   'random bytes before TLS': again(garbage, plain),
   'a hello without TLS': again(() => helloFrame({ id: 'plain' }), plain),

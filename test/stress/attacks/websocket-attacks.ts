@@ -20,26 +20,26 @@ function request(line = 'GET / HTTP/1.1', ...more: readonly string[]): Uint8Arra
   return Buffer.from([line, ...HEADERS, ...more, '', ''].join('\r\n'));
 }
 
-/** A connection that was upgraded, on which the attack makes the frames of WebSocket by itself. */
+/** Opens a raw connection and sends the upgrade request, so that the attack can write its own WebSocket frames. */
 const upgraded: Dial = async (attacker) => {
   const connection = await attacker.dialPlainly();
   await connection.write(request());
   return connection;
 };
 
-/** As {@link upgraded}, and said hello. */
+/** Like {@link upgraded}, but also sends a hello frame. */
 const greeted: Dial = async (attacker) => {
   const connection = await upgraded(attacker);
   await connection.write(frame(BINARY, helloFrame({ id: 'pinging', incarnation: String(attacker.count) })));
   return connection;
 };
 
-/** Kinds of frames, final ones (RFC 6455, section 5.2). */
+/** WebSocket opcodes with the FIN bit set (RFC 6455, section 5.2). */
 const [CONTINUATION, TEXT, BINARY, PING] = [0x80, 0x81, 0x82, 0x89];
-/** Taken from the kind of a frame whose message goes on in the next one. */
+/** The FIN bit. Subtract it from an opcode for a fragment that is not the last. */
 const FINAL = 0x80;
 
-/** A frame of a client, masked with zeros, that announces a length and has these bytes. */
+/** Builds a client frame with an all-zero mask. The declared `length` may differ from the payload's. */
 function frame(kind: number, bytes: Uint8Array, length = bytes.length): Uint8Array {
   const long = Buffer.alloc(8);
   long.writeBigUInt64BE(BigInt(length));
@@ -58,7 +58,7 @@ const CHUNK = Buffer.concat([Buffer.from('10000\r\n'), new Uint8Array(0x1_0000),
 const HUGE_HEADER = Buffer.from(`GET / HTTP/1.1\r\nX: ${'x'.repeat(1 << 20)}\r\n\r\n`);
 const MANY_HEADERS = Buffer.from(`GET / HTTP/1.1\r\n${'a:\r\n'.repeat(100_000)}\r\n`);
 
-/** By what comes before the WebSocket, and by its frames. Each by its name. */
+/** Attacks on the HTTP upgrade and on WebSocket framing, by name. */
 export const webSocketAttacks: Readonly<Record<string, Attack>> = {
   'random bytes before the upgrade': again(garbage, plain),
   'half a request': times(

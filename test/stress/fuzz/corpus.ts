@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-/** Inputs that once found something, as hexadecimal text: `test/stress/fuzz/kept/DECODER/HASH.hex`. */
+/** Inputs that once triggered a bug, stored in hex as `test/stress/fuzz/kept/DECODER/HASH.hex`. */
 export class Corpus {
   readonly #directory: string;
 
@@ -10,7 +10,7 @@ export class Corpus {
     this.#directory = directory;
   }
 
-  /** Keeps an input of a decoder, and returns the path of its file. */
+  /** Saves an input for a decoder, and returns the file's path. */
   keep(decoder: string, input: Uint8Array): string {
     const directory = join(this.#directory, decoder);
     mkdirSync(directory, { recursive: true });

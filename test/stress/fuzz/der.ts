@@ -1,8 +1,8 @@
 import { concatenate } from './mutate.js';
 
-/** The form that certificates have: DER, the distinguished encoding rules of ASN.1 (X.690). */
+/** A minimal encoder for DER, the ASN.1 encoding of certificates (X.690). */
 
-/** A value with its tag, behind its length. */
+/** Encodes a tag, a length and the content. */
 export function der(tag: number, ...content: readonly Uint8Array[]): Uint8Array {
   const body = concatenate(content);
   return concatenate([Uint8Array.of(tag), lengthOf(body.length), body]);

@@ -1,26 +1,26 @@
 import { Duplex } from 'node:stream';
 
-/** What a server of HTTP takes for the socket of a client that it accepted: fed by hand, and notes what is written. */
+/** A fake client socket for an HTTP server. The test feeds it bytes, and it records the server's output. */
 export class FedSocket extends Duplex {
   readonly remoteAddress = '192.0.2.1';
   readonly localAddress = '192.0.2.2';
   readonly remotePort: number;
-  /** All that was written, as ISO 8859-1. */
+  /** Everything the server wrote, decoded as ISO 8859-1. */
   written = '';
 
-  /** @param remotePort - tells it from others */
+  /** @param remotePort - distinguishes this socket from others */
   constructor(remotePort: number) {
     super({ emitClose: true });
     this.remotePort = remotePort;
     this.on('error', () => {});
   }
 
-  /** Bytes come, and are handled within this call, so that what is thrown is thrown here. */
+  /** Delivers bytes synchronously, so that an exception in a handler propagates to the caller. */
   feed(bytes: Uint8Array): void {
     if (!this.destroyed) this.emit('data', Buffer.from(bytes));
   }
 
-  /** Ends it, if nobody did. Resolves when all have been told. */
+  /** Destroys the socket, and resolves once `close` has been emitted. */
   async hangUp(): Promise<void> {
     const closed = this.closed ? null : new Promise((resolve) => this.once('close', resolve));
     this.destroy();
@@ -45,7 +45,7 @@ export class FedSocket extends Duplex {
   }
 
   override _read(): void {
-    // bytes are fed
+    // data arrives through `feed`
   }
 
   override _write(chunk: Buffer, _encoding: string, written: () => void): void {

@@ -8,19 +8,19 @@ import { ensure, type Target } from './target.js';
 import { targets } from './targets/index.js';
 
 const corpus = new Corpus(fileURLToPath(new URL('kept', import.meta.url)));
-/** Some inputs of each decoder; `npm run fuzz` tries a million. */
+/** The number of inputs per decoder. `npm run fuzz` tries a million. */
 const INPUTS = budget(120, 2000);
 const SEED = FIRST_SEED + 6;
 
 describe.each([...targets.values()])('$name', (target) => {
-  it('keeps its promises for damaged and random bytes', async () => {
+  it('holds its invariants on mutated and random bytes', async () => {
     const { finding, rejected } = await fuzzBlock(target, { seed: SEED, first: 0, count: INPUTS });
     expect(finding, `seed ${SEED}`).toBeNull();
-    expect(rejected).toBeGreaterThan(INPUTS / 10); // else the inputs are too good
-    expect(rejected).toBeLessThan(INPUTS * 0.99); // or too bad
+    expect(rejected).toBeGreaterThan(INPUTS / 10); // otherwise too many inputs are valid
+    expect(rejected).toBeLessThan(INPUTS * 0.99); // otherwise too few inputs are valid
   });
 
-  it('keeps them for what once found something', async () => {
+  it('holds its invariants on the regression corpus', async () => {
     for (const path of corpus.paths(target.name)) {
       expect(await tryInput(target, readInput(path)), path).not.toBeInstanceOf(Error);
     }
@@ -28,7 +28,7 @@ describe.each([...targets.values()])('$name', (target) => {
 });
 
 describe('a fuzz run', () => {
-  /** Breaks its promise when two bytes are the same large number. */
+  /** A target that fails if the input contains the same large byte twice. */
   const broken: Target = {
     name: 'broken',
     valid: (random) => random.bytes(40),
@@ -39,7 +39,7 @@ describe('a fuzz run', () => {
     },
   };
 
-  it('tries the same inputs again, from the seed and their numbers', () => {
+  it("derives each input only from the seed and the input's index", () => {
     const draw = (seed: number, first: number): string[] => {
       const inputs = new Inputs(broken, seed);
       return Array.from({ length: 20 }, (_, i) => Buffer.from(inputs.get(first + i)).toString('hex'));
@@ -49,7 +49,7 @@ describe('a fuzz run', () => {
     expect(draw(1, 0)).not.toEqual(draw(2, 0));
   });
 
-  it('stops at the first finding, and makes its input small', async () => {
+  it('stops at the first failure and shrinks its input', async () => {
     const { inputs, finding } = await fuzzBlock(broken, { seed: 1, first: 0, count: 10_000 });
     expect(inputs).toBeLessThan(10_000);
     expect(finding!.message).toContain('large bytes');

@@ -13,18 +13,21 @@ const SEGMENT_HEADER_BYTES = 28;
 const FRAME_HEADER_BYTES = 29;
 const IDENTITY = { cluster: 'cluster', node: 'node' };
 
-/** A journal as a crash after its last write leaves it. */
+/** The files of a journal, as left by a crash after its last write. */
 export interface WrittenJournal {
   readonly files: ReadonlyMap<string, Uint8Array>;
-  /** What its checkpoint replays; empty without one. */
+  /** The items replayed from the checkpoint, or empty if there is none. */
   readonly checkpoint: readonly string[];
-  /** What each append replays; each was durable before the next. */
+  /** The items replayed from each append. Each append was durable before the next began. */
   readonly appends: readonly (readonly string[])[];
-  /** Where in the segment the bytes of each append end. */
+  /** The end offset of each append in the segment. */
   readonly ends: readonly number[];
 }
 
-/** Writes a journal of as many appends as there are sizes, of as many records. The salt makes it one of its own. */
+/**
+ * Writes a journal with one append per element of `sizes`, which gives its record count. The salt distinguishes it from
+ * other journals.
+ */
 export async function writeJournal(
   salt: number,
   sizes: readonly number[],
@@ -32,7 +35,7 @@ export async function writeJournal(
 ): Promise<WrittenJournal> {
   const layer = new MemoryFiles();
   const path = join(DIRECTORY, METADATA);
-  await writeMetadata(layer, path, { ...newMetadata(IDENTITY), salt }); // one that every run has
+  await writeMetadata(layer, path, { ...newMetadata(IDENTITY), salt }); // a fixed salt, so that runs are reproducible
   const journal = await openJournal(layer);
   let index = 1;
   let end = SEGMENT_HEADER_BYTES;
@@ -61,7 +64,7 @@ export async function writeJournal(
   };
 }
 
-/** Opens the journal and replays all of it; rejects with what either rejects with. */
+/** Opens the journal and replays it fully. Rejects if either step fails. */
 export async function replayJournal(layer: MemoryFiles): Promise<string[]> {
   const journal = await openJournal(layer);
   try {

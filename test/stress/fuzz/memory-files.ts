@@ -1,7 +1,7 @@
 import { basename, dirname } from 'node:path';
 import type { FileLayer, OpenFile, OpenMode } from '../../../src/entries/storage/file.js';
 
-/** The files of one directory, by name, in memory: neither faults nor forgets, and is fast. */
+/** A fast in-memory file layer for one directory, without fault injection or data loss. */
 export class MemoryFiles implements FileLayer {
   readonly files: Map<string, Uint8Array>;
 
@@ -45,7 +45,7 @@ export class MemoryFiles implements FileLayer {
   }
 }
 
-/** Where the files seem to be. */
+/** The virtual directory that holds the files. */
 export const DIRECTORY = '/journal';
 
 class MemoryFile implements OpenFile {

@@ -2,10 +2,10 @@ import { concatenate } from './mutate.js';
 import { tryInput } from './run.js';
 import type { Target } from './target.js';
 
-/** How many inputs are tried to make one smaller. */
+/** The maximum number of candidates tried while shrinking an input. */
 const MAX_TRIES = 20_000;
 
-/** A smaller input with the same kind of finding, by leaving parts out and replacing bytes by plainer ones. */
+/** Shrinks a failing input by removing ranges and zeroing bytes, as long as it fails in the same way. */
 export async function minimise(target: Target, input: Uint8Array): Promise<Uint8Array> {
   const kind = await kindOf(target, input);
   let tries = 0;
@@ -42,7 +42,7 @@ async function replaceBytes(input: Uint8Array, fails: (input: Uint8Array) => Pro
   return best;
 }
 
-/** Findings are of one kind when their messages are the same but for numbers and what is quoted. */
+/** Classifies a failure by its error name and its message up to the first colon, ignoring numbers. */
 async function kindOf(target: Target, input: Uint8Array): Promise<string | null> {
   const outcome = await tryInput(target, input);
   if (!(outcome instanceof Error)) return null;

@@ -4,7 +4,7 @@ import type { LogEntry, Vote } from '../../../src/replication/paxos/multi-paxos/
 import type { MultiPaxosMessage } from '../../../src/replication/paxos/multi-paxos/messages.js';
 import type { Random } from './random.js';
 
-/** A message that a node of Multi-Paxos may send. Ballots and places are small now and then, so that they meet. */
+/** Generates a valid Multi-Paxos message. Ballots and indexes are sometimes small, so that they collide. */
 export function multiPaxosMessage(random: Random, count: () => number = () => random.count()): MultiPaxosMessage {
   const ballot = anyBallot(random, count);
   switch (random.below(12)) {
@@ -49,7 +49,7 @@ function promised(random: Random, ballot: Ballot, count: () => number): MultiPax
   return { type: 'promised', ballot, from, votes, next: votes.length === 0 || random.oneIn(2) ? null : index };
 }
 
-/** Places are far from the largest number, so that others fit behind them. */
+/** Caps an index far below the maximum integer, so that later indexes still fit. */
 function placeOf(count: number): number {
   return 1 + Math.min(count, 2 ** 45);
 }
@@ -71,7 +71,7 @@ export function anyEntry(random: Random, index: number, acceptedIn: Ballot): Log
   return { type: 'command', index, ballot, data: random.bytes(random.length(8, 400)) };
 }
 
-/** Members, at least one of whom votes. */
+/** Generates a membership with at least one voter. */
 export function anyMembership(random: Random): Membership {
   const ids = new Set(['b', ...random.list(4, () => (random.oneIn(2) ? random.pick(['a', 'c']) : random.name()))]);
   const members = [...ids]

@@ -1,6 +1,6 @@
 import type { Random } from './random.js';
 
-/** Bytes that mean something to one decoder or the other: lengths, type bytes of MessagePack, digits, separators. */
+/** Bytes that are significant to some decoder: lengths, MessagePack type bytes, digits and separators. */
 const INTERESTING = [
   0x00, 0x01, 0x7f, 0x80, 0xff, 0x8f, 0x90, 0x9f, 0xa0, 0xbf, 0xc0, 0xc1, 0xc4, 0xc6, 0xc7, 0xca, 0xcb, 0xcf, 0xd3,
   0xd9, 0xdb, 0xdc, 0xdd, 0xde, 0xdf, 0xe0, 0x0a, 0x20, 0x22, 0x2d, 0x2e, 0x2f, 0x30, 0x39, 0x3a, 0x5b, 0x5d, 0x7b,
@@ -10,7 +10,7 @@ const INTERESTING_32 = [0, 1, 0x7f, 0xff, 0x100, 0xffff, 0x1_0000, 0x7fff_ffff, 
 
 type Mutation = (random: Random, bytes: Uint8Array, other: Uint8Array) => Uint8Array;
 
-/** Damage that leaves every byte where it is. */
+/** Mutations that overwrite bytes without moving any. */
 const IN_PLACE: readonly Mutation[] = [
   (random, bytes) => change(bytes, random, (at, copy) => (copy[at]! ^= 1 << random.below(8))),
   (random, bytes) => change(bytes, random, (at, copy) => (copy[at] = random.byte())),
@@ -20,7 +20,7 @@ const IN_PLACE: readonly Mutation[] = [
   (random, bytes) => change(bytes, random, (at, copy) => copy.fill(random.pick([0, 0xff]), at, at + random.length(16))),
 ];
 
-/** Damage that also moves bytes. */
+/** Mutations that insert or remove bytes. */
 const MOVING: readonly Mutation[] = [
   (random, bytes) => bytes.slice(0, random.below(bytes.length + 1)),
   (random, bytes) => remove(bytes, random.below(bytes.length + 1), random.length(8)),
@@ -33,14 +33,14 @@ const MOVING: readonly Mutation[] = [
 
 const ALL = [...IN_PLACE, ...MOVING];
 
-/** One to four changes of a valid encoding; `other` is another one, for splices. */
+/** Applies one to four mutations to a valid encoding. `other` is a second valid encoding to splice from. */
 export function mutate(random: Random, bytes: Uint8Array, other: Uint8Array): Uint8Array {
   let mutated = bytes;
   for (let left = 1 + random.length(1, 3); left > 0; left--) mutated = random.pick(ALL)(random, mutated, other);
   return mutated;
 }
 
-/** One or two changes that leave the length as it is: what a disk does. */
+/** Applies one or two mutations that preserve the length, like disk corruption. */
 export function damage(random: Random, bytes: Uint8Array): Uint8Array {
   let damaged = bytes;
   for (let left = 1 + random.below(2); left > 0; left--) damaged = random.pick(IN_PLACE)(random, damaged, bytes);
@@ -63,7 +63,7 @@ function change(bytes: Uint8Array, random: Random, apply: (at: number, copy: Uin
   return copy;
 }
 
-/** A number of 16 or 32 bits in either byte order. */
+/** Writes a 16- or 32-bit boundary value in a random byte order. */
 function writeNumber(copy: Uint8Array, at: number, random: Random): void {
   const view = new DataView(copy.buffer);
   const value = random.pick(INTERESTING_32);

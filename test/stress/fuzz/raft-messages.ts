@@ -2,7 +2,7 @@ import type { Member } from '../../../src/entries/host.js';
 import type { Configuration, Entry, RaftMessage } from '../../../src/entries/raft.js';
 import type { Random } from './random.js';
 
-/** A message that a Raft server may send. Terms and indexes are small now and then, so that they meet. */
+/** Generates a valid Raft message. Terms and indexes are sometimes small, so that they collide. */
 export function raftMessage(random: Random, count: () => number = () => random.count()): RaftMessage {
   const term = count();
   switch (random.below(14)) {

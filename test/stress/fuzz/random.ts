@@ -1,6 +1,6 @@
 import { nextUint32, seedRandom, type RandomState } from '../../../src/entries/core.js';
 
-/** Draws for fuzzing: all of an input follows from a seed and its number. */
+/** A seeded random generator for fuzzing, so that an input depends only on the seed and its index. */
 export class Random {
   readonly #state: RandomState;
 
@@ -8,12 +8,12 @@ export class Random {
     this.#state = seedRandom(seed, stream);
   }
 
-  /** A whole number from 0 to below `limit`. */
+  /** An integer in `[0, limit)`. */
   below(limit: number): number {
     return Math.floor((nextUint32(this.#state) / 0x1_0000_0000) * limit);
   }
 
-  /** True once in `n` draws. */
+  /** True with probability `1 / n`. */
   oneIn(n: number): boolean {
     return this.below(n) === 0;
   }
@@ -22,7 +22,7 @@ export class Random {
     return choices[this.below(choices.length)]!;
   }
 
-  /** A small length, seldom a larger one. */
+  /** A length up to `usual`, or occasionally up to `rare`. */
   length(usual: number, rare = usual * 8): number {
     return this.below((this.oneIn(16) ? rare : usual) + 1);
   }
@@ -37,23 +37,23 @@ export class Random {
     return bytes;
   }
 
-  /** A list of up to `most` items. */
+  /** A list of up to `max` items. */
   list<T>(most: number, item: () => T): T[] {
     return Array.from({ length: this.below(most + 1) }, item);
   }
 
-  /** Printable ASCII without spaces, seldom as long as `most`. */
+  /** Printable ASCII without spaces. Usually short, and occasionally `max` characters long. */
   name(most = 64): string {
     const length = this.oneIn(32) ? most : 1 + this.below(Math.min(8, most));
     return Array.from({ length }, () => String.fromCharCode(0x21 + this.below(94))).join('');
   }
 
-  /** A whole number from 0 on: small ones and those at the edges of widths, mostly. */
+  /** A non-negative integer, biased towards small values and integer-width boundaries. */
   count(): number {
     if (this.oneIn(3)) return this.pick(EDGES);
     return this.below(this.pick([4, 300, 70_000, 2 ** 32, 2 ** 45]));
   }
 }
 
-/** Whole numbers at which encodings change, and the largest. */
+/** The boundaries between integer encodings, and the largest safe integer. */
 const EDGES = [0, 1, 127, 128, 255, 256, 65_535, 65_536, 2 ** 31, 2 ** 32 - 1, 2 ** 32, Number.MAX_SAFE_INTEGER];

@@ -24,7 +24,7 @@ const accepted = (random: Random, count: Count): { value: unknown; applied: Reco
   };
 };
 
-/** A message that a node with registers may send. Rounds are small now and then, so that they meet. */
+/** Generates a valid `RegisterNode` message. Rounds are sometimes small, so that they collide. */
 export function registerMessage(random: Random, count: Count = () => random.count()): RegisterMessage {
   const about = { ballot: ballot(random, count), after: random.oneIn(2) ? '' : key(random) };
   if (random.oneIn(10)) return { type: 'recover', ...about };
@@ -61,7 +61,7 @@ export function registerMessage(random: Random, count: Count = () => random.coun
   }
 }
 
-/** A record of a journal with registers. */
+/** Generates a valid `RegisterNode` journal record. */
 export function registerRecord(random: Random): RegisterRecord {
   const count = (): number => random.count();
   const one = { key: key(random), ballot: ballot(random, count) };

@@ -3,31 +3,31 @@ import { Random } from './random.js';
 import type { Target, Verdict } from './target.js';
 
 /**
- * How long one input may take in `npm run fuzz`, in milliseconds: far more than any of them needs, less than a person would wait.
- * Tests have no such limit, since they may run on a busy machine.
+ * The generous timeout for one input in `npm run fuzz`, in milliseconds. Tests have no timeout, since they may run on a
+ * busy machine.
  */
 const MAX_MS = process.env['VITEST'] === undefined ? 1000 : Infinity;
 
-/** The bytes of the longest input; what grows beyond it is cut off. */
+/** Mutated inputs are truncated to this length. */
 const MAX_INPUT_BYTES = 16_384;
 
 /** How many valid inputs mutations start from. */
 const POOL = 512;
 
-/** Inputs to try: those with the numbers `first` to `first + count - 1` of a seed. */
+/** A range of a seed's inputs, with the indexes `first` to `first + count - 1`. */
 export interface Block {
   readonly seed: number;
   readonly first: number;
   readonly count: number;
 }
 
-/** An input for which a promise does not hold. */
+/** An input that violates an invariant. */
 export interface Finding {
   readonly input: Uint8Array;
   readonly message: string;
 }
 
-/** What came of a block: of all its inputs, or of those up to the first finding. */
+/** The result of fuzzing a block, up to the first finding. */
 export interface BlockResult {
   readonly inputs: number;
   readonly rejected: number;
@@ -50,7 +50,7 @@ export async function fuzzBlock(target: Target, { seed, first, count }: Block): 
   return { inputs: count, rejected, finding: null };
 }
 
-/** The inputs of a target for a seed: each follows from the seed and its number alone. */
+/** Generates a target's inputs. Each depends only on the seed and its index. */
 export class Inputs {
   readonly #target: Target;
   readonly #seed: number;
@@ -63,7 +63,7 @@ export class Inputs {
     this.#pool = Array.from({ length: POOL }, () => target.valid(random));
   }
 
-  /** Mostly valid ones with a few changes; some valid ones as they are, some random bytes. */
+  /** Usually a mutated valid input; sometimes an unchanged valid input or random bytes. */
   get(number: number): Uint8Array {
     const random = new Random(this.#seed, hash(`${this.#target.name} ${number}`));
     const kind = random.below(16);
@@ -76,8 +76,8 @@ export class Inputs {
 }
 
 /**
- * What a target makes of one input; an error when a promise does not hold. Synchronous where the target is. What took too
- * long may have waited for the machine: it counts when it does so each time.
+ * Runs a target on one input, and returns its verdict or the violation as an error. Synchronous if the target is. A
+ * slow input is retried, since the machine may have been busy, and fails only if every attempt is slow.
  */
 export function tryInput(target: Target, input: Uint8Array, tries = 3): Verdict | Error | Promise<Verdict | Error> {
   const start = performance.now();
