@@ -18,7 +18,7 @@ function programsOf(names: string, command = 'old', more: Partial<ProgramOptions
   return Object.fromEntries([...names].map((name) => [name, { command: [command], ...more }]));
 }
 
-/** Agents that follow each other in one folder, in virtual time. Their runs are mocks, which take 50 ms to stop. */
+/** Runs successive agents on one state folder, in virtual time. Program runs are mocked and take 50 ms to stop. */
 class Host {
   readonly clock = new VirtualClock();
   readonly directory = agents.folder();
@@ -47,7 +47,7 @@ class Host {
       return run;
     });
     agents.onEnd(async () => this.#agent?.leave());
-    vi.spyOn(fs, 'fsyncSync').mockReturnValue(); // it would take most of the time
+    vi.spyOn(fs, 'fsyncSync').mockReturnValue(); // fsync would dominate the test time
     syncBuiltinESMExports();
     onTestFinished(() => {
       vi.restoreAllMocks();
@@ -68,7 +68,7 @@ class Host {
     return this.#agent;
   }
 
-  /** Opens the first agent, and lets a, b and c get ready. */
+  /** Opens the first agent and waits until programs a, b and c are ready. */
   async begin(options: Partial<AgentOptions> = {}): Promise<Agent> {
     const agent = await this.open({ programs: programsOf('abc'), ...options });
     await this.steps(300);
@@ -79,7 +79,10 @@ class Host {
     this.#exits.get(name)!({ code, signal: null });
   }
 
-  /** Lets time pass. Returns what has happened: `-a` stops a, and `+a:old2` starts its command `old` in version 2. */
+  /**
+   * Advances the clock and returns the starts and stops: `-a` means a was stopped, and `+a:old2` means a was started
+   * with command `old` at version 2.
+   */
   async steps(ms = 1500): Promise<string> {
     await this.clock.run(ms);
     return this.#steps.splice(0).join(' ');
@@ -87,7 +90,7 @@ class Host {
 }
 
 describe('an agent', () => {
-  it('restarts a program exactly after its wait, and tells the listeners that it still has', async () => {
+  it('restarts a program exactly after its backoff, and notifies only current listeners', async () => {
     const host = new Host();
     const agent = await host.begin({ waits: { atOnce: 0, firstMs: 130 } });
     const messages: string[] = [];
@@ -99,7 +102,7 @@ describe('an agent', () => {
     expect(statusOf(agent, 'b')).toMatchObject({ pid: 7, ends: 1, lastEnd: { code: 3 } });
   });
 
-  it('restarts the program that an operator names, and keeps keepRuns of its runs', async () => {
+  it("restarts a program on an operator's command, and keeps only `keepRuns` run folders", async () => {
     const host = new Host();
     const agent = await host.begin({ keepRuns: 2 });
     for (let round = 0; round < 2; round++) {
@@ -125,7 +128,7 @@ describe('an agent', () => {
     expect(settled.mock.calls).toEqual([[undefined]]);
   });
 
-  it('closes only when all programs have stopped, and then removes their options', async () => {
+  it('`close` waits for all programs to stop, then deletes their saved options', async () => {
     const host = new Host();
     const closed = (await host.begin({ strategy: 'rest' })).close();
     expect(await host.steps()).toBe('-c -b -a');
@@ -133,7 +136,7 @@ describe('an agent', () => {
     expect(['session.json', 'changes.json'].filter((file) => existsSync(join(host.directory, file)))).toEqual([]);
   });
 
-  it('ends its closing when it leaves meanwhile, and keeps the state for the next agent', async () => {
+  it('`leave` during `close` resolves the close and keeps the state for the next agent', async () => {
     const host = new Host();
     const agent = await host.begin();
     const closed = vi.fn();
@@ -143,7 +146,7 @@ describe('an agent', () => {
     expect([closed.mock.calls.length, existsSync(join(host.directory, 'changes.json'))]).toEqual([1, true]);
   });
 
-  it('starts and stops nothing after it has left', async () => {
+  it('starts and stops no programs after `leave`', async () => {
     const host = new Host();
     const agent = await host.begin();
     await agent.leave();
@@ -154,7 +157,7 @@ describe('an agent', () => {
     await expect(agent.ready()).rejects.toMatchObject({ code: 'closed' });
   });
 
-  it('refuses a request that it does not know', async () => {
+  it('rejects an unknown request type', async () => {
     const host = new Host();
     await host.open();
     const answered = new Mailbox(host.directory).ask('a', { type: 'pause' });
@@ -164,7 +167,7 @@ describe('an agent', () => {
 });
 
 describe('an upgrade', () => {
-  it('takes the leader last', async () => {
+  it('upgrades the leader last', async () => {
     const host = new Host();
     const agent = await host.begin();
     writeFileSync(join(statusOf(agent, 'a').run!, 'notice'), 'READY=1\nLEADER=1');
@@ -173,7 +176,7 @@ describe('an upgrade', () => {
     expect([agent.status().rollout?.phase, statusOf(agent, 'a').version]).toEqual(['done', '2']);
   });
 
-  it('goes back when it is aborted, and ends its question to the gate', async () => {
+  it('rolls back when aborted, and cancels the pending gate check', async () => {
     const host = new Host();
     const gate = vi.fn((_version: string, _signal: AbortSignal) => new Promise<never>(() => {}));
     const agent = await host.begin({ gate });
@@ -185,7 +188,7 @@ describe('an upgrade', () => {
     expect(() => agent.abort()).toThrow('no upgrade is under way');
   });
 
-  it('goes back when the canary crashes twice', async () => {
+  it('rolls back when the canary crashes twice', async () => {
     const host = new Host();
     const agent = await host.begin();
     agent.deploy('2');
@@ -199,7 +202,7 @@ describe('an upgrade', () => {
   it.each([
     [0, 'done'],
     [1, 'reverted'],
-  ])('of a job that exits with %i is %s', async (code, phase) => {
+  ])('when a one-off job exits with %i, the upgrade is %s', async (code, phase) => {
     const host = new Host();
     const agent = await host.begin({ programs: programsOf('j', 'job', { restart: 'temporary', ready: 'message' }) });
     agent.deploy('2');
@@ -222,13 +225,13 @@ describe('a change of options', () => {
     expect(agent.status().change?.phase).toBe('done');
   });
 
-  it('is undone and reported when the canary does not get ready', async () => {
+  it('is rolled back and reported when the canary does not become ready', async () => {
     const host = new Host();
     (await host.begin()).setPrograms(programsOf('abc', 'new', { ready: 'message' }));
     expect([await host.steps(), host.errors]).toMatchObject(['-a +a:new1 -a +a:old1', [{ code: 'change-undone' }]]);
   });
 
-  it('from a fleet holds at once, and is kept in private files for the next agent', async () => {
+  it('applies immediately when set by a fleet, and is saved in owner-only files', async () => {
     const host = new Host();
     (await host.begin()).setPrograms({ ...programsOf('ab'), ...programsOf('c', 'new') }, { b: '3' });
     expect(await host.steps(50)).toBe('-b -c +b:old3 +c:new1');
@@ -239,8 +242,8 @@ describe('a change of options', () => {
   });
 });
 
-describe('the next agent', () => {
-  it('watches the programs that run, and stops those that are no longer listed', async () => {
+describe('a restarted agent', () => {
+  it('adopts running programs, and stops programs that are no longer configured', async () => {
     const host = new Host();
     await host.begin();
     await host.open({ programs: programsOf('ab') });
@@ -249,7 +252,7 @@ describe('the next agent', () => {
     expect(await host.steps(0)).toBe('+b:old1');
   });
 
-  it.each(['has', 'has lost'])('changes one program after the other if it %s the old options', async (how) => {
+  it.each(['has', 'has lost'])('applies new options one program at a time if it %s the old options', async (how) => {
     const host = new Host();
     await host.begin();
     if (how === 'has lost') writeFileSync(join(host.directory, 'changes.json'), 'null');
@@ -257,18 +260,21 @@ describe('the next agent', () => {
     expect([await host.steps(300), await host.steps()]).toEqual(['-a +a:new1', '-b +b:new1 -c +c:new1']);
   });
 
-  it.each(['runs', 'has finished'])('starts the stored version of a job that %s in another', async (how) => {
-    const host = new Host();
-    const programs = programsOf('j', 'job', { restart: 'temporary' });
-    await host.begin({ programs });
-    if (how === 'has finished') host.exit('j', 0);
-    await host.steps(0);
-    writeFileSync(join(host.directory, 'versions.json'), JSON.stringify({ versions: { j: '2' }, rollout: null }));
-    await host.open({ programs });
-    expect(await host.steps(50)).toContain('+j:job2');
-  });
+  it.each(['runs', 'has finished'])(
+    'starts the stored version of a job that %s at a different version',
+    async (how) => {
+      const host = new Host();
+      const programs = programsOf('j', 'job', { restart: 'temporary' });
+      await host.begin({ programs });
+      if (how === 'has finished') host.exit('j', 0);
+      await host.steps(0);
+      writeFileSync(join(host.directory, 'versions.json'), JSON.stringify({ versions: { j: '2' }, rollout: null }));
+      await host.open({ programs });
+      expect(await host.steps(50)).toContain('+j:job2');
+    },
+  );
 
-  it('begins a change only when the ready URLs have answered', async () => {
+  it('waits for the ready URLs to respond before applying new options', async () => {
     const host = new Host();
     vi.spyOn(globalThis, 'fetch').mockImplementation(
       () => new Promise((resolve) => host.clock.after(250, () => resolve(new Response()))),

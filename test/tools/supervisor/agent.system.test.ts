@@ -12,7 +12,7 @@ const agents = new Agents();
 const SLEEP = 'exec sleep 1000';
 
 describe('an agent', () => {
-  it('keeps the output of the last runs only', async () => {
+  it('keeps only the last `keepRuns` run folders', async () => {
     const directory = agents.folder();
     const agent = await agents.open({
       directory,
@@ -26,7 +26,7 @@ describe('an agent', () => {
     expect(readdirSync(join(directory, 'programs/a')).length).toBeLessThanOrEqual(2);
   });
 
-  it('limits the output of a run, whose program goes on writing', async () => {
+  it('rotates the output at `outputBytes` while the program keeps writing', async () => {
     const script = 'while :; do echo 0123456789; sleep 0.01; done';
     const agent = await agents.open({ outputBytes: 100, programs: { a: { command: shell(script) } } });
     await agent.ready();
@@ -37,9 +37,9 @@ describe('an agent', () => {
     await expect.poll(() => outputOf(run!)).not.toBe(before);
   });
 
-  it('loses no line of a program that writes without a pause', async () => {
+  it('loses no lines when rotating the output of a program that writes continuously', async () => {
     const cwd = agents.folder();
-    // It writes until its output was moved once, and a little longer.
+    // The program writes until its output has been rotated once, and a little longer.
     const script = `const fs = require('fs'); let i = 0; const write = () => fs.writeSync(1, i++ + '\\n');
       const old = process.env.QUORATE_RUN + '/output.old';
       while (!fs.existsSync(old)) write();
@@ -54,7 +54,7 @@ describe('an agent', () => {
     expect(String(lines.length)).toBe(readFileSync(join(cwd, 'count'), 'utf8'));
   });
 
-  it('takes a program for ready as long as an HTTP address answers well', async () => {
+  it('treats a program as ready only while its ready URL returns 2xx', async () => {
     let status = 503;
     const server = createServer((_, response) => response.writeHead(status).end()).listen(0, '127.0.0.1');
     await once(server, 'listening');
@@ -69,7 +69,7 @@ describe('an agent', () => {
     server.close();
   });
 
-  it('says why the address of a program does not count as ready', async () => {
+  it('reports why a ready URL check fails', async () => {
     const server = createServer((_, response) => response.writeHead(302, { location: '/login' }).end());
     await once(server.listen(0, '127.0.0.1'), 'listening');
     const at = `127.0.0.1:${(server.address() as AddressInfo).port}`;
@@ -82,24 +82,30 @@ describe('an agent', () => {
     await says('a').toBe('its ready URL does not answer: ECONNREFUSED');
   });
 
-  it('does not take the exit code 125 of a program for a failure to start it', async () => {
+  it("does not mistake a program's exit code 125 for a start failure", async () => {
     const agent = await agents.open({ programs: { a: { command: shell('exit 125') } } });
     expect((await next(agent, 'program-exited')).message).toBe('a ended with code 125');
   });
 
-  it.each(['env', 'with=sign'])('passes on variables of any name to the program %s', async (name) => {
-    const program = join(agents.folder(), name);
-    writeFileSync(program, '#!/usr/bin/env -S cat /proc/self/environ\n', { mode: 0o700 });
-    const env = { 'db.url': `a b'"$X\\`, '-log-level': '', "it's\\": '#', boot: 'fast', stat: 'on' };
-    const directory = agents.folder();
-    const agent = await agents.open({ directory, programs: { a: { command: [program], env, restart: 'temporary' } } });
-    await next(agent, 'program-exited');
-    const [run] = readdirSync(join(directory, 'programs/a'));
-    const found = outputOf(join(directory, 'programs/a', run!)).split('\0');
-    expect(Object.entries(env).filter(([name, value]) => !found.includes(`${name}=${value}`))).toEqual([]);
-  });
+  it.each(['env', 'with=sign'])(
+    'passes environment variables with unusual names to a program named %s',
+    async (name) => {
+      const program = join(agents.folder(), name);
+      writeFileSync(program, '#!/usr/bin/env -S cat /proc/self/environ\n', { mode: 0o700 });
+      const env = { 'db.url': `a b'"$X\\`, '-log-level': '', "it's\\": '#', boot: 'fast', stat: 'on' };
+      const directory = agents.folder();
+      const agent = await agents.open({
+        directory,
+        programs: { a: { command: [program], env, restart: 'temporary' } },
+      });
+      await next(agent, 'program-exited');
+      const [run] = readdirSync(join(directory, 'programs/a'));
+      const found = outputOf(join(directory, 'programs/a', run!)).split('\0');
+      expect(Object.entries(env).filter(([name, value]) => !found.includes(`${name}=${value}`))).toEqual([]);
+    },
+  );
 
-  it('restarts what has other options than the agent before gave it, though later programs need it', async () => {
+  it('restarts an adopted program whose options changed, even if later programs depend on it', async () => {
     const options = { directory: agents.folder(), strategy: 'rest' } as const;
     const command = shell(SLEEP);
     const first = await agents.open({ ...options, programs: { a: { command }, b: { command } } });
@@ -109,7 +115,7 @@ describe('an agent', () => {
     await expect.poll(() => statusOf(second, 'a').run).toMatch(/\/a\/2-/);
   });
 
-  it('ends the children of a shell with it', async () => {
+  it("stops a shell's child processes along with the shell", async () => {
     const agent = await agents.open({ programs: { a: { command: shell('sleep 1000 & sleep 1000') } } });
     await agent.ready();
     const { run } = statusOf(agent, 'a');
@@ -118,7 +124,7 @@ describe('an agent', () => {
     expect(leftOf(run!)).toBe(0);
   });
 
-  it('kills what does not end in time', async () => {
+  it('sends SIGKILL to a program that does not exit within `stopMs`', async () => {
     const script = `trap '' TERM; echo ready; while :; do sleep 0.05; done`;
     const agent = await agents.open({ programs: { a: { command: shell(script), stopMs: 100 } } });
     await agent.ready();
@@ -129,7 +135,7 @@ describe('an agent', () => {
     expect((await exited).message).toBe('a was ended by SIGKILL');
   });
 
-  it('lets programs write on after its end, as no pipe leads to it', async () => {
+  it('lets programs keep writing output after the agent has exited', async () => {
     const directory = agents.folder();
     const programs = { a: { command: shell('while :; do echo 0123456789; sleep 0.01; done') } };
     const first = await agents.open({ directory, programs });
@@ -143,7 +149,7 @@ describe('an agent', () => {
     expect(statusOf(second, 'a').pid).toBe(pid);
   });
 
-  it('can be shown and steered by quorate/inspect', async () => {
+  it('can be inspected and controlled through quorate/inspect', async () => {
     const agent = await agents.open({ programs: { a: { command: shell(SLEEP) } } });
     await agent.ready();
     await using inspection = inspect({ agent }, { token: 'token-of-this-test' });
@@ -162,7 +168,7 @@ describe('an agent', () => {
     await started;
   });
 
-  it('does not run a job again that ended while no agent ran', async () => {
+  it('does not rerun a job that exited while no agent was running', async () => {
     const directory = agents.folder();
     const folder = agents.folder();
     const script = `until [ -e ${folder}/go ]; do sleep 0.01; done`;
@@ -178,7 +184,7 @@ describe('an agent', () => {
     expect(statusOf(second, 'job')).toMatchObject({ state: 'exited', lastEnd: { code: null, signal: null } });
   });
 
-  it('goes on when the folder of a program is removed', async () => {
+  it('still restarts a program after its state folder is deleted', async () => {
     const directory = agents.folder();
     const agent = await agents.open({ directory, programs: { a: { command: shell(SLEEP) } } });
     await agent.ready();
@@ -188,13 +194,13 @@ describe('an agent', () => {
     await agent.ready();
   });
 
-  it('says that a program is given up to those that wait for it', async () => {
+  it('`ready()` rejects with `program-failed` when a program exceeds its restart limit', async () => {
     const giveUp = { restarts: 0, withinMs: 1000 };
     const agent = await agents.open({ giveUp, programs: { a: { command: shell('exit 1'), ready: 'message' } } });
     await expect(agent.ready()).rejects.toMatchObject({ code: 'program-failed' });
   });
 
-  it('starts what has other options than the agent before gave it, and stops what is not listed any longer', async () => {
+  it('restarts adopted programs whose options changed, and stops unlisted programs', async () => {
     const directory = agents.folder();
     const command = shell(SLEEP);
     const first = await agents.open({ directory, programs: { a: { command }, b: { command }, c: { command } } });

@@ -21,15 +21,15 @@ function versioned(): Partial<AgentOptions> & { readonly directory: string } {
   return { directory: agents.folder(), versions, version: '1' };
 }
 
-describe('an agent that starts no process', () => {
-  it('reports a program that cannot start, and that it is given up', async () => {
+describe('an agent without running processes', () => {
+  it('reports `cannot-start` and then `program-failed` for a missing executable', async () => {
     const onError = vi.fn();
     const agent = await agents.open({ programs: { missing }, giveUp: { restarts: 0, withinMs: 1000 }, onError });
     await expect(agent.ready()).rejects.toMatchObject({ code: 'program-failed' });
     expect(onError.mock.calls).toMatchObject([[{ code: 'cannot-start' }], [{ code: 'program-failed' }]]);
   });
 
-  it('reports nothing when it closes', async () => {
+  it('reports no errors on close', async () => {
     const onError = vi.fn();
     const agent = await agents.open({ programs: { missing }, giveUp: { restarts: 0, withinMs: 1000 }, onError });
     await next(agent, 'program-failed');
@@ -38,14 +38,14 @@ describe('an agent that starts no process', () => {
     expect(onError).not.toHaveBeenCalled();
   });
 
-  it('prints nothing of a failure that a listener gets', async () => {
+  it('emits no warning for a failure that an event listener receives', async () => {
     const warnings = catchWarnings();
     const agent = await agents.open({ programs: { missing }, giveUp: { restarts: 0, withinMs: 1000 } });
     await next(agent, 'program-failed');
     expect(warnings).toEqual([]);
   });
 
-  it('reports a problem each time that it comes back', async () => {
+  it('reports a persistent problem once, and again when it recurs', async () => {
     const [directory, onError] = [agents.folder(), vi.fn()];
     const agent = await agents.open({ directory, onError });
     for (const times of [1, 2]) {
@@ -59,7 +59,7 @@ describe('an agent that starts no process', () => {
     }
   });
 
-  it('refuses a damaged state, and leaves the folder free', async () => {
+  it('rejects a corrupt state file and releases the directory lock', async () => {
     const directory = agents.folder();
     writeFileSync(join(directory, 'versions.json'), '{"versions":');
     await expect(agents.open({ directory })).rejects.toMatchObject({ code: 'state-damaged' });
@@ -68,7 +68,7 @@ describe('an agent that starts no process', () => {
     await expect(agents.open({ directory })).rejects.toMatchObject({ code: 'agent-running' });
   });
 
-  it('refuses versions that are not there or lead out of the folder, and unknown programs', async () => {
+  it('rejects missing versions, path traversal and unknown programs', async () => {
     const agent = await agents.open(versioned());
     expect(() => agent.deploy('4')).toThrow('put the version there first');
     for (const version of ['..', '1/../2', '']) expect(() => agent.deploy(version)).toThrow('the name of a folder');
@@ -77,7 +77,7 @@ describe('an agent that starts no process', () => {
     expect(() => agent.deploy('2')).toThrow('deploy through the fleet');
   });
 
-  it('leaves the last deployed version to the next agent', async () => {
+  it('remembers the last deployed version across agent restarts', async () => {
     const options = { ...versioned(), onError: () => {} };
     const first = await agents.open(options);
     for (const version of ['2', '3']) {
@@ -89,15 +89,15 @@ describe('an agent that starts no process', () => {
     expect(second.status()).toMatchObject({ programs: [{ version: '3' }], rollout: { to: '3', phase: 'done' } });
   });
 
-  it('gives a version to a program that is named like a member of every object', async () => {
+  it('assigns a version to a program named `constructor`', async () => {
     const agent = await agents.open({ ...versioned(), programs: { constructor: missing }, onError: () => {} });
     expect(agent.status().programs).toMatchObject([{ version: '1' }]);
   });
 
   it.each([
-    ['leaves a job alone that has ended by itself', false, false, 'exited'],
-    ['runs a job again that the agent before has stopped', true, false, 'waiting'],
-    ['runs a job again after a start of the machine', false, true, 'waiting'],
+    ['does not rerun a job that exited by itself', false, false, 'exited'],
+    ['reruns a job that the previous agent stopped', true, false, 'waiting'],
+    ['reruns a job after a reboot', false, true, 'waiting'],
   ])('%s', async (_, stopped, hasBooted, state) => {
     const directory = agents.folder();
     await (await agents.open({ directory })).leave();
@@ -109,7 +109,7 @@ describe('an agent that starts no process', () => {
     expect(agent.status().programs).toMatchObject([{ state }]);
   });
 
-  it('tells once that a program is given up, whatever happens to others', async () => {
+  it('emits `program-failed` once per program, even when other programs change', async () => {
     const agent = await agents.open({ giveUp: { restarts: 0, withinMs: 1000 } });
     const failed: string[] = [];
     agent.events(({ name, message }) => void (name === 'program-failed' && failed.push(message[0]!)));
@@ -118,7 +118,7 @@ describe('an agent that starts no process', () => {
     expect(failed).toEqual(['a', 'b']);
   });
 
-  it('does not start a program again that is given to it unchanged', async () => {
+  it('does not restart a program when `setPrograms` leaves it unchanged', async () => {
     const [directory, giveUp] = [agents.folder(), { restarts: 0, withinMs: 1000 }];
     const agent = await agents.open({ directory, giveUp, onError: () => {} });
     agent.setPrograms({ missing });
@@ -126,19 +126,22 @@ describe('an agent that starts no process', () => {
     expect(readdirSync(join(directory, 'programs/missing'))).toHaveLength(1);
   });
 
-  it.each(['close', 'leave'] as const)('is not running for a client after %s, though its process is', async (end) => {
-    const options = versioned();
-    const agent = await agents.open(options);
-    agent.setPrograms({});
-    const client = new AgentClient(options.directory);
-    await agent[end]();
-    expect(client.status().running).toBe(false);
-    await expect(client.deploy('2')).rejects.toMatchObject({ code: 'no-agent' });
-    (await agents.open(options)).setPrograms({});
-    expect(client.status().running).toBe(true);
-  });
+  it.each(['close', 'leave'] as const)(
+    'appears stopped to a client after `%s`, although its process is still alive',
+    async (end) => {
+      const options = versioned();
+      const agent = await agents.open(options);
+      agent.setPrograms({});
+      const client = new AgentClient(options.directory);
+      await agent[end]();
+      expect(client.status().running).toBe(false);
+      await expect(client.deploy('2')).rejects.toMatchObject({ code: 'no-agent' });
+      (await agents.open(options)).setPrograms({});
+      expect(client.status().running).toBe(true);
+    },
+  );
 
-  it('answers a client, and gets no request that was given up', async () => {
+  it('serves client requests, and never sees a request that was aborted', async () => {
     const options = versioned();
     const agent = await agents.open(options);
     agent.setPrograms({});
@@ -156,7 +159,7 @@ describe('an agent that starts no process', () => {
   it.each([
     ['succeeds', undefined, '2'],
     ['fails', 'the disk is full', undefined],
-  ])('lets a client wait until a slow download %s', async (_, failure, deployed) => {
+  ])('makes a client wait until a slow download %s', async (_, failure, deployed) => {
     const options = versioned();
     const agent = await agents.open(options);
     agent.setPrograms({});
@@ -188,7 +191,7 @@ describe('an agent that starts no process', () => {
     ['a.restart', { programs: { a: { ...missing, restart: 'always' } } }],
     ['a.ready', { programs: { a: { ...missing, ready: 'soon' } } }],
     ['a.env.PORT', { programs: { a: { ...missing, env: { PORT: 80 } } } }],
-  ])('refuses a wrong option: %s', async (name, options) => {
+  ])('refuses an invalid option: %s', async (name, options) => {
     await expect(agents.open(options)).rejects.toMatchObject({
       code: 'invalid-option',
       message: expect.stringContaining(name),
@@ -203,29 +206,32 @@ describe('an agent that starts no process', () => {
     ['a.env.PIN is a number', { a: { ...missing, env: { PIN: 987_654 } } }],
     ['a.env.PASSWORD is a text', { a: { ...missing, env: { PASSWORD: 'hunter2\0' } } }],
     ['a.ready is a text', { a: { ...missing, ready: 'htp://web/?token=hunter2' } }],
-  ])('shows no secret: %s', async (message, programs) => {
+  ])('leaks no secret in the validation error "%s"', async (message, programs) => {
     const error = inspect(await agents.open({ programs: programs as never }).catch((error: unknown) => error));
     expect(error).toContain(message);
     expect(error).not.toMatch(/hunter2|987654/);
   });
 
-  it.each(['./web --password hunter2', 'PASSWORD=hunter2'])('shows no secret of the program %s', async (name) => {
-    const agent = await agents.open({ programs: { a: { command: [name] } } });
-    const { message } = await next(agent, 'program-exited');
-    expect([message.includes('hunter2'), message]).toEqual([
-      false,
-      expect.stringContaining('its own element of command'),
-    ]);
-  });
+  it.each(['./web --password hunter2', 'PASSWORD=hunter2'])(
+    'leaks no secret when the executable is given as %s',
+    async (name) => {
+      const agent = await agents.open({ programs: { a: { command: [name] } } });
+      const { message } = await next(agent, 'program-exited');
+      expect([message.includes('hunter2'), message]).toEqual([
+        false,
+        expect.stringContaining('its own element of command'),
+      ]);
+    },
+  );
 
-  it('takes no programs once it is closed', async () => {
+  it('ignores `setPrograms` after close', async () => {
     const agent = await agents.open({});
     await agent.close();
     agent.setPrograms({ missing });
     expect(agent.status().programs).toEqual([]);
   });
 
-  it('has nothing to deploy without versions, and is not ready once closed', async () => {
+  it('rejects `deploy` without `versions`, and `ready` after close', async () => {
     const agent = await agents.open({});
     expect(() => agent.deploy('2')).toThrow('have no versions');
     await agent.close();
@@ -242,30 +248,30 @@ describe('an agent that starts no process', () => {
   });
 });
 
-it('the newest runs are kept, also from the tenth on', () => {
+it('keeps the newest run folders even when run numbers reach two digits', () => {
   const folders = new RunFolders(agents.folder());
   const added = Array.from({ length: 12 }, () => folders.add(0, 4));
   expect(folders.list()).toEqual(added.slice(-4).reverse());
 });
 
-it('a notice says only what it has', () => {
+it('`parseNotice` sets a flag only for the value 1, and allows `=` in the status', () => {
   expect(parseNotice('READY=0\nLEADER=yes\nSTATUS=a=b\nREADY')).toEqual({ ready: false, leader: false, status: 'a=b' });
 });
 
-it('a client needs the folder of an agent, and sees that an agent was killed', () => {
+it("`AgentClient` requires an agent's folder, and detects a killed agent", () => {
   const directory = agents.folder();
   expect(() => new AgentClient(directory)).toThrow('the folder of an agent');
   writeJson(join(directory, 'status.json'), { agent: { pid: process.pid, startTicks: '0', boot: '' }, status: {} });
   expect(new AgentClient(directory).status().running).toBe(false);
 });
 
-it('an agent warns of a failure that nobody listens to', async () => {
+it('an agent emits a warning for a failure when it has no listener', async () => {
   const warnings = catchWarnings();
   (await agents.open({})).setPrograms({ a: { ...missing, cwd: join(agents.folder(), 'none'), restart: 'temporary' } });
   expect(warnings).toMatchObject([{ message: expect.stringContaining('none does not exist') }]);
 });
 
-it('an agent that cannot read a run leaves the folder free', async () => {
+it("an agent releases the directory lock when a run's state is corrupt", async () => {
   const directory = agents.folder();
   const run = new RunFolders(join(directory, 'programs/job')).add(0, 1);
   writeFileSync(join(run, 'ended'), '{');

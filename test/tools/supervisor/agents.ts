@@ -11,7 +11,7 @@ import {
 } from '../../../src/entries/supervisor.js';
 import { processTreeOf } from '../../../src/tools/supervisor/run/processes.js';
 
-/** Agents of the tests of a file, each of which ends with its programs. */
+/** Tracks agents and temporary folders, and cleans up the agents, their programs and the folders after each test. */
 export class Agents {
   readonly #open: Agent[] = [];
   readonly #folders: string[] = [];
@@ -25,7 +25,7 @@ export class Agents {
     });
   }
 
-  /** Does something after the test, before the agents end. */
+  /** Registers a cleanup that runs after the test, before the agents close. */
   onEnd(end: () => Promise<void>): void {
     this.#ends.push(end);
   }
@@ -58,17 +58,17 @@ export function statusOf(agent: Agent, name: string): ProgramStatus {
   return agent.status().programs.find((program) => program.name === name)!;
 }
 
-/** A command of the shell. */
+/** Wraps a script in `sh -c`. */
 export function shell(script: string): readonly string[] {
   return ['sh', '-c', script];
 }
 
-/** What a program has written. */
+/** Reads the captured output of a run. */
 export function outputOf(run: string): string {
   return readFileSync(join(run, 'output'), 'utf8');
 }
 
-/** How many processes are left of a run. */
+/** Counts the processes of a run that are still alive. */
 export function leftOf(run: string): number {
   const [boot = '', pid, ...fields] = readFileSync(join(run, 'process'), 'utf8').split(' ');
   const startTicks = fields[fields.indexOf('(sh)') + 20]!;

@@ -12,7 +12,7 @@ const OLD = startOf({ command: ['web'], env: { A: '1', B: '2' } }, '1');
 const FIRST = firstRecord({ web: OLD });
 const NEW = { starts: { web: { ...OLD, version: '2' } }, isDeployed: false };
 
-/** Three ready members, of which b has these facts. */
+/** Builds three ready members, with `overrides` applied to b. */
 function members(facts: Partial<ChangeMember> = {}): ChangeMember[] {
   const usual = {
     program: 'web',
@@ -33,7 +33,7 @@ it.each([
   [{ env: { A: '1', B: '3' } }, true],
   [{ isLost: true }, true],
   [{ env: { B: '2', A: '1' } }, false],
-] as const)('whether %j needs a restart: %s', (change, isNeeded) => {
+] as const)('changing %j requires a restart: %s', (change, isNeeded) => {
   expect(keyOf({ ...OLD, ...change }) !== keyOf(OLD)).toBe(isNeeded);
 });
 
@@ -41,15 +41,15 @@ it.each([
   [{ isReady: false }, '1'],
   [{ isReady: false, isAway: true }, '0'],
   [{ isReady: false, cannotWait: true }, '0'],
-])('a member with %j begins with change %s', (facts, b) => {
+])('a member with %j is initially assigned change %s', (facts, b) => {
   expect(withTarget(FIRST, NEW, members(facts)).versions).toEqual({ a: '0', b, c: '0' });
 });
 
-it('the first version restarts nothing once another is deployed', () => {
+it('changing the initial version starts no rollout once a version has been deployed', () => {
   expect(withTarget(FIRST, { ...NEW, isDeployed: true }, members()).rollout).toBeNull();
 });
 
-it('a change that is under way does not begin again', () => {
+it('setting the same target again does not restart a change in progress', () => {
   const record = withTarget(FIRST, NEW, members());
   expect(withTarget(record, NEW, members())).toEqual(record);
 });
@@ -60,20 +60,20 @@ it.each([
   ['1', { isReady: false }, '0'],
   ['0', { isAway: true }, '1'],
   ['0', { cannotWait: true }, '1'],
-])('when the last member has change %s and %j, the way back leads to change %s', (b, facts, base) => {
+])('when the last member is at change %s with %j, the rollback target is change %s', (b, facts, base) => {
   const record = { ...withTarget(FIRST, NEW, members()), versions: { a: '1', b, c: '1' } };
   expect(confirmChange(record, members(facts)).deployed).toBe(base);
   const next = withTarget(record, { ...NEW, starts: { web: { ...OLD, version: '3' } } }, members(facts));
   expect(next.rollout).toMatchObject({ to: '2', from: { a: base, b: base, c: base } });
 });
 
-it('a change is not confirmed while all its members are away', () => {
+it('a change is not confirmed while all its members are unavailable', () => {
   const record = withTarget(FIRST, NEW, members());
   const away = members().map((member) => ({ ...member, isAway: true }));
   expect(confirmChange(record, away)).toBe(record);
 });
 
-it('a member that still has the wanted options takes part in the next try, and keeps its way back', () => {
+it('a retry includes a member already on the target options, and keeps its rollback target', () => {
   const begun = withTarget(FIRST, NEW, members());
   const record = { ...begun, versions: { a: '1' }, rollout: { ...begun.rollout!, phase: 'reverted' as const } };
   expect(withTarget(record, NEW, members())).toMatchObject({

@@ -12,7 +12,10 @@ import { VirtualTime } from '../../support/virtual-time.js';
 const START_MS = 1000;
 export const HOSTS = ['a', 'b', 'c'];
 
-/** A fleet on a virtual clock, with one program. It takes a second to start, and never gets ready with the argument `bad`. */
+/**
+ * A fleet on a virtual clock, with one program that takes a second to start. The program never becomes ready if its
+ * argument is `bad`.
+ */
 export class Scene extends VirtualTime {
   readonly store = memoryStore({ clock: this.clock });
   readonly errors: unknown[] = [];
@@ -57,7 +60,7 @@ export class Scene extends VirtualTime {
     await this.clock.run(forMs);
   }
 
-  /** Runs a first plan, and counts from its end. */
+  /** Joins the hosts, applies an initial plan, then resets `starts` and `fewestReady`. */
   async begin(argument = 'old', hosts = HOSTS) {
     const members = hosts.map((host) => this.join(host));
     await this.plan(argument, 5000);

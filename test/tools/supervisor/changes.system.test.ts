@@ -11,7 +11,7 @@ import { Scene } from './changes-setup.js';
 const agents = new Agents();
 const QUICK = { canaryMs: 0, settleMs: 0, watchMs: 0 };
 
-/** Three programs that write down each start, and end at once with the value `bad`. */
+/** Sets up three programs that log each start, and exit immediately when `X` is `bad`. */
 function scene(more: Partial<AgentOptions> = {}) {
   const log = join(agents.folder(), 'log');
   const script = `echo $QUORATE_PROGRAM $X $QUORATE_VERSION >>${log}; [ $X != bad ] || exit 1
@@ -39,8 +39,8 @@ function scene(more: Partial<AgentOptions> = {}) {
 
 const phase = (agent: Agent) => expect.poll(() => agent.status().change?.phase);
 
-describe('other options of programs', () => {
-  it('reach one program after the other', async () => {
+describe('changing program options', () => {
+  it('restarts the programs one at a time', async () => {
     const { open, programs, starts, fewest } = scene();
     const agent = await open({ programs: programs('old') });
     await agent.ready();
@@ -49,7 +49,7 @@ describe('other options of programs', () => {
     expect([starts(), fewest()]).toEqual([['a new', 'b new', 'c new'], 2]);
   });
 
-  it('leave the programs alone that they do not concern', async () => {
+  it('does not restart programs whose options are unchanged', async () => {
     const { open, programs, starts } = scene({ rollout: { ...QUICK, canaryMs: 600_000 } });
     const agent = await open({ programs: programs('old') });
     await agent.ready();
@@ -58,7 +58,7 @@ describe('other options of programs', () => {
     expect(starts()).toEqual(['c new']);
   });
 
-  it('restart nothing that needs no restart', async () => {
+  it('restarts nothing when the changed options do not require a restart', async () => {
     const { open, programs } = scene();
     const agent = await open({ programs: programs('old') });
     await agent.ready();
@@ -72,7 +72,7 @@ describe('other options of programs', () => {
     expect(second.status()).toEqual(before);
   });
 
-  it('are undone and reported when the canary fails', async () => {
+  it('rolls back and reports an error when the canary fails', async () => {
     const onError = vi.fn();
     const { open, programs, starts, fewest } = scene({ onError });
     const agent = await open({ programs: programs('old') });
@@ -83,7 +83,7 @@ describe('other options of programs', () => {
     expect(onError.mock.calls).toMatchObject([[{ code: 'change-undone', message: /a ended 2 times/ }]]);
   });
 
-  it('go back under the next agent, from a private file that goes with the programs', async () => {
+  it('rolls back after an agent restart, from an owner-only file that `close` deletes', async () => {
     const { open, programs, starts, directory } = scene({ gate: () => 'unknown', onError: () => {} });
     const first = await open({ programs: programs('old') });
     await first.ready();
@@ -97,7 +97,7 @@ describe('other options of programs', () => {
     expect(existsSync(join(directory, 'changes.json'))).toBe(false);
   });
 
-  it.each(['this', 'an older'])('come in turn when they are those of an agent after one of %s release', async (of) => {
+  it.each(['this', 'an older'])('starts with a canary after taking over from an agent of %s release', async (of) => {
     const server = createServer((_, response) => response.end()).listen(0, '127.0.0.1');
     onTestFinished(() => server.close().closeAllConnections());
     await once(server, 'listening');
@@ -113,7 +113,7 @@ describe('other options of programs', () => {
     expect([statusOf(second, 'b').run, fewest()]).toEqual([expect.stringContaining('/b/1-'), 2]);
   });
 
-  it('come in turn when the next agent has another first version', async () => {
+  it('restarts the programs one at a time when a new agent has a different initial version', async () => {
     const versions = agents.folder();
     for (const version of ['1', '2']) mkdirSync(join(versions, version));
     const { open, programs, starts, fewest } = scene({ versions });
@@ -126,7 +126,7 @@ describe('other options of programs', () => {
 });
 
 describe('a plan that restarts programs', () => {
-  it('is undone when the canary does not get ready, and is tried again only when it is set again', async () => {
+  it('is rolled back when the canary never becomes ready, and retried only if set again', async () => {
     const scene = new Scene();
     await scene.begin();
     await scene.plan('bad');
@@ -137,7 +137,7 @@ describe('a plan that restarts programs', () => {
     expect(await scene.change()).toMatchObject({ phase: 'done' });
   });
 
-  it('asks the gate with the version that runs, and is undone when that says bad', async () => {
+  it('passes the running version to the gate, and rolls back on a `bad` verdict', async () => {
     const asked = new Set<string>();
     const scene = new Scene({ gate: (version) => (asked.add(version), 'bad') });
     await scene.begin('old');
@@ -145,7 +145,7 @@ describe('a plan that restarts programs', () => {
     expect([scene.starts, [...asked]]).toEqual([['a new 7', 'a old 1'], ['7']]);
   });
 
-  it('takes the place of one that is under way, and goes back to what all have run', async () => {
+  it('supersedes a change in progress, and rolls back to the last plan that all hosts ran', async () => {
     const scene = new Scene();
     await scene.begin();
     await scene.plan('new', 3000);
@@ -153,7 +153,7 @@ describe('a plan that restarts programs', () => {
     expect(scene.starts).toEqual(['a new 1', 'a bad 1', 'a old 1']);
   });
 
-  it('waits while the majority has none to spare, and can be aborted', async () => {
+  it('waits while a restart would break the majority, and can be aborted', async () => {
     const scene = new Scene();
     const members = await scene.begin();
     await scene.settled(members[2]!.close());

@@ -3,7 +3,7 @@ import { Election } from '../../../src/entries/coordination.js';
 import { Scene } from './changes-setup.js';
 
 describe('a plan that restarts programs', () => {
-  it('reaches one host after the other', async () => {
+  it('is applied one host at a time', async () => {
     const scene = new Scene({ rollout: { canaryMs: 0 } });
     await scene.begin();
     await scene.plan('new');
@@ -12,7 +12,7 @@ describe('a plan that restarts programs', () => {
     expect((await scene.settled(scene.store.get('fleets/shop/versions')))?.text).not.toContain('old');
   });
 
-  it('repairs all at once when none is ready', async () => {
+  it('is applied to all hosts at once when no host is ready', async () => {
     const scene = new Scene();
     await scene.begin('bad');
     await scene.plan('new', 500);
@@ -20,7 +20,7 @@ describe('a plan that restarts programs', () => {
   });
 });
 
-it('a plan that needs no restart holds at once', async () => {
+it('a plan that needs no restart takes effect immediately', async () => {
   const scene = new Scene();
   await scene.begin();
   const more = { stopMs: 5, restart: 'transient', ready: 'message' } as const;
@@ -29,7 +29,7 @@ it('a plan that needs no restart holds at once', async () => {
   expect([...scene.runs.values()]).toMatchObject(Array(3).fill({ options: more }));
 });
 
-it('a damaged plan is not quoted, and can be replaced', async () => {
+it('a corrupt plan is not echoed in the error, and can be replaced', async () => {
   const scene = new Scene();
   await scene.settled(scene.store.put('fleets/shop/plan', '{"PASSWORD":hunter2}'));
   const error = await scene.rejection(scene.fleet.status());
@@ -38,7 +38,7 @@ it('a damaged plan is not quoted, and can be replaced', async () => {
   expect(scene.runs.size).toBe(3);
 });
 
-it('a newer agent carries out a change while the controller is too old for it', async () => {
+it("a newer agent applies a change when the controller's release does not support changes", async () => {
   const scene = new Scene({ rollout: { canaryMs: 0 } });
   const grant = await scene.settled(new Election(scene.store, 'fleet-shop', { owner: 'a' }).campaign());
   const old = { programs: [{ name: 'web', state: 'ready', version: '1', ends: 0 }], controls: {} };

@@ -21,7 +21,7 @@ function control(doesUpgrades = true) {
   return { put, next: (revision: bigint) => controller.next({ ...BEGUN, revision }, signal) };
 }
 
-it('a controller writes only over the record that it has seen, and waits to see its own write', async () => {
+it('a controller writes with `ifRevision`, and waits to observe its own write', async () => {
   const { put, next } = control();
   for (const revision of [5n, 5n, 8n, 9n, 0n]) await next(revision);
   expect(put.mock.calls).toEqual(
@@ -33,14 +33,14 @@ it('a controller writes only over the record that it has seen, and waits to see 
   );
 });
 
-it('a controller goes on after a conflict, and passes on other errors', async () => {
+it('a controller ignores a write conflict but propagates other errors', async () => {
   const { put, next } = control();
   put.mockRejectedValueOnce(new QuorateError('conflict', 'changed')).mockRejectedValueOnce(new Error('away'));
   await next(5n);
   await expect(next(6n)).rejects.toThrow('away');
 });
 
-it('a controller that only stands in for changes leaves upgrades alone', async () => {
+it('a stand-in controller for option changes does not advance upgrades', async () => {
   const { put, next } = control(false);
   await next(5n);
   expect(put).not.toHaveBeenCalled();

@@ -1,6 +1,6 @@
 /**
- * Loaded before a program: kills its process at the moment that CRASH_AT numbers. There is a moment before and after each call that changes a
- * file or starts a process.
+ * Preloaded into a program to kill its process at crash point number CRASH_AT. There is a crash point before and after
+ * each call that changes a file or starts a process.
  */
 import childProcess from 'node:child_process';
 import fs from 'node:fs';

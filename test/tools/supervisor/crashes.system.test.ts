@@ -10,7 +10,7 @@ import { Agents } from './agents.js';
 const agents = new Agents();
 const program = bundledForTests(['test/tools/supervisor/upgrading-agent.ts']);
 
-/** Runs the agent until it ends or kills itself. Returns how many moments it had, or the signal. */
+/** Runs the agent until it exits or kills itself. Returns the number of crash points passed, or the signal. */
 async function run(folder: string, crashAt = Infinity): Promise<number | NodeJS.Signals> {
   const child = spawn(
     process.execPath,
@@ -43,7 +43,7 @@ function processesIn(folder: string): string[] {
 
 describe('an agent that is killed', () => {
   it(
-    'at any write leaves no program behind, runs none twice, and goes on with its upgrade',
+    'resumes its upgrade after a crash at any write, with no orphaned or duplicate programs',
     { timeout: 1_800_000 },
     async () => {
       const moments = (await run(place())) as number;
@@ -53,7 +53,7 @@ describe('an agent that is killed', () => {
       const check = async (): Promise<void> => {
         for (let at = crashes.shift(); at !== undefined; at = crashes.shift()) {
           const folder = place();
-          // A second crash comes while it takes over what the first one left.
+          // The second crash happens during recovery from the first.
           const ends = [await run(folder, at), await run(folder, 1 + (at % 40)), await run(folder)];
           const found = {
             at,

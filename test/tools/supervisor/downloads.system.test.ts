@@ -16,7 +16,10 @@ import { Agents } from './agents.js';
 const agents = new Agents();
 const OTHER = 'a'.repeat(64);
 
-/** An agent, and a server for the archive that a script prints. The script finds the file `app` and the folder `bin`. */
+/**
+ * Opens an agent and an HTTP server for the archive that `script` prints. The script runs in a folder that contains the
+ * file `app` and the folder `bin`.
+ */
 async function open(script = 'ln -s ../app bin/app; tar -czf - .') {
   const versions = agents.folder();
   const directory = agents.folder();
@@ -71,14 +74,14 @@ it.each<[string, (response: ServerResponse) => unknown]>([
   ],
   ['the server answered 404', (response) => response.writeHead(404).end()],
   ['other side closed', (response) => response.write('half', () => response.socket!.end())],
-])('says "%s" without the token, and leaves no file', async (reason, answer) => {
+])('fails a download with "%s", without leaking the token or leaving files', async (reason, answer) => {
   const { agent, versions, serve, source } = await open();
   serve.mockImplementation(answer);
   await expect(agent.fetch('2', source)).rejects.toThrow(`/shop.tgz: ${reason}`);
   expect(readdirSync(versions)).toEqual([]);
 });
 
-it.each(['aborted', 'closed'])('ends a download that is %s', async (how) => {
+it.each(['aborted', 'closed'])('stops and cleans up a download that is %s', async (how) => {
   const { agent, versions, server, serve, source } = await open();
   serve.mockImplementation((response) => response.write('half'));
   const end = new AbortController();
@@ -101,11 +104,11 @@ it.each([
   [{ url: 'https://ann:hidden@shop.test', sha256: OTHER }, 'url'],
   [{ url: 'https://shop.test' }, 'sha256'],
   [{ url: 'https://shop.test', sha256: `${OTHER}a` }, 'sha256'],
-])('refuses the source %j for its %s', (source, option) => {
+])('rejects the source %j because of its %s', (source, option) => {
   expect(() => checkDeploy(source)).toThrow(`${option} is`);
 });
 
-it('reports no success while the folder of a version is not durable', async () => {
+it('fails a download when the version folder cannot be synced to disk', async () => {
   const { agent, source } = await open();
   const sync = vi.spyOn(nodeFileLayer, 'syncDirectory').mockRejectedValue(new Error('EIO'));
   onTestFinished(() => sync.mockRestore());

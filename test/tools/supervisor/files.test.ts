@@ -21,7 +21,7 @@ describe('a mailbox', () => {
     throw new Error('died');
   }
 
-  it('hands out a request once', () => {
+  it('delivers a request only once', () => {
     const { mailbox } = asked();
     const handle = vi.fn(() => 'done');
     mailbox.answer(handle);
@@ -29,27 +29,27 @@ describe('a mailbox', () => {
     expect(handle.mock.calls).toEqual([['deploy']]);
   });
 
-  it('leaves a request alone that is still being written', () => {
+  it('ignores a request that is still being written', () => {
     const { mailbox, requests } = asked();
     writeFileSync(join(requests, 'b.request.new'), '{"type":');
     mailbox.answer(() => 'done');
     expect(readdirSync(requests).sort()).toEqual(['a.answer', 'b.request.new']);
   });
 
-  it('takes back a request that waits, and none that was answered', () => {
+  it('withdraws a pending request but not an answered request', () => {
     const { mailbox } = asked();
     mailbox.answer(() => 'done');
     mailbox.ask('b', 'abort');
     expect([mailbox.withdraw('a'), mailbox.withdraw('b')]).toEqual([false, true]);
   });
 
-  it('does not take back a request that is being carried out', () => {
+  it('does not withdraw a request that is being handled', () => {
     const { mailbox, answered } = asked();
     mailbox.answer(() => ({ withdrawn: mailbox.withdraw('a') }));
     expect(answered()).toEqual({ withdrawn: false });
   });
 
-  it('passes over a request that is taken back while another is carried out', () => {
+  it('skips a request that is withdrawn while another is being handled', () => {
     const { mailbox } = asked();
     mailbox.ask('b', 'abort');
     const handle = vi.fn((request: unknown) => mailbox.withdraw(request === 'deploy' ? 'b' : 'a'));
@@ -57,14 +57,14 @@ describe('a mailbox', () => {
     expect(handle).toHaveBeenCalledOnce();
   });
 
-  it('hands out again a request whose agent died over it', () => {
+  it('redelivers a request if the agent died while handling it', () => {
     const { mailbox, answered } = asked();
     expect(() => mailbox.answer(die)).toThrow('died');
     mailbox.answer((request) => request);
     expect(answered()).toBe('deploy');
   });
 
-  it('forgets a request whose agent died over it once it is given up', () => {
+  it('deletes a withdrawn request that a dead agent was handling', () => {
     const { mailbox, requests } = asked();
     expect(() => mailbox.answer(die)).toThrow('died');
     mailbox.withdraw('a');
@@ -72,17 +72,17 @@ describe('a mailbox', () => {
   });
 });
 
-it('a state that cannot be read does not count as none', () => {
+it('`readJson` throws on an unreadable file instead of treating it as missing', () => {
   expect(() => readJson(agents.folder())).toThrow('EISDIR');
 });
 
-it('a damaged state is not quoted', () => {
+it('`readJson` does not echo a corrupt file in its error', () => {
   const path = join(agents.folder(), 'programs.json');
   writeFileSync(path, '{"PASSWORD":hunter2}');
   expect(() => readJson(path)).toThrow(expect.toSatisfy((error) => !inspect(error).includes('hunter2')));
 });
 
-it('output is limited each time that it gets too long', () => {
+it('rotates the output every time it exceeds the limit', () => {
   const run = agents.folder();
   for (const text of ['first', 'second']) {
     writeFileSync(join(run, 'output'), text);
@@ -91,7 +91,7 @@ it('output is limited each time that it gets too long', () => {
   expect(['output', 'output.old'].map((name) => readFileSync(join(run, name), 'utf8'))).toEqual(['', 'second']);
 });
 
-it('what a program writes while its output is copied is kept', () => {
+it('keeps output that the program writes during rotation', () => {
   const run = agents.folder();
   writeFileSync(join(run, 'output'), 'first');
   limitOutput(run, 4, (action) => {
@@ -101,14 +101,14 @@ it('what a program writes while its output is copied is kept', () => {
   expect(['output', 'output.old'].map((name) => readFileSync(join(run, name)).length)).toEqual([0, 3_000_005]);
 });
 
-it('what others put among the runs is no run', () => {
+it('`RunFolders` ignores unrelated folders', () => {
   const folders = new RunFolders(agents.folder());
   const run = folders.add(0, 1);
   mkdirSync(join(folders.directory, 'notes'));
   expect(folders.list()).toEqual([run]);
 });
 
-it('a run has no process until its line is whole', () => {
+it('`readClaim` returns null until the process file has a complete line', () => {
   const run = agents.folder();
   const start = `boot 7 (sh) S ${'1 '.repeat(18)}12`;
   writeFileSync(join(run, 'process'), start);
@@ -117,7 +117,7 @@ it('a run has no process until its line is whole', () => {
   expect(readClaim(run)).toEqual({ boot: 'boot', pid: 7, startTicks: '1234' });
 });
 
-it('a status of several lines is told as one', () => {
+it('`notifySupervisor` collapses a multi-line status into one line', () => {
   const path = join(agents.folder(), 'notice');
   vi.stubEnv(NOTIFY_VARIABLE, path);
   onTestFinished(() => void vi.unstubAllEnvs());
@@ -133,14 +133,14 @@ it('output is emptied even if it cannot be copied', () => {
   expect(readFileSync(join(run, 'output'), 'utf8')).toBe('');
 });
 
-it('runs go on after their folder was removed, and a lower limit removes all that exceed it', () => {
+it('`RunFolders` recreates a deleted folder, and prunes all runs beyond a lowered limit', () => {
   const folders = new RunFolders(agents.folder());
   rmSync(folders.directory, { recursive: true });
   const runs = [9, 9, 9, 9, 2].map((keep) => folders.add(0, keep));
   expect(folders.list()).toEqual([runs[4], runs[3]]);
 });
 
-it('a notice says by default that the program is ready, and is not written without a supervisor', () => {
+it('`notifySupervisor` defaults to ready, and does nothing without a supervisor', () => {
   const path = join(agents.folder(), 'notice');
   onTestFinished(() => void vi.unstubAllEnvs());
   vi.stubEnv(NOTIFY_VARIABLE, path);

@@ -10,7 +10,10 @@ import {
   type HostRecord,
 } from '../../../src/tools/supervisor/fleet/view.js';
 
-/** Three programs on three hosts, of which c is away. b/db has to run version 2, and reports `facts`. */
+/**
+ * Builds a view of three programs on three hosts, with host c unavailable. b/db is assigned version 2 and reports
+ * `overrides`.
+ */
 function viewWith(facts: Partial<HostProgram>): FleetView {
   const names = ['web', 'db', 'mail'];
   const planned = { command: ['run'], hosts: ['a', 'b', 'c'] };
@@ -32,9 +35,13 @@ it.each<[string, Partial<HostProgram>, object]>([
   ['is not ready after a crash', { version: '2', state: 'exited' }, { isReady: false, hasEnded: true }],
   ['does not count the crashes of its old version', { ends: 3 }, { ends: 0 }],
   ['counts the crashes of its new version', { version: '2', ends: 3 }, { ends: 3 }],
-  ['is not finished by its old version', { state: 'exited', finished: true }, { isReady: false, isFinished: false }],
   [
-    'is finished by its new version',
+    'is not finished when its old version finishes',
+    { state: 'exited', finished: true },
+    { isReady: false, isFinished: false },
+  ],
+  [
+    'is finished when its new version finishes',
     { version: '2', state: 'exited', finished: true },
     { isReady: true, isFinished: true },
   ],
@@ -43,7 +50,7 @@ it.each<[string, Partial<HostProgram>, object]>([
   expect(membersOf(viewWith(facts)).find(({ name }) => name === 'b/db')).toMatchObject(expected);
 });
 
-it('a program that its host does not report is missing, but only those of an absent host are away', () => {
+it('lists an unreported program as missing, but sets `isAway` only if its host is absent', () => {
   const view = viewWith({ name: 'other', version: '2' });
   expect(statusOf(view).missing).toEqual(['c/web', 'b/db', 'c/db', 'c/mail']);
   expect(membersOf(view).flatMap(({ name, isAway }) => (isAway ? name : []))).toEqual(['c/web', 'c/db', 'c/mail']);
@@ -65,7 +72,7 @@ it('a member keeps its old options until its turn, and is then ready only with t
   expect(readiness).toEqual([false, true]);
 });
 
-it('without a version in the plan, a member has the one that its agent reports', () => {
+it('uses the version that the agent reports when the plan has no version', () => {
   const view = viewWith({});
   const members = membersOf({ ...view, plan: { programs: view.plan.programs } });
   expect(members.slice(0, 3).map(({ version }) => version)).toEqual(['1', '1', '']);
@@ -74,7 +81,7 @@ it('without a version in the plan, a member has the one that its agent reports',
 it.each([
   [{ waitsFor: null, stuck: false }, 'b'],
   [null, undefined],
-])('the stand-in for an old agent that controls %j is %s', (controls, host) => {
+])('when an old agent reports `controls` as %j, the stand-in controller is %s', (controls, host) => {
   const current: HostRecord = { programs: [], controls: null, changes: null };
   const hosts = new Map(Object.entries({ c: current, a: { programs: [], controls }, b: current }));
   expect(standInOf({ ...viewWith({}), hosts })).toBe(host);

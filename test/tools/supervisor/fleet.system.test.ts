@@ -15,7 +15,7 @@ const agents = new Agents();
 const RULES: FleetOptions = { rollout: { canaryMs: 0, settleMs: 0, watchMs: 300 }, gateMs: 50, ttlMs: 1000 };
 const program = { command: ['sleep', '1000'], hosts: ['h1', 'h2', 'h3'] };
 
-/** Three hosts, each with an agent that follows one fleet. */
+/** Opens three hosts whose agents join the same fleet. */
 async function open(options: FleetOptions = {}): Promise<{
   store: CoordinationStore;
   fleet: Fleet;
@@ -39,14 +39,14 @@ async function open(options: FleetOptions = {}): Promise<{
 const phaseOf = async (fleet: Fleet): Promise<string | undefined> => (await fleet.status()).rollout?.phase;
 
 describe('a fleet', () => {
-  it('runs programs where the plan says, and stops them where it does not', async () => {
+  it('runs programs on the hosts in the plan, and stops them on other hosts', async () => {
     const { fleet, hosts } = await open();
     await fleet.set({ programs: { web: { ...program, hosts: ['h1'] } }, version: '1' });
     await expect.poll(() => hosts.h2!.agent.status().programs).toEqual([]);
     expect(statusOf(hosts.h1!.agent, 'web').state).toBe('ready');
   });
 
-  it('leaves an agent alone when only another host has told something', async () => {
+  it("does not reconfigure an agent when only another host's status changes", async () => {
     const { fleet, hosts } = await open();
     const given = vi.spyOn(hosts.h1!.agent, 'setPrograms');
     const { pid } = statusOf(hosts.h2!.agent, 'web');
@@ -57,7 +57,7 @@ describe('a fleet', () => {
     expect(given).not.toHaveBeenCalled();
   });
 
-  it('can be left while the store does not answer', async () => {
+  it('lets a member close while the store is unresponsive', async () => {
     const store = memoryStore();
     const openSession = store.openSession.bind(store);
     const forEver = (): Promise<void> => new Promise(() => {});
@@ -68,14 +68,14 @@ describe('a fleet', () => {
     await member.close();
   });
 
-  it('upgrades one host after the other', async () => {
+  it('upgrades all hosts to the deployed version', async () => {
     const { fleet, hosts } = await open();
     await fleet.deploy('2');
     await expect.poll(() => phaseOf(fleet)).toBe('done');
     expect(Object.values(hosts).map(({ agent }) => statusOf(agent, 'web').version)).toEqual(['2', '2', '2']);
   });
 
-  it('is upgraded with a job that ends', async () => {
+  it('completes an upgrade that includes a one-off job', async () => {
     const { fleet } = await open();
     const job = { command: ['true'], restart: 'temporary', ready: 'message', hosts: ['h1'] } as const;
     await fleet.set({ programs: { job, web: program }, version: '1' });
@@ -93,7 +93,7 @@ describe('a fleet', () => {
     await expect.poll(() => statusOf(hosts.h2!.agent, 'web')?.version).toBe('2');
   });
 
-  it('goes back on all hosts when the gate says that the version is bad', async () => {
+  it('rolls back all hosts when the gate reports a bad version', async () => {
     let measure: Measure = 'good';
     const { fleet, hosts } = await open({ gate: () => measure, rollout: { ...RULES.rollout, watchMs: 600_000 } });
     await fleet.deploy('2');
@@ -104,7 +104,7 @@ describe('a fleet', () => {
     expect(versions()).toEqual(['1', '1', '1']);
   });
 
-  it('has another controller when the agent of the first one is gone, which goes on with the upgrade', async () => {
+  it('elects a new controller that takes over the upgrade when the old controller leaves', async () => {
     const { fleet, hosts } = await open({ gate: () => 'unknown' });
     await fleet.deploy('2');
     const waitsFor = async (): Promise<unknown> => (await fleet.status()).rollout?.waitsFor;
@@ -119,14 +119,14 @@ describe('a fleet', () => {
     await expect.poll(() => phaseOf(fleet)).toBe('reverted');
   });
 
-  it('keeps its programs while the store is away', async () => {
+  it('keeps programs running while the store is unavailable', async () => {
     const { store, hosts } = await open();
     await store.close();
     await expect.poll(() => hosts.h1!.member.status()?.problem).not.toBeNull();
     expect(statusOf(hosts.h1!.agent, 'web').state).toBe('ready');
   });
 
-  it('has agents that go on with its programs when they start without the store', async () => {
+  it('keeps programs running when an agent restarts without the store', async () => {
     const directory = agents.folder();
     const first = await agents.open({ directory });
     const fleet = new Fleet(memoryStore(), 'shop', RULES);
@@ -141,7 +141,7 @@ describe('a fleet', () => {
     expect(statusOf(second, 'web').pid).toBe(pid);
   });
 
-  it('lets no agent upgrade by itself', async () => {
+  it('rejects a `deploy` on an individual agent', async () => {
     const { hosts } = await open();
     expect(() => hosts.h1!.agent.deploy('2')).toThrow('deploy through the fleet');
   });

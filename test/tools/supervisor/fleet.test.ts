@@ -55,7 +55,7 @@ describe('a fleet', () => {
     expect(setPrograms.mock.calls).toEqual([[{ web: { command: ['web'] } }, { web: '1' }]]);
   });
 
-  it('upgrades again and again, and gives the last version to a host that comes later', async () => {
+  it('upgrades repeatedly, and gives the latest version to a host that is added later', async () => {
     const scene = new Scene();
     for (const host of ['a', 'b', 'c']) scene.join(host);
     await scene.plan('a', 'b');
@@ -67,7 +67,7 @@ describe('a fleet', () => {
     expect([scene.running['c'], scene.errors]).toEqual([{ web: '1.1' }, []]);
   });
 
-  it('takes the same deploy twice, refuses another one meanwhile, and aborts only what is under way', async () => {
+  it('accepts a repeated deploy, but rejects a competing deploy and an abort with no rollout', async () => {
     const scene = new Scene({ gate: () => 'unknown' });
     scene.join('a');
     expect(await scene.rejection(scene.fleet.deploy('2'))).toMatchObject({ code: 'no-versions' });
@@ -88,7 +88,7 @@ describe('a fleet', () => {
     expect(both).toMatchObject([{ status: 'fulfilled' }, { reason: { code: 'rollout-running' } }]);
   });
 
-  it('goes on with an upgrade when the answer to a step was lost, and then has no problem', async () => {
+  it('completes an upgrade after a lost store response, and clears the problem', async () => {
     const scene = new Scene();
     const members = [scene.join('a'), scene.join('b')];
     await scene.plan('a', 'b');
@@ -104,7 +104,7 @@ describe('a fleet', () => {
     expect(members.map(({ member }) => member.status())).toMatchObject([{ problem: null }, { problem: null }]);
   });
 
-  it('pauses when its watch ends again and again', async () => {
+  it('backs off when its watch keeps ending', async () => {
     const scene = new Scene();
     const watch = vi.spyOn(scene.store, 'watch').mockImplementation(async function* () {} as never);
     scene.join('a');
@@ -131,7 +131,7 @@ describe('a fleet', () => {
   });
 });
 
-it('a fleet refuses an upgrade while a program has no version to go back to', async () => {
+it('a fleet refuses an upgrade while a program has no version to roll back to', async () => {
   const scene = new Scene();
   scene.join('a');
   await scene.settled(scene.fleet.set({ programs: { web: { command: ['web'], hosts: ['a'] } } }));
@@ -140,7 +140,7 @@ it('a fleet refuses an upgrade while a program has no version to go back to', as
   expect(await scene.rejection(scene.fleet.deploy('2'))).toMatchObject({ code: 'no-versions' });
 });
 
-it('a fleet accepts another version during a rollback once that is stuck', async () => {
+it('a fleet accepts a new deploy when a rollback is stuck', async () => {
   const scene = new Scene();
   await scene.plan('a');
   await scene.deploy('2');
@@ -158,7 +158,7 @@ it('a fleet does not replace a plan that it could not read', async () => {
   expect(await scene.rejection(scene.fleet.set({ programs: {} }))).toMatchObject({ message: 'away' });
 });
 
-it('a member whose sessions end reports again, and leaves control to the next one', async () => {
+it('a member that loses its sessions re-registers, and another member becomes the controller', async () => {
   const scene = new Scene();
   const opened = vi.spyOn(scene.store, 'openSession');
   scene.join('a');
@@ -184,7 +184,7 @@ it('a member reports which jobs have finished, and which programs lead', async (
 describe('a deploy with a URL', () => {
   const source = { url: 'http://127.0.0.1/shop.tgz', sha256: 'a'.repeat(64) };
 
-  it('makes each host of the plan download once, and a late host before it starts the version', async () => {
+  it('downloads once per planned host, and on a late host before starting the version', async () => {
     const scene = new Scene();
     const hosts = ['a', 'b', 'unplanned'].map((host) => scene.join(host));
     await scene.plan('a', 'b');
@@ -214,7 +214,7 @@ describe('a deploy with a URL', () => {
     });
   });
 
-  it('waits for a slow host, begins no upgrade if that fails, and ends the other downloads', async () => {
+  it('waits for a slow download, and on failure cancels the others and starts no upgrade', async () => {
     const scene = new Scene();
     scene.join('a');
     scene
@@ -241,7 +241,7 @@ describe('a deploy with a URL', () => {
   });
 });
 
-it('a deploy replaces an upgrade that is only watched, and rolls back to it', async () => {
+it('a deploy supersedes an upgrade in its watch period, and rolls back to that version', async () => {
   const scene = new Scene({ rollout: {} });
   scene.join('a');
   await scene.plan('a');
@@ -255,7 +255,7 @@ it('a deploy replaces an upgrade that is only watched, and rolls back to it', as
 it.each([
   [true, '2'],
   [false, '1'],
-])('with one of three hosts down and stateless: %s, a deploy ends at %s', async (stateless, web) => {
+])('with one of three hosts down and stateless=%s, a deploy leaves version %s running', async (stateless, web) => {
   const scene = new Scene();
   for (const host of ['a', 'b']) scene.join(host);
   await scene.settled(

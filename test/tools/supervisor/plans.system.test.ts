@@ -3,7 +3,7 @@ import { Election } from '../../../src/entries/coordination.js';
 import { HOSTS, Scene } from './changes-setup.js';
 
 describe('a plan that restarts programs', () => {
-  it('does so with another first version, and when an older client writes it', async () => {
+  it('rolls out a new initial version one host at a time, even if an older client wrote it', async () => {
     const scene = new Scene();
     await scene.begin();
     const plan = { programs: { web: { command: ['web', 'old'], hosts: HOSTS } }, version: '2' };
@@ -12,7 +12,7 @@ describe('a plan that restarts programs', () => {
     expect([scene.starts, scene.fewestReady]).toEqual([['a old 2', 'b old 2', 'c old 2'], 2]);
   });
 
-  it('is the way back of the next one once all run it', async () => {
+  it('becomes the rollback target once all hosts run it', async () => {
     const scene = new Scene({ rollout: { watchMs: 600_000 } });
     await scene.begin();
     await scene.plan('new');
@@ -20,7 +20,7 @@ describe('a plan that restarts programs', () => {
     expect(scene.starts.slice(3)).toEqual(['a bad 1', 'a new 1']);
   });
 
-  it('keeps the majority together with an upgrade', async () => {
+  it('keeps a majority ready while an upgrade runs concurrently', async () => {
     const scene = new Scene({ rollout: { canaryMs: 0 } });
     await scene.begin();
     await scene.settled(scene.fleet.deploy('2'));
@@ -30,7 +30,7 @@ describe('a plan that restarts programs', () => {
     expect([runs, scene.fewestReady]).toEqual([['new 2', 'new 2', 'new 2'], 2]);
   });
 
-  it('is carried out beside a controller that is too old for it', async () => {
+  it("is applied even if the controller's release does not support changes", async () => {
     const scene = new Scene();
     await scene.settled(new Election(scene.store, 'fleet-shop', { owner: 'c' }).campaign());
     const old = { programs: [{ name: 'web', state: 'ready', version: '1' }], controls: { waitsFor: null } };

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { isAlive, processIdOf, readProcess, signalAll } from '../../../src/tools/supervisor/run/processes.js';
 
 describe('a process', () => {
-  it('is alive until it ends', async () => {
+  it('is alive until it exits', async () => {
     const child = spawn('sleep', ['1000']);
     const id = processIdOf(child.pid!)!;
     expect(isAlive(id)).toBe(true);
@@ -13,15 +13,15 @@ describe('a process', () => {
     expect(isAlive(id)).toBe(false);
   });
 
-  it('is another one when its pid is the same and its start is not', () => {
+  it('is not confused with a process that has the same pid but another start time or boot', () => {
     const id = processIdOf(process.pid)!;
     expect(isAlive(id)).toBe(true);
     expect(isAlive({ ...id, startTicks: '1' })).toBe(false);
     expect(isAlive({ ...id, boot: 'another start of the machine' })).toBe(false);
   });
 
-  it('is not alive as a zombie, which a signal 0 reaches', async () => {
-    // The shell becomes a program that does not ask about its child. Until then it would, so the child ends later.
+  it('is not alive as a zombie, although signal 0 still succeeds', async () => {
+    // The shell execs `cat`, which never reaps its child. The shell would, so the child is killed only after the exec.
     const parent = spawn('sh', ['-c', 'sleep 1000 & echo $!; exec cat'], { stdio: ['pipe', 'pipe', 'ignore'] });
     const [line] = (await once(parent.stdout, 'data')) as [Buffer];
     const pid = Number(line.toString());
@@ -35,7 +35,7 @@ describe('a process', () => {
     await once(parent, 'exit');
   });
 
-  it('gets no signal that was meant for another one with its pid', async () => {
+  it('does not receive a signal meant for an earlier process with the same pid', async () => {
     const child = spawn('sleep', ['1000']);
     const facts = readProcess(child.pid!)!;
     signalAll([{ ...facts, startTicks: '1' }], 'SIGKILL');

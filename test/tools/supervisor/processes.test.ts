@@ -10,7 +10,7 @@ function stat(name: string, state = 'S'): string {
 }
 
 describe('a line of /proc/PID/stat', () => {
-  it.each(['sh', 'a b', ') S 1 2', '((('])('is read when the program is called %j', (name) => {
+  it.each(['sh', 'a b', ') S 1 2', '((('])('is parsed when the command name is %j', (name) => {
     expect(parseStat(stat(name))).toEqual({ pid: 12, state: 'S', group: 5, startTicks: '22' });
   });
 
@@ -19,14 +19,14 @@ describe('a line of /proc/PID/stat', () => {
   });
 });
 
-describe('the remains of a process', () => {
-  /** Above any real pid. The pids and groups of the cases count from it. */
+describe('processTreeOf', () => {
+  /** Higher than any real pid. The pids and group ids in the cases are offsets from this base. */
   const BASE = 10_000_000;
   const leader = { pid: 0, group: 0, ticks: 22, state: 'S', environment: '' };
   const child = { ...leader, pid: 1 };
   const marked = { ...leader, pid: 2, environment: 'A=1\0RUN=1\0' };
 
-  /** The pids that are found in a mock of `/proc`. */
+  /** Returns the pids that `processTreeOf` finds in a mocked `/proc`. */
   function remainsAmong(processes: readonly (typeof leader)[], boot = 'now'): number[] {
     const files = new Map<unknown, string>([['/proc/sys/kernel/random/boot_id', 'now\n']]);
     for (const { pid, group, ticks, state, environment } of processes) {
@@ -51,18 +51,22 @@ describe('the remains of a process', () => {
   }
 
   it.each([
-    ['include the group of a leader that runs', [leader, child], [0, 1]],
-    ['include the group of a dead leader if a member has the mark', [child, marked], [1, 2]],
-    ['include what has the mark in another group, which vouches for no group', [child, { ...marked, group: 2 }], [2]],
-    ['exclude the group of a later process with the same pid', [{ ...leader, ticks: 23 }, child], []],
-    ['exclude other groups', [leader, { ...child, group: 1 }], [0]],
-    ['exclude zombies', [leader, { ...child, state: 'Z' }], [0]],
-    ['exclude similar marks', [{ ...marked, environment: 'RUN=12\0RERUN=1\0' }], []],
+    ['includes the process group of a running leader', [leader, child], [0, 1]],
+    ['includes the group of a dead leader if a member has the environment marker', [child, marked], [1, 2]],
+    [
+      "includes a marked process in another group, without trusting the dead leader's group",
+      [child, { ...marked, group: 2 }],
+      [2],
+    ],
+    ['excludes the group of a later process with the same pid', [{ ...leader, ticks: 23 }, child], []],
+    ['excludes other process groups', [leader, { ...child, group: 1 }], [0]],
+    ['excludes zombies', [leader, { ...child, state: 'Z' }], [0]],
+    ['excludes processes whose marker is only similar', [{ ...marked, environment: 'RUN=12\0RERUN=1\0' }], []],
   ])('%s', (_, processes, expected) => {
     expect(remainsAmong(processes)).toEqual(expected);
   });
 
-  it('are none after a reboot', () => {
+  it('finds no processes after a reboot', () => {
     expect(remainsAmong([leader, child, marked], 'earlier')).toEqual([]);
   });
 });

@@ -8,7 +8,7 @@ const agents = new Agents();
 const SLEEP = 'exec sleep 1000';
 
 describe('an agent with real programs', () => {
-  it('writes the output of each run to a file of its own', async () => {
+  it('writes the output of each run to a separate file', async () => {
     const agent = await agents.open({ programs: { a: { command: shell(`echo one; echo two >&2; ${SLEEP}`) } } });
     await agent.ready();
     const { run } = statusOf(agent, 'a');
@@ -19,7 +19,7 @@ describe('an agent with real programs', () => {
     expect(statusOf(agent, 'a').run).toMatch(/\/programs\/a\/2-/);
   });
 
-  it('takes a program for ready when it says so, and not when it runs', async () => {
+  it('with `ready: message`, waits for READY=1 before treating a program as ready', async () => {
     const folder = agents.folder();
     const script = `until [ -e ${folder}/go ]; do sleep 0.01; done; echo READY=1 >"$QUORATE_NOTIFY"; ${SLEEP}`;
     const agent = await agents.open({ programs: { a: { command: shell(script), ready: 'message' } } });
@@ -32,10 +32,10 @@ describe('an agent with real programs', () => {
 
   it.each([
     ['a program that does not exist', { command: ['no-such-program'] }, /no no-such-program on the PATH \(ENOENT\)/],
-    ['a file that may not be executed', { command: ['/etc/passwd'] }, /is not executable \(EACCES\)/],
+    ['a non-executable file', { command: ['/etc/passwd'] }, /is not executable \(EACCES\)/],
     ['a folder', { command: ['/etc'] }, /is not executable \(EACCES\)/],
     [
-      'a working folder that does not exist',
+      'a program whose working directory does not exist',
       { command: ['sh'], cwd: '/none' },
       /its directory \/none does not exist \(ENOENT\)/,
     ],
@@ -45,7 +45,7 @@ describe('an agent with real programs', () => {
     expect(statusOf(agent, 'a')).toMatchObject({ state: 'waiting', lastEnd: { error: expect.stringMatching(reason) } });
   });
 
-  it('ends what has left the process group, by the mark in its environment', async () => {
+  it('kills processes that left the process group, using their environment marker', async () => {
     const agent = await agents.open({ programs: { a: { command: shell('setsid sleep 1000 & sleep 1000') } } });
     await agent.ready();
     const { run } = statusOf(agent, 'a');
@@ -54,7 +54,7 @@ describe('an agent with real programs', () => {
     expect(leftOf(run!)).toBe(0);
   });
 
-  it('stops a program by the stopMs that it was given last', async () => {
+  it('stops a program using its most recently configured `stopMs`', async () => {
     const command = shell(`trap '' TERM; echo READY=1 >"$QUORATE_NOTIFY"; ${SLEEP}`);
     const agent = await agents.open({ programs: { a: { command, ready: 'message', stopMs: 45_000 } } });
     await agent.ready();
@@ -64,7 +64,7 @@ describe('an agent with real programs', () => {
     await expect.poll(() => statusOf(agent, 'a').lastEnd?.signal).toBe('SIGKILL');
   });
 
-  it('ends what a program has left behind before it starts again', async () => {
+  it("kills a program's leftover processes before restarting it", async () => {
     const script = 'if [ -e done ]; then exec sleep 1000; fi; touch done; sleep 1000 & exit 1';
     const agent = await agents.open({ programs: { a: { command: shell(script), cwd: agents.folder() } } });
     await next(agent, 'program-exited');
@@ -75,7 +75,7 @@ describe('an agent with real programs', () => {
     ).toBe(0);
   });
 
-  it('gives new options to one program after the other, and to the leader last', async () => {
+  it('applies new options one program at a time, with the leader last', async () => {
     const script = `[ $QUORATE_PROGRAM = a ] && leads=1; printf "READY=1\\nLEADER=$leads\\n" >"$QUORATE_NOTIFY"; ${SLEEP}`;
     const programs = (X: string) => {
       const program = { command: shell(script), ready: 'message', env: { X } };
@@ -97,7 +97,7 @@ describe('an agent with real programs', () => {
     await expect(openAgent({ directory, programs: {} })).rejects.toMatchObject({ code: 'agent-running' });
   });
 
-  it('is replaced by another one that takes over the same processes', async () => {
+  it('hands its running processes over to a new agent', async () => {
     const directory = agents.folder();
     const programs = { a: { command: shell(`echo READY=1 >"$QUORATE_NOTIFY"; ${SLEEP}`), ready: 'message' } };
     const first = await agents.open({ directory, programs });
@@ -109,7 +109,7 @@ describe('an agent with real programs', () => {
     expect(statusOf(second, 'a').pid).toBe(pid);
   });
 
-  it('does not run a job again that has ended under the agent before, but does after a stop', async () => {
+  it('does not rerun a finished job after a handover, but does after a full shutdown', async () => {
     const directory = agents.folder();
     const programs = { job: { command: shell('exit 0'), restart: 'transient' } } as const;
     const first = await agents.open({ directory, programs });

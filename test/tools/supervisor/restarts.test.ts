@@ -10,46 +10,52 @@ function waitsOf(options: Parameters<typeof createRestartBackoff>[0], count: num
   return Array.from({ length: count }, (_, i) => waits(i + 1));
 }
 
-describe('waits before a restart', () => {
-  it('are those of Kubernetes', () => {
+describe('restart backoff', () => {
+  it('matches the Kubernetes backoff sequence', () => {
     const waits = waitsOf({ firstMs: 10_000, maxMs: 300_000 }, 8);
     expect(waits.map((ms) => ms / 1000)).toEqual([0, 10, 20, 40, 80, 160, 300, 300]);
   });
 
-  it('are those of systemd with 2 s, 4 steps and 30 s at most', () => {
+  it("matches systemd's sequence from 2 s to 30 s in 4 steps", () => {
     const waits = waitsOf({ atOnce: 0, firstMs: 2000, factor: 15 ** (1 / 4), maxMs: 30_000 }, 6);
     expect(waits.map((ms) => Math.round(ms / 100) / 10)).toEqual([2, 3.9, 7.7, 15.2, 30, 30]);
   });
 
-  it('are those of pm2 from 100 ms', () => {
+  it("matches pm2's sequence starting at 100 ms", () => {
     const waits = waitsOf({ atOnce: 0, firstMs: 100, factor: 1.5, maxMs: 15_000 }, 15);
     expect(waits.slice(0, 6)).toEqual([100, 150, 225, 337, 505, 757]);
     expect(waits.slice(-3)).toEqual([12_921, 15_000, 15_000]);
   });
 
-  it('end their calculation also where they do not grow, after any number of restarts', () => {
+  it('terminates for a huge restart count even when the delay does not grow', () => {
     expect(createRestartBackoff({ firstMs: 1, factor: 1.5 })(1e9)).toBe(1);
     expect(createRestartBackoff({ factor: 1 })(1e9)).toBe(1000);
   });
 
-  it.each([{ firstMs: 0 }, { factor: 0.5 }, { firstMs: 10, maxMs: 9 }, { atOnce: -1 }])('refuse %j', (options) => {
-    expect(() => createRestartBackoff(options)).toThrow(/^waits\./);
-  });
+  it.each([{ firstMs: 0 }, { factor: 0.5 }, { firstMs: 10, maxMs: 9 }, { atOnce: -1 }])(
+    'rejects the options %j',
+    (options) => {
+      expect(() => createRestartBackoff(options)).toThrow(/^waits\./);
+    },
+  );
 });
 
-describe('intensity, as of OTP', () => {
+describe('OTP-style restart intensity', () => {
   it.each([
     { restarts: 1, seconds: 5, exits: [0, 5], ends: 5 },
     { restarts: 1, seconds: 5, exits: [0, 6, 12], ends: undefined },
     { restarts: 3, seconds: 10, exits: [0, 3, 6, 9], ends: 9 },
     { restarts: 3, seconds: 10, exits: [0, 3, 6, 11, 12], ends: 12 },
-  ])('of $restarts in $seconds s: exits at $exits end it at $ends', ({ restarts, seconds, exits, ends }) => {
-    const intensity = new Intensity({ restarts, withinMs: seconds * 1000 });
-    expect(exits.find((at) => intensity.isExceededAt(at * 1000))).toBe(ends);
-  });
+  ])(
+    'with $restarts restarts per $seconds s, exits at $exits exceed the limit at $ends',
+    ({ restarts, seconds, exits, ends }) => {
+      const intensity = new Intensity({ restarts, withinMs: seconds * 1000 });
+      expect(exits.find((at) => intensity.isExceededAt(at * 1000))).toBe(ends);
+    },
+  );
 });
 
-/** Programs a, b and c, with what is done to them as letters: `+a` starts, `-a` stops. */
+/** Supervises programs a, b and c, and renders actions as strings: `+a` is a start, `-a` a stop. */
 class Trial {
   readonly supervision: Supervision;
   now = 0;
@@ -63,7 +69,7 @@ class Trial {
     );
   }
 
-  /** Does what is wanted until nothing is: what starts is ready at once, what is stopped ends at once. */
+  /** Performs actions until none are left. Started programs become ready, and stopped programs exit, immediately. */
   settle(): string {
     const done: string[] = [];
     for (let actions = this.supervision.next(this.now); actions.length > 0; actions = this.supervision.next(this.now)) {
@@ -91,8 +97,8 @@ class Trial {
   }
 }
 
-describe('a supervision', () => {
-  it('with the strategy one starts again only what has ended', () => {
+describe('Supervision', () => {
+  it('strategy `one` restarts only the program that exited', () => {
     const trial = new Trial();
     expect(trial.settle()).toBe('+a +b +c');
     expect(trial.crash('b')).toBe('');
@@ -100,21 +106,21 @@ describe('a supervision', () => {
     expect(trial.wait(1000)).toBe('+b');
   });
 
-  it('with the strategy all stops the others, the last one first, and starts all in their order', () => {
+  it('strategy `all` stops the other programs in reverse order, then starts all in order', () => {
     const trial = new Trial({ strategy: 'all' });
     expect(trial.settle()).toBe('+a +b +c');
     expect(trial.crash('b')).toBe('-c -a +a');
     expect(trial.wait(1000)).toBe('+b +c');
   });
 
-  it('with the strategy rest leaves alone what stands before', () => {
+  it('strategy `rest` does not restart programs listed before the one that exited', () => {
     const trial = new Trial({ strategy: 'rest' });
     trial.settle();
     expect(trial.crash('b')).toBe('-c');
     expect(trial.wait(1000)).toBe('+b +c');
   });
 
-  it('starts what needs another program only when that is ready', () => {
+  it('starts a dependent program only once its dependency is ready', () => {
     const { supervision } = new Trial({ strategy: 'rest' });
     expect(supervision.next(0)).toEqual([{ type: 'start', name: 'a' }]);
     expect(supervision.next(0)).toEqual([]);
@@ -126,16 +132,19 @@ describe('a supervision', () => {
     { restart: 'permanent', good: 'waiting', bad: 'waiting', unknown: 'waiting' },
     { restart: 'transient', good: 'exited', bad: 'waiting', unknown: 'waiting' },
     { restart: 'temporary', good: 'exited', bad: 'exited', unknown: 'exited' },
-  ] as const)('starts a $restart program again: $good, $bad, $unknown', ({ restart, good, bad, unknown }) => {
-    const trial = new Trial({}, restart);
-    trial.settle();
-    trial.crash('a', { code: 0, signal: null });
-    trial.crash('b', { code: 1, signal: null });
-    trial.supervision.exited('c', { code: null, signal: null }, 0);
-    expect(['a', 'b', 'c'].map((name) => trial.stateOf(name))).toEqual([good, bad, unknown]);
-  });
+  ] as const)(
+    'a $restart program is $good after success, $bad after failure, $unknown after an unknown exit',
+    ({ restart, good, bad, unknown }) => {
+      const trial = new Trial({}, restart);
+      trial.settle();
+      trial.crash('a', { code: 0, signal: null });
+      trial.crash('b', { code: 1, signal: null });
+      trial.supervision.exited('c', { code: null, signal: null }, 0);
+      expect(['a', 'b', 'c'].map((name) => trial.stateOf(name))).toEqual([good, bad, unknown]);
+    },
+  );
 
-  it('gives up one program that ends too often, and keeps the others', () => {
+  it('gives up on a program that exits too often, and keeps the others running', () => {
     const trial = new Trial({ waits: () => 0, giveUp: { restarts: 1, withinMs: 5000 } });
     trial.settle();
     expect(trial.crash('a')).toBe('+a');
@@ -143,7 +152,7 @@ describe('a supervision', () => {
     expect([trial.stateOf('a'), trial.stateOf('b')]).toEqual(['failed', 'ready']);
   });
 
-  it('gives up all programs that need each other', () => {
+  it('strategy `all` gives up on all programs when the restart limit is exceeded', () => {
     const trial = new Trial({ strategy: 'all', waits: () => 0, giveUp: { restarts: 1, withinMs: 5000 } });
     trial.settle();
     trial.crash('a');
@@ -151,7 +160,7 @@ describe('a supervision', () => {
     expect([trial.stateOf('a'), trial.stateOf('b')]).toEqual(['stopped', 'failed']);
   });
 
-  it('slows down a program that always ends three seconds after its start, also when it ran for a day before', () => {
+  it('backs off a crash-looping program, even if it previously ran for a day', () => {
     const trial = new Trial({ waits: createRestartBackoff({ firstMs: 10_000, maxMs: 300_000 }) });
     trial.settle();
     trial.wait(86_400_000);
@@ -166,7 +175,7 @@ describe('a supervision', () => {
     expect(waits).toEqual([0, 10, 20, 40, 80]);
   });
 
-  it('begins with the first wait again after a run of resetMs', () => {
+  it('resets the backoff after a program has run for `resetMs`', () => {
     const trial = new Trial();
     trial.settle();
     for (const waitMs of [1000, 2000, 4000]) {
@@ -178,7 +187,7 @@ describe('a supervision', () => {
     expect(trial.supervision.wakeAfter(trial.now) - trial.now).toBe(1000);
   });
 
-  it('counts no restart that was meant', () => {
+  it('does not count a planned restart as a crash', () => {
     const trial = new Trial({ giveUp: { restarts: 0, withinMs: 5000 } });
     trial.settle();
     trial.supervision.restart('a', 0);
@@ -186,14 +195,17 @@ describe('a supervision', () => {
     expect(trial.supervision.endsOf('a')).toBe(0);
   });
 
-  it.each(['rest', 'all'] as const)('restarts those after a program with it on purpose, with %s', (strategy) => {
-    const trial = new Trial({ strategy });
-    trial.settle();
-    trial.supervision.restart('b', 0);
-    expect(trial.settle()).toBe('-c -b +b +c');
-  });
+  it.each(['rest', 'all'] as const)(
+    'a planned restart also restarts the later programs with strategy %s',
+    (strategy) => {
+      const trial = new Trial({ strategy });
+      trial.settle();
+      trial.supervision.restart('b', 0);
+      expect(trial.settle()).toBe('-c -b +b +c');
+    },
+  );
 
-  it('stops programs that are not listed any longer, and forgets them', () => {
+  it('stops and removes programs that are no longer listed', () => {
     const trial = new Trial();
     trial.settle();
     trial.supervision.set([{ name: 'b', restart: 'permanent' }], 0);
@@ -201,7 +213,7 @@ describe('a supervision', () => {
     expect(trial.supervision.names).toEqual(['b']);
   });
 
-  it('starts a program again that was left out of the list and comes back while it stops', () => {
+  it('restarts a program that is removed and then re-added while it is stopping', () => {
     const trial = new Trial();
     trial.settle();
     const only = (...names: string[]): void =>
@@ -217,8 +229,8 @@ describe('a supervision', () => {
   });
 });
 
-describe('a supervisor that follows another one', () => {
-  it('starts neither what runs nor a job that is done, but what has failed', () => {
+describe('recovering supervised programs', () => {
+  it('after a takeover, starts a failed program but not a running program or a finished job', () => {
     const supervision = new Supervision({ strategy: 'one', waits: () => 0, resetMs: 1000, giveUp: undefined });
     supervision.set(
       ['runs', 'done', 'failed'].map((name) => ({ name, restart: 'transient' })),
@@ -230,7 +242,7 @@ describe('a supervisor that follows another one', () => {
     expect(supervision.next(0)).toEqual([{ type: 'start', name: 'failed' }]);
   });
 
-  it('counts from the beginning when an operator restarts a program that was given up', () => {
+  it('resets the crash count when an operator restarts a failed program', () => {
     const supervision = new Supervision({
       strategy: 'one',
       waits: () => 0,
@@ -268,7 +280,7 @@ it('a planned restart does not cancel temporary programs that have yet to start'
   expect(trial.settle()).toBe('+a +b +c');
 });
 
-it('a program does not start while one that it needs has yet to restart', () => {
+it('a program does not start until its dependencies have restarted', () => {
   const trial = new Trial({ strategy: 'all', waits: () => 0 });
   trial.settle();
   expect(trial.crash('c')).toBe('-b -a +a +b +c');
@@ -301,7 +313,7 @@ describe.each(['all', 'rest'] as const)('after the strategy %s has given up', (s
     expect(restarted(givenUp(), 'b')).toBe('+a +b +c');
   });
 
-  it('programs that have not stopped yet stop first', () => {
+  it('a restart first stops the programs that are still running', () => {
     const trial = givenUp();
     trial.supervision.restart('b', 0);
     expect(trial.settle()).toBe('-c -a +a +b +c');

@@ -18,7 +18,7 @@ function members(upgraded: string, unready = ''): RolloutMember[] {
   }));
 }
 
-it('the pause after the canary starts again when it was not ready for a moment', () => {
+it('restarts the canary period when the canary is briefly unready', () => {
   const rollout = begin();
   rollout.next(members('a'), 0);
   rollout.next(members('a', 'a'), 601);
@@ -26,7 +26,7 @@ it('the pause after the canary starts again when it was not ready for a moment',
   expect(steps).toEqual([[], [], [{ name: 'b', version: '4' }]]);
 });
 
-it('a member has all of readyMs each time that it stops being ready', () => {
+it('a member gets the full `readyMs` each time it becomes unready', () => {
   const rollout = begin();
   for (const start of [0, 401, 803]) {
     rollout.next(members('ab'), start);
@@ -37,21 +37,21 @@ it('a member has all of readyMs each time that it stops being ready', () => {
   expect(rollout.record.phase).toBe('back');
 });
 
-it.each(['a', 'b', 'c'])('crashes of %s undo an upgrade that has reached all members', (name) => {
+it.each(['a', 'b', 'c'])('crashes of %s roll back an upgrade that has reached all members', (name) => {
   const rollout = begin();
   const crashing = members('abc').map((member) => ({ ...member, ends: member.name === name ? 2 : 0 }));
   rollout.next(crashing, 0);
   expect(rollout.record).toMatchObject({ phase: 'back', reason: `${name} ended 2 times in a row` });
 });
 
-it('each member goes back to the version that it had', () => {
+it('rolls each member back to its own previous version', () => {
   const rollout = begin();
   rollout.rollBack('aborted', 0);
   const steps = ['abc', 'bc', 'c'].flatMap((upgraded) => rollout.next(members(upgraded), 0));
   expect(steps.map(({ name, version }) => [name, version])).toEqual(Object.entries(FROM));
 });
 
-it('good measures do not make up for a bad one', () => {
+it('good gate results do not cancel out an earlier bad result', () => {
   expect(judge(['bad', 'good', 'good'])).toBe('back');
 });
 

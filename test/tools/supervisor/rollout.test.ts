@@ -12,20 +12,20 @@ import {
 
 const LETTERS: Readonly<Record<string, Measure>> = { S: 'good', F: 'bad', E: 'error', I: 'unknown' };
 
-describe('measures of a gate, with the limits of Argo', () => {
+describe("judging gate results with Argo Rollouts' limits", () => {
   it.each([
     ['S S F', 'back'],
     ['E E E E S', 'on'],
     ['E E E E E', 'back'],
     ['S I', 'wait'],
     ['', 'wait'],
-  ])('%s: %s', (letters, verdict) => {
+  ])('the results "%s" give the verdict %s', (letters, verdict) => {
     const measures = letters === '' ? [] : letters.split(' ').map((letter) => LETTERS[letter]!);
     expect(judge(measures)).toBe(verdict);
   });
 });
 
-describe('how many more members may fail', () => {
+describe('failureTolerance', () => {
   it.each([
     [5, 5, 2],
     [4, 5, 1],
@@ -34,7 +34,7 @@ describe('how many more members may fail', () => {
     [1, 1, 1],
     [2, 2, 1],
     [1, 2, 0],
-  ])('with %i of %i ready: %i', (ready, count, spare) => {
+  ])('with %i of %i members ready, %i more may fail', (ready, count, spare) => {
     expect(failureTolerance(Array.from({ length: count }, (_, i) => ({ isReady: i < ready })))).toBe(spare);
   });
 });
@@ -72,7 +72,10 @@ class Trial {
     this.members[name] = { ...this.members[name]!, ...facts };
   }
 
-  /** Does what comes next after some time. A member that is changed is ready at once unless told otherwise. */
+  /**
+   * Advances the time and applies the rollout's next actions. Changed members are ready immediately unless `isReady` is
+   * false.
+   */
   after(seconds: number, isReady = true): string {
     this.now += seconds * 1000;
     const actions = this.rollout.next(Object.values(this.members), this.now);
@@ -96,7 +99,7 @@ describe('a rollout', () => {
     expect(trial.after(1)).toBe('done');
   });
 
-  it('upgrades first what does not work anyway, and waits until it does', () => {
+  it('upgrades an already unready member first, and waits for it to become ready', () => {
     const trial = new Trial();
     trial.after(0);
     trial.after(0);
@@ -106,7 +109,7 @@ describe('a rollout', () => {
     expect(trial.after(0)).toBe('c to be ready');
   });
 
-  it('goes back when a gate says bad a minute after all were upgraded', () => {
+  it('rolls back when the gate reports `bad` a minute after all members were upgraded', () => {
     const trial = new Trial(true);
     const after = (seconds: number): string => {
       trial.rollout.recordVerdict('good');
@@ -119,7 +122,7 @@ describe('a rollout', () => {
     expect(trial.rollout.record.reason).toBe('the gate reported that it is bad');
   });
 
-  it('takes no traffic for neither success nor failure', () => {
+  it('neither advances nor rolls back while the gate reports `unknown`', () => {
     const trial = new Trial(true);
     trial.after(0);
     for (let i = 0; i < 100; i++) {
@@ -129,7 +132,7 @@ describe('a rollout', () => {
     expect(trial.rollout.record.phase).toBe('forward');
   });
 
-  it('counts only the time in which the gate says good', () => {
+  it('counts only time with a `good` gate result towards the canary period', () => {
     const trial = new Trial(true);
     trial.after(0);
     trial.rollout.recordVerdict('good');
@@ -159,7 +162,7 @@ describe('a rollout', () => {
     expect(trial.rollout.isStuckAt(trial.now + 600_000)).toBe(true);
   });
 
-  it('takes back a member that was added meanwhile, too', () => {
+  it('also rolls back a member that was added during the rollout', () => {
     const trial = new Trial();
     trial.change('d', { ...trial.members.a!, name: 'd', isReady: false });
     expect(trial.after(0)).toBe('d=2');
@@ -167,11 +170,11 @@ describe('a rollout', () => {
     expect(trial.after(0)).toBe('d=1');
   });
 
-  it('goes back when a member does not get ready, without the pauses of the way forward', () => {
+  it('rolls back without pauses when a member does not become ready', () => {
     const trial = new Trial();
     trial.after(0, true);
     trial.after(0);
-    trial.after(60, false); // c
+    trial.after(60, false); // upgrades c
     expect(trial.after(1)).toBe('c to be ready');
     expect(trial.after(30)).toBe('c=1');
     expect(trial.after(0)).toBe('a=1');
@@ -179,7 +182,7 @@ describe('a rollout', () => {
     expect(trial.rollout.record.reason).toBe('c was not ready within 30000 ms');
   });
 
-  it('goes back when a member ends twice in a row, and not for one end', () => {
+  it('rolls back when a member exits twice in a row, but not after a single exit', () => {
     const trial = new Trial();
     trial.after(0);
     trial.change('a', { ends: 1 });
@@ -188,7 +191,7 @@ describe('a rollout', () => {
     expect(trial.after(1)).toBe('a=1');
   });
 
-  it('keeps a majority also on its way back', () => {
+  it('keeps a majority ready during a rollback', () => {
     const trial = new Trial();
     for (const seconds of [0, 0, 60, 0, 10]) trial.after(seconds);
     trial.rollout.rollBack('an operator aborted it', trial.now);
@@ -196,19 +199,19 @@ describe('a rollout', () => {
     expect(trial.after(0)).toBe('a to be ready, before c can be stopped');
   });
 
-  it('goes back without a member that does not get ready, if a majority does', () => {
+  it('continues a rollback past an unready member if a majority is ready', () => {
     const trial = new Trial();
     for (const name of ['d', 'e']) trial.change(name, { ...trial.members.a!, name });
     trial.after(0);
     trial.after(0);
-    trial.after(60); // c
+    trial.after(60); // upgrades c
     trial.rollout.rollBack('an operator aborted it', trial.now);
     expect(trial.after(0, false)).toBe('a=1');
     expect(trial.after(29)).toBe('a to be ready, before c can be stopped');
     expect(trial.after(1)).toBe('c=1');
   });
 
-  it('does not wait for a member whose machine is away, and keeps a majority of its group', () => {
+  it('does not wait for a member whose host is down, and keeps a majority of its group', () => {
     const trial = new Trial();
     trial.change('a', { isReady: false, isAway: true });
     expect(trial.after(0, false)).toBe('a=2');
@@ -217,7 +220,7 @@ describe('a rollout', () => {
     expect(trial.after(0)).toBe('c=2');
   });
 
-  it('is shown as reverted once it was aborted and undone, and not as progressing', () => {
+  it('ends as `reverted`, and never as stuck, after an abort is rolled back', () => {
     const trial = new Trial();
     trial.after(0);
     trial.rollout.rollBack('an operator aborted it', trial.now);
@@ -227,7 +230,7 @@ describe('a rollout', () => {
     expect(trial.rollout.isStuckAt(1e9)).toBe(false);
   });
 
-  it('does not take a finished job for the canary', () => {
+  it('does not use a finished job as the canary', () => {
     const trial = new Trial();
     trial.change('a', { isFinished: true });
     expect([trial.after(0), trial.after(0), trial.after(0)]).toEqual(['a=2', 'c=2', 'c to run well for 60000 ms']);
@@ -240,7 +243,7 @@ describe('a rollout', () => {
     expect(trial.after(0)).toBe('a to be ready, before c can be stopped');
   });
 
-  it('goes on from its record', () => {
+  it('resumes from its stored record', () => {
     const trial = new Trial();
     trial.after(0);
     const resumed = new Rollout(trial.rollout.record, checkRollout({ canaryMs: 0 }), false, 0);
@@ -256,7 +259,7 @@ describe('maxUnavailable', () => {
     return trial;
   }
 
-  /** The steps of ten minutes, each as the names of its members. */
+  /** Runs the rollout for ten minutes and returns its batches, each as the names of its members. */
   function stepsOf(trial: Trial): string {
     const all = Array.from({ length: 60 }, () => trial.after(10));
     return all
@@ -265,7 +268,7 @@ describe('maxUnavailable', () => {
       .join(' ');
   }
 
-  it('rounds 25% of 1 3 4 5 10 down as Kubernetes does, and takes 1 for 0', () => {
+  it('rounds a percentage down like Kubernetes, with a minimum of 1', () => {
     expect([1, 3, 4, 5, 10].map((members) => batchSize('25%', members))).toEqual([1, 1, 1, 1, 2]);
   });
 
@@ -274,7 +277,7 @@ describe('maxUnavailable', () => {
     [2, 'a cd ef g b'],
     ['30%', 'a cd ef g b'],
     ['100%', 'a cde fg b'],
-  ] as const)('of %s upgrades the canary and the leader alone, and keeps a majority: %s', (most, steps) => {
+  ] as const)('set to %s, upgrades the canary and the leader alone and keeps a majority: %s', (most, steps) => {
     expect(stepsOf(trialOf('defg', most))).toBe(steps);
   });
 
@@ -284,26 +287,26 @@ describe('maxUnavailable', () => {
     expect(stepsOf(trial)).toBe('a ce df g b');
   });
 
-  it('counts members that are away', () => {
+  it('counts members on unavailable hosts towards the limit', () => {
     const trial = trialOf('defg', 2);
     trial.change('g', { version: '2', isReady: false, isAway: true });
     expect(stepsOf(trial)).toBe('a c d e f b');
   });
 
-  it('limits members that do not work anyway, too', () => {
+  it('also limits batches of members that are already unready', () => {
     const trial = trialOf('defg', 2);
     for (const name of 'cdef') trial.change(name, { isReady: false });
     expect(stepsOf(trial)).toBe('c de fa g b');
   });
 
-  it('holds on the way back', () => {
+  it('also applies during a rollback', () => {
     const trial = trialOf('defg', 2);
     stepsOf(trial);
     trial.rollout.rollBack('an operator aborted it', trial.now);
     expect(stepsOf(trial)).toBe('ac de fg b');
   });
 
-  it.each([0, 1.5, '0%', '101%', '2', null])('must not be %j', (maxUnavailable) => {
+  it.each([0, 1.5, '0%', '101%', '2', null])('rejects the value %j', (maxUnavailable) => {
     expect(() => checkRollout({ maxUnavailable } as RolloutOptions)).toThrow('rollout.maxUnavailable is');
   });
 });

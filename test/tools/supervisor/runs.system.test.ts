@@ -20,7 +20,7 @@ function supervised(options: Partial<ProgramOptions>, directory = agents.folder(
   return new SupervisedProgram(program!, directory, systemClock);
 }
 
-/** Resolves when its process runs, with a function that stops it. */
+/** Starts the program, waits for its process, and returns a function that stops it. */
 async function start(program: SupervisedProgram): Promise<() => Promise<void>> {
   program.start(null, null, 2);
   const [run, ended] = [program.run!, program.ended()];
@@ -34,7 +34,7 @@ async function start(program: SupervisedProgram): Promise<() => Promise<void>> {
 }
 
 describe('a supervised program', () => {
-  it('is not ready by what its address answered for the run before', async () => {
+  it("does not reuse the previous run's ready URL result", async () => {
     const server = createServer((_, response) => response.end()).listen(0, '127.0.0.1');
     onTestFinished(() => server.close().closeAllConnections());
     await once(server, 'listening');
@@ -46,7 +46,7 @@ describe('a supervised program', () => {
     expect(program.poll(OUTPUT_BYTES)).toBe(false);
   });
 
-  it('does not lead once it has ended', async () => {
+  it('is no longer the leader once it has exited', async () => {
     const program = supervised({});
     const stop = await start(program);
     writeFileSync(join(program.run!.directory, 'notice'), 'LEADER=1\n');
@@ -56,7 +56,7 @@ describe('a supervised program', () => {
     expect(program.notice.leader).toBe(false);
   });
 
-  it('is ready by its start only until it says that it is not', async () => {
+  it('with `ready: started`, is ready until it reports READY=0', async () => {
     const program = supervised({ ready: 'started' });
     await start(program);
     expect(program.poll(OUTPUT_BYTES)).toBe(true);
@@ -64,14 +64,14 @@ describe('a supervised program', () => {
     expect(program.poll(OUTPUT_BYTES)).toBe(false);
   });
 
-  it('is outdated when it should run in another folder', async () => {
+  it('is adopted as `outdated` when its `cwd` has changed', async () => {
     const directory = agents.folder();
     await start(supervised({}, directory));
     expect(await supervised({}, directory).adopt(null)).toBe('running');
     expect(await supervised({ cwd: directory }, directory).adopt(null)).toBe('outdated');
   });
 
-  it('gets the variables of the agent without those of systemd', async () => {
+  it("inherits the agent's environment without the systemd variables", async () => {
     for (const name of ['NOTIFY_SOCKET', 'WATCHDOG_USEC', 'WATCHDOG_PID', 'OTHER']) vi.stubEnv(name, name);
     onTestFinished(() => void vi.unstubAllEnvs());
     const program = supervised({ command: shell('echo $NOTIFY_SOCKET $WATCHDOG_USEC $WATCHDOG_PID $OTHER') });
@@ -81,7 +81,7 @@ describe('a supervised program', () => {
     expect(outputOf(directory)).toBe('OTHER\n');
   });
 
-  it('has left nothing when it ran before the machine started', async () => {
+  it('has no leftover processes from before a reboot', async () => {
     const program = supervised({});
     await start(program);
     const id = program.run!.id!;

@@ -17,7 +17,7 @@ function start(script: string, stopMs: number, directory = agents.folder()): Run
   );
 }
 
-it('a run keeps both outputs and the exit code, and ends what it has left behind', async () => {
+it('a run captures stdout, stderr and the exit code, and kills leftover processes', async () => {
   const run = start('echo a; echo b >&2; mkfifo pipe; read line <pipe & exit 3', 0);
   expect(await run.ended()).toEqual({ code: 3, signal: null });
   expect([outputOf(run.directory), leftOf(run.directory), run.wasStopped]).toEqual(['a\nb\n', 0, false]);
@@ -26,14 +26,14 @@ it('a run keeps both outputs and the exit code, and ends what it has left behind
 it.each([
   [60_000, 'SIGTERM'],
   [0, 'SIGKILL'],
-])('a run with stopMs %i that is stopped as it starts ends by %s', async (stopMs, signal) => {
+])('a run with stopMs %i that is stopped during startup is killed by %s', async (stopMs, signal) => {
   const run = start('exec sleep 20', stopMs);
   run.stop();
   expect([await run.ended(), run.wasStopped]).toEqual([{ code: null, signal }, true]);
   expect(await Run.adopt(run.directory, systemClock, 0)).toBe('ended');
 });
 
-it('a run goes on after a hold that fails, and the next agent knows it from others with its pid', async () => {
+it('a run resumes after `suspendDuring` throws, and is adopted by pid, start time and boot', async () => {
   const run = start('exec sleep 20', 0);
   const ended = run.ended();
   agents.onEnd(async () => {
@@ -52,13 +52,13 @@ it('a run goes on after a hold that fails, and the next agent knows it from othe
   expect([id, { ...id, startTicks: '1' }, { ...id, boot: 'other' }].map(isAlive)).toEqual([true, false, false]);
 });
 
-it('a folder that the next agent has claimed starts no program', async () => {
+it('does not start a program in a run folder that the next agent has claimed', async () => {
   const directory = agents.folder();
   expect(await Run.adopt(directory, systemClock, 0)).toBe('none');
   expect((await start('exit 0', 0, directory).ended()).error).toContain('was not started');
 });
 
-it('a program is the first executable file of its name on the PATH', () => {
+it('`findProgram` returns the first executable match on the PATH', () => {
   const root = agents.folder();
   for (const folder of ['a/web', 'b', 'c', 'd']) mkdirSync(join(root, folder), { recursive: true });
   for (const folder of 'bcd') writeFileSync(join(root, folder, 'web'), '', { mode: folder === 'b' ? 0o600 : 0o700 });
@@ -66,7 +66,7 @@ it('a program is the first executable file of its name on the PATH', () => {
   expect(() => findProgram('web', root, 'b:none')).toThrow('not executable');
 });
 
-it('a run gets variables whose names a shell would drop', async () => {
+it('a run receives environment variables whose names a shell would drop', async () => {
   const directory = agents.folder();
   const env = { 'db.url': 'a b', "it's": '$HOME', PLAIN: 'c' };
   await Run.start(

@@ -11,7 +11,7 @@ import { Agents } from './agents.js';
 
 const agents = new Agents();
 
-/** Above any real pid. A leads the group of all three. */
+/** Higher than any real pid. A is the process group leader of A, B and C. */
 const A = 10_000_000;
 const B = A + 1;
 const C = A + 2;
@@ -48,7 +48,7 @@ const sent = (signal: string, pids: readonly number[]) => pids.map((pid) => [pid
 it.each([
   ['S', [A, B, C]],
   ['Z', [B, C]],
-])('a run whose leader is then in state %s gets one SIGTERM, and SIGKILL after stopMs', async (state, killed) => {
+])('sends SIGTERM once, then SIGKILL after `stopMs`, with the group leader in state %s', async (state, killed) => {
   const { directory, states, kill, claim, clock } = mockSystem();
   claim();
   const run = (await Run.adopt(directory, clock, 1000)) as Run;
@@ -75,7 +75,7 @@ it('an adopted run ends with an unknown code once its leader and all children ar
   expect(ended.mock.calls).toEqual([[{ code: null, signal: null }]]);
 });
 
-it('a run whose launcher is still writing its pid is waited for, and adopted', async () => {
+it('`Run.adopt` waits for a launcher that is still writing its pid', async () => {
   const { directory, claim, clock } = mockSystem();
   claim('');
   const adopted = Run.adopt(directory, clock, 0);
@@ -85,7 +85,7 @@ it('a run whose launcher is still writing its pid is waited for, and adopted', a
   expect(await adopted).toHaveProperty('id.pid', A);
 });
 
-it('a signal spares a pid that is used again, and goes on after a failure', () => {
+it('`signalAll` skips a reused pid, and continues after a failed kill', () => {
   const { kill } = mockSystem();
   kill.mockImplementationOnce(() => {
     throw new Error('ESRCH');
@@ -96,10 +96,10 @@ it('a signal spares a pid that is used again, and goes on after a failure', () =
 
 it.each([
   ['stops the group and each process', 'S', A, [-A, A, B, C]],
-  ['spares a group that has none of the processes', 'S', C, [A, B, C]],
-  ['spares what an operator has stopped', 'T', A, [A, C]],
-  ['spares what a debugger has stopped', 't', A, [A, C]],
-])('a hold %s', (_, state, group, targets) => {
+  ['skips a group that contains none of the processes', 'S', C, [A, B, C]],
+  ['skips a process that an operator has stopped', 'T', A, [A, C]],
+  ['skips a process that a debugger has stopped', 't', A, [A, C]],
+])('`whileSuspended` %s', (_, state, group, targets) => {
   const { states, kill, guard, spawn } = mockSystem();
   states.set(B, state);
   whileSuspended(processes(), group, () => expect(kill.mock.calls.splice(0)).toEqual(sent('SIGSTOP', targets)));
@@ -112,7 +112,7 @@ it.each([
   ['R', 50],
   ['D', 50],
   ['S', 0],
-])('a hold waits for a thread in state %s at most %i times', (state, waits) => {
+])('`whileSuspended` waits for a thread in state %s at most %i times', (state, waits) => {
   mockSystem().states.set(C, state);
   const wait = vi.spyOn(Atomics, 'wait').mockReturnValue('timed-out');
   whileSuspended(processes(), A, () => {});

@@ -6,13 +6,13 @@ import { Agents } from './agents.js';
 
 const agents = new Agents();
 
-it('keeps the old state when the disk takes only a part of the new one', () => {
+it('keeps the old state file when the new state is only partly written', () => {
   const path = join(agents.folder(), 'state.json');
   writeJson(path, 'old');
   const module = new URL('../../../src/tools/supervisor/agent/state-files.ts', import.meta.url).href;
   const program = `(await import('${module}')).writeJson(process.argv[1], 'x'.repeat(10_000))`;
   const node = [process.execPath, '--import', 'tsx', '--input-type=module', '-e', program, path];
-  // A limit of the size of files cuts a write short, as a disk does that gets full.
+  // A file size limit cuts the write short, as a full disk would.
   const { stderr } = spawnSync('sh', ['-c', 'ulimit -f 1; exec "$@"', 'sh', ...node], {
     env: { ...process.env, TSX_DISABLE_CACHE: '1' },
     encoding: 'utf8',

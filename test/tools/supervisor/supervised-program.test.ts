@@ -21,7 +21,7 @@ const runIn = (directory: string): Run =>
     ended: () => Promise.resolve({ code: 3, signal: null }),
   }) as never;
 
-/** A program in version 7, whose runs are mocks. */
+/** Starts a program at version 7 with mocked runs. */
 function started(options: Partial<ProgramOptions> = {}) {
   const clock = new VirtualClock();
   const folder = agents.folder();
@@ -34,7 +34,7 @@ function started(options: Partial<ProgramOptions> = {}) {
   return { clock, start, open, program, write };
 }
 
-it('a program starts in its version, with its own variables over those of the agent', () => {
+it("a program starts in its version folder, and its `env` overrides the agent's", () => {
   vi.stubEnv('A', 'agent').stubEnv('B', 'agent').stubEnv('WATCHDOG_USEC', '1');
   const [{ cwd, env }, , stopMs] = started({ env: { B: 'own' }, stopMs: 13 }).start.mock.lastCall!;
   expect([cwd, stopMs]).toEqual(['/releases/7', 13]);
@@ -47,12 +47,12 @@ it.each([
   [{ cwd: '/srv' }, '7', 'outdated'],
   [{ env: { A: '1' } }, '7', 'outdated'],
   [{ command: ['other'] }, '7', 'outdated'],
-])('the next agent, with %j and version %s, finds a program %s', async (options, version, found) => {
+])('with options %j and version %s, `adopt` returns %s', async (options, version, found) => {
   const next = started().open(options);
   expect([await next.adopt(version), next.version]).toEqual([found, '7']);
 });
 
-it('a program that has ended does not lead, and the next agent knows how it ended', async () => {
+it('an exited program is no longer the leader, and the next agent reads its exit status', async () => {
   const { program, write, open } = started();
   write('notice', 'LEADER=1');
   program.poll(100);
@@ -62,7 +62,7 @@ it('a program that has ended does not lead, and the next agent knows how it ende
   expect([await next.adopt('7'), next.lastEnd]).toMatchObject(['ended', { code: 3, stopped: true }]);
 });
 
-it.each(['started', 'message'])('a program that is ready by %s follows its notices', (ready) => {
+it.each(['started', 'message'])('a program with `ready: %s` follows its READY notifications', (ready) => {
   const { program, write } = started({ ready });
   const looks = ['', 'READY=1', 'READY=0'].map((text) => {
     write('notice', text);
@@ -71,7 +71,7 @@ it.each(['started', 'message'])('a program that is ready by %s follows its notic
   expect(looks).toEqual([ready === 'started', true, false]);
 });
 
-it('a program is ready by the last answer of its address, and not by one for the run before', async () => {
+it('readiness follows the latest ready URL response, and resets for a new run', async () => {
   const fetch = vi.spyOn(globalThis, 'fetch');
   const { program, clock } = started({ ready: 'http://mock.invalid' });
   for (const status of [200, 302, 503, 204]) {
@@ -85,7 +85,7 @@ it('a program is ready by the last answer of its address, and not by one for the
   expect(program.poll(100)).toBe(false);
 });
 
-it('the output of a program is cut only above its limit', () => {
+it("truncates a program's output only when it exceeds the limit", () => {
   const { program, write } = started();
   write('output', '12345');
   const sizes = [5, 4].map((limit) => {
@@ -95,7 +95,7 @@ it('the output of a program is cut only above its limit', () => {
   expect(sizes).toEqual([5, 0]);
 });
 
-it('a program needs a restart only for another key, and gets its stopMs at once', () => {
+it('`assign` requires a restart only when the key changes, and applies `stopMs` immediately', () => {
   const { program } = started();
   const restarts = [...'aabb'].map((key) => program.assign({ key, version: '7', program: programOf({ stopMs: 13 }) }));
   expect([restarts, program.run!.stopMs]).toEqual([[false, false, true, false], 13]);
@@ -104,7 +104,7 @@ it('a program needs a restart only for another key, and gets its stopMs at once'
 it.each([
   ['none', null],
   ['ended', { code: null, stopped: false }],
-] as const)('a run that the next agent finds as %s has the end %j', async (found, end) => {
+] as const)('a run adopted as %s has `lastEnd` %j', async (found, end) => {
   const next = started().open();
   vi.spyOn(Run, 'adopt').mockResolvedValue(found);
   expect([await next.adopt('7'), next.run, next.lastEnd]).toMatchObject([found, null, end]);
@@ -114,7 +114,7 @@ it.each([
   ['does not answer within 5000 ms', () => new Promise<never>(() => {})],
   ['does not answer: ECONNREFUSED', () => Promise.reject(new Error('failed', { cause: { code: 'ECONNREFUSED' } }))],
   ['must not have a user or a password', () => Promise.reject(new Error('hunter2'))],
-])('a program is asked once at a time, and is not ready if its URL %s', async (problem, answer) => {
+])('runs one readiness check at a time, and is not ready if the URL %s', async (problem, answer) => {
   const fetch = vi.spyOn(globalThis, 'fetch').mockImplementation(answer);
   const { program, clock } = started({ ready: 'http://mock.invalid' });
   program.poll(100);
@@ -135,7 +135,7 @@ it('a program is not ready before it has a process, and ends even if its folder 
 it.each([
   ['api', '/releases/7/api'],
   ['.', '.'],
-])('the cwd %s is %s', (cwd, expected) => {
+])('resolves the cwd %s to %s', (cwd, expected) => {
   expect(started({ cwd }).start.mock.lastCall![0].cwd).toBe(expected);
 });
 
@@ -144,6 +144,6 @@ it.each([
   [{ command: ['node', '/releases/7/main.js'] }, true],
   [{ cwd: '/releases/7-data' }, false],
   [{ cwd: 'api' }, false],
-])('%j leads into the former version: %s', (options, isStale) => {
+])('`stalePath` flags %j as pointing into the previous version: %s', (options, isStale) => {
   expect(started(options).program.stalePath('8', '/releases') !== null).toBe(isStale);
 });

@@ -42,7 +42,7 @@ function canary(isReady: boolean): RolloutMember[] {
   ];
 }
 
-/** A member of a fleet that is to run version 2, and whose host still tells of version 1. */
+/** A fleet member that is assigned version 2 while its host still reports version 1. */
 function stillOld(facts: Partial<HostRecord['programs'][number]>): RolloutMember | undefined {
   const program = { name: 'web', state: 'ready', version: '1', leader: false, ends: 0, ...facts } as const;
   return membersOf({
@@ -61,14 +61,14 @@ it('a temporary program that is stopped with the others is not started again', (
   expect(supervision.stateOf('b')).toBe('stopped');
 });
 
-it('a program follows the kind of restart that it was given last', () => {
+it('a program uses its most recently configured restart policy', () => {
   const supervision = running('one', 'permanent');
   supervision.set([{ name: 'b', restart: 'temporary' }], 0);
   supervision.exited('b', CRASH, 0);
   expect(supervision.stateOf('b')).toBe('exited');
 });
 
-it('a canary must run well for the whole time again after it was not ready', () => {
+it('a canary that was unready must stay healthy for the full `canaryMs` again', () => {
   const rollout = new Rollout(FORWARD, checkRollout({ canaryMs: 1000 }), false, 0);
   rollout.next(canary(true), 0);
   rollout.next(canary(false), 500);
@@ -77,7 +77,7 @@ it('a canary must run well for the whole time again after it was not ready', () 
   expect(rollout.next(canary(true), 1600)).toEqual([{ name: 'b', version: '2' }]);
 });
 
-it('a member that is not ready for a second time has all of readyMs again', () => {
+it('a member that becomes unready a second time gets the full `readyMs` again', () => {
   const rollout = new Rollout(FORWARD, checkRollout({ readyMs: 1000 }), false, 0);
   rollout.next(canary(false), 0);
   rollout.next(canary(true), 100);
@@ -89,10 +89,10 @@ it('a member of a fleet that still runs the old version is not ready', () => {
   expect(stillOld({ state: 'ready' })).toMatchObject({ version: '2', isReady: false });
 });
 
-it('ends of the old version do not count against the new one', () => {
+it('exits of the old version do not count against the new version', () => {
   expect(stillOld({ state: 'waiting', ends: 5 })).toMatchObject({ version: '2', ends: 0 });
 });
 
-it('a job that has finished in the old version has not in the new one', () => {
+it('a job that finished in the old version is not finished in the new version', () => {
   expect(stillOld({ state: 'exited', finished: true })).toMatchObject({ isReady: false, isFinished: false });
 });

@@ -26,7 +26,7 @@ async function deploy(agent: Agent, version: string, phase = 'done'): Promise<vo
 }
 
 describe('an upgrade by an agent', () => {
-  it('runs a job in the new version, and takes its end with code 0 for success', async () => {
+  it('reruns a job in the new version, and treats exit code 0 as success', async () => {
     const log = join(agents.folder(), 'log');
     const job = { command: shell(`echo $QUORATE_VERSION >>${log}`), restart: 'temporary', ready: 'message' } as const;
     const agent = await agents.open(versioned({ programs: { job, a: server } }));
@@ -35,14 +35,14 @@ describe('an upgrade by an agent', () => {
     expect(readFileSync(log, 'utf8')).toBe('1\n2\n');
   });
 
-  it('goes back when a job fails in the new version', async () => {
+  it('rolls back when a job fails in the new version', async () => {
     const job = { command: shell('[ $QUORATE_VERSION = 1 ]'), restart: 'temporary', ready: 'message' } as const;
     const agent = await agents.open(versioned({ programs: { job, a: server }, rollout: { ...QUICK, readyMs: 300 } }));
     await agent.ready();
     await deploy(agent, '2', 'reverted');
   });
 
-  it('knows in which version a job has ended under the agent before', async () => {
+  it('remembers across an agent restart in which version a job finished', async () => {
     const job = { command: ['true'], restart: 'temporary', ready: 'message' } as const;
     const options = versioned({ programs: { job, a: server } });
     const first = await agents.open({ ...options, gate: () => 'unknown' });
@@ -54,12 +54,12 @@ describe('an upgrade by an agent', () => {
     await expect.poll(() => second.status().rollout?.phase).toBe('done');
   });
 
-  it('ends its way back when the old version does not get ready either', async () => {
+  it('finishes a rollback even if the old version does not become ready', async () => {
     const agent = await agents.open(versioned({ programs: { a: readyIn('3') }, rollout: { ...QUICK, readyMs: 300 } }));
     await deploy(agent, '2', 'reverted');
   });
 
-  it('takes a repaired version while its way back is stuck', async () => {
+  it('accepts a fixed version while a rollback is stuck', async () => {
     const marks = agents.folder();
     // Version 1 cannot read what version 2 has written.
     const script = `f=${marks}/$QUORATE_PROGRAM; [ $QUORATE_VERSION = 1 ] || touch $f
@@ -78,14 +78,14 @@ describe('an upgrade by an agent', () => {
     expect(second.status().rollout).toMatchObject({ to: '3', phase: 'forward', from: { a: '1', b: '1', c: '1' } });
   });
 
-  it('takes no other version while its way back goes on', async () => {
+  it('rejects another version while a rollback is in progress', async () => {
     const agent = await agents.open(versioned({ programs: { a: server } }));
     agent.deploy('2');
     agent.abort();
     expect(() => agent.deploy('3')).toThrow('the upgrade to 2 is still running');
   });
 
-  it('gives its version to programs that are added later, or again', async () => {
+  it('applies the deployed version to programs that are added or re-added later', async () => {
     const agent = await agents.open(versioned({ programs: { a: server, b: server } }));
     await deploy(agent, '2');
     agent.setPrograms({ a: server });

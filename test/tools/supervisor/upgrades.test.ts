@@ -6,8 +6,8 @@ import { Upgrades, withAbort, withRollout } from '../../../src/tools/supervisor/
 
 const QUICK = { canaryMs: 0, settleMs: 0, watchMs: 0 };
 
-describe('the answer of a gate', () => {
-  /** An upgrade of a, b and c without pauses, whose gate answers when the test says so. */
+describe('gate results', () => {
+  /** Starts an upgrade of a, b and c without pauses. The test resolves each gate check by hand. */
   function begin(gateMs = 1) {
     const clock = new VirtualClock();
     const questions: ((measure: Measure | Promise<never>) => void)[] = [];
@@ -23,7 +23,7 @@ describe('the answer of a gate', () => {
       clock,
       errors,
       upgrades,
-      /** Lets it go on; returns the versions of a, b and c. */
+      /** Advances the upgrade by one step and returns the versions of a, b and c. */
       async look(unready = ''): Promise<string> {
         clock.advance(1);
         const members = Object.entries(upgrades.record.versions).map(([name, version]): RolloutMember => {
@@ -41,7 +41,7 @@ describe('the answer of a gate', () => {
     };
   }
 
-  /** Up to where b has the new version, and a question from before is open. */
+  /** Advances until b has the new version while an earlier gate check is still pending. */
   async function afterCanary(): Promise<ReturnType<typeof begin>> {
     const upgrade = begin();
     await upgrade.look();
@@ -51,7 +51,7 @@ describe('the answer of a gate', () => {
     return upgrade;
   }
 
-  it('does not vouch for a member that was upgraded after the question', async () => {
+  it('a good result does not cover a member upgraded after the check started', async () => {
     const { look, answer } = await afterCanary();
     await answer('good');
     expect(await look()).toBe('221');
@@ -59,7 +59,7 @@ describe('the answer of a gate', () => {
     expect(await look()).toBe('222');
   });
 
-  it('does not vouch for a member that was not ready at the question', async () => {
+  it('a good result does not cover a member that was unready when the check started', async () => {
     const { look, answer } = await afterCanary();
     await answer('unknown');
     await look('b');
@@ -67,7 +67,7 @@ describe('the answer of a gate', () => {
     expect(await look()).toBe('221');
   });
 
-  it('does not vouch for the next member while the gate has not been asked again', async () => {
+  it('each newly upgraded member needs a fresh gate check', async () => {
     const { look, answer, clock } = begin(1000);
     await look();
     await look();
@@ -79,7 +79,7 @@ describe('the answer of a gate', () => {
     expect(await look()).toBe('222');
   });
 
-  it('is reported with its reason when the gate throws, and the fifth time undoes the upgrade', async () => {
+  it('reports each error thrown by the gate, and rolls back after the fifth', async () => {
     const { look, answer, errors, upgrades } = begin();
     await look();
     for (let i = 0; i < 5; i++) {
@@ -91,7 +91,7 @@ describe('the answer of a gate', () => {
     expect(errors).toMatchObject(Array(5).fill({ code: 'gate-failed', message: expect.stringContaining('EACCES') }));
   });
 
-  it('is a failure when it is late or unknown, but not after the upgrade was closed', async () => {
+  it('reports a late or invalid result as a failure, except after close', async () => {
     const { look, answer, errors, clock, upgrades } = begin();
     await look();
     await look();
@@ -104,14 +104,14 @@ describe('the answer of a gate', () => {
     expect(errors.map(String)).toEqual([expect.stringContaining('"fine"'), expect.stringContaining('within 30000 ms')]);
   });
 
-  it('counts when it is bad, however old the question is', async () => {
+  it('a bad result triggers a rollback no matter when the check started', async () => {
     const { look, answer } = await afterCanary();
     await answer('bad');
     expect(await look()).toBe('121');
   });
 });
 
-it('a way back gives way to another version only when it is stuck, and keeps the versions to go back to', () => {
+it('a new version replaces a rollback only when stuck, and keeps the rollback targets', () => {
   const back = { versions: {}, rollout: { to: '2', from: { a: '1' }, phase: 'back', reason: 'bad' } } as const;
   expect(withAbort(back)).toBe(back);
   for (const to of ['2', '3']) expect(() => withRollout(back, to, { a: '2' }, false)).toThrow('is still running');
@@ -122,7 +122,7 @@ it.each([
   [{ isFinished: true }, 0],
   [{ isAway: true }, 0],
   [{}, 1],
-])('the gate is asked about an upgraded member with %j %i times', async (facts, times) => {
+])('for an upgraded member with %j, calls the gate %i times', async (facts, times) => {
   const clock = new VirtualClock();
   const gate = vi.fn((): Measure => 'good');
   const record = withRollout({ versions: {}, rollout: null }, '2', { a: '1' }, false);

@@ -1,6 +1,6 @@
 /**
- * An agent with two programs that upgrades them to version 2 and stops. Started again after a crash it goes on. Each program notes in the file
- * `twice` when another process of it runs.
+ * Runs an agent that upgrades two programs to version 2 and exits. If restarted after a crash, it resumes the upgrade.
+ * Each program appends to the file `twice` if another instance of it is running.
  */
 import { join } from 'node:path';
 import { openAgent } from '../../../src/entries/supervisor.js';
