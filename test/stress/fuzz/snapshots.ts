@@ -4,7 +4,7 @@ import { assertRefusal, decoded, ensure, ensureSame, type Verdict } from './targ
 
 const CHUNK_BYTES = 16;
 
-/** The header of a snapshot and what follows it: the same in chunks and at once, or refused in both ways. */
+/** Checks that decoding a snapshot in chunks and all at once gives the same result, or that both reject it. */
 export async function checkSnapshot<Header>(
   input: Uint8Array,
   codec: HeaderCodec<Header>,

@@ -2,24 +2,27 @@ import { isQuorateError } from '../../../src/entries/core.js';
 import { findDifference } from '../../../src/tools/testing/compare.js';
 import type { Random } from './random.js';
 
-/** Whether a decoder took an input, or refused it in the way that its documentation says. */
+/** Whether a decoder accepted an input, or rejected it in the documented way. */
 export type Verdict = 'accepted' | 'rejected';
 
-/** One decoder and what is promised of it. */
+/** A fuzz target: a decoder and its invariants. */
 export interface Target {
   readonly name: string;
-  /** A valid input, as bytes. */
+  /** Generates a valid input. */
   valid(random: Random): Uint8Array;
-  /** An input of another kind than mutated valid ones, and in their place. @defaultValue none */
+  /** A custom generator, used for some inputs instead of byte-level mutation. @defaultValue none */
   readonly generate?: (random: Random) => Uint8Array;
-  /** Decodes; whatever it throws is a finding. */
+  /** Decodes the input and checks the invariants. Any exception is a finding. */
   check(input: Uint8Array): Verdict | Promise<Verdict>;
 }
 
-/** The longest message of an error: what came from outside must not fill logs. */
+/** The maximum length of an error message: untrusted input must not flood logs. */
 const MAX_MESSAGE_CHARACTERS = 2000;
 
-/** Runs a decoder that may refuse with one of these codes and with nothing else. `undefined` when it refused. */
+/**
+ * Runs a decoder. Returns `undefined` if it throws one of the given codes (default `malformed`), and rethrows any other
+ * error.
+ */
 export function decoded<T>(decode: () => T, ...codes: readonly string[]): { readonly value: T } | undefined {
   try {
     return { value: decode() };
@@ -38,7 +41,7 @@ export function assertRefusal(error: unknown, codes: readonly string[]): void {
   );
 }
 
-/** @throws Error when a promise does not hold */
+/** @throws Error if the invariant does not hold */
 export function ensure(holds: boolean, what: string): asserts holds {
   if (!holds) throw new Error(what);
 }
@@ -49,7 +52,7 @@ export function ensureSame(what: string, expected: unknown, actual: unknown): vo
   if (difference !== null) throw new Error(`${what}: ${difference}`);
 }
 
-/** Bytes and values in what a decoder returned: everything counts one, texts and byte arrays their length besides. */
+/** Estimates the size of a decoded value: 1 per value, plus the length of each string and byte array. */
 export function sizeOf(value: unknown): number {
   if (typeof value === 'string') return 1 + value.length;
   if (typeof value !== 'object' || value === null) return 1;
@@ -64,7 +67,7 @@ export function isCount(value: unknown): value is number {
   return typeof value === 'number' && Number.isSafeInteger(value) && value >= 0;
 }
 
-/** Whether all texts of a value are well-formed Unicode: lone surrogates do not survive encoding, as documented. */
+/** Whether all strings in a value are well-formed Unicode: lone surrogates do not survive encoding, as documented. */
 export function isWellFormed(value: unknown): boolean {
   if (typeof value === 'string') return value === Buffer.from(value).toString();
   if (typeof value !== 'object' || value === null || value instanceof Uint8Array) return true;

@@ -8,7 +8,7 @@ const OPENING_BRACE = 0x7b;
 
 const ODD = [null, true, false, -0, 1.5, -1, 2 ** 53 - 1, -(2 ** 53 - 1), 1e300, '', '__proto_', 'constructor', []];
 
-/** Any value that messages may hold, seldom large. */
+/** Generates any value that a message can hold, usually a small value. */
 export function anyValue(random: Random, depth = 3): unknown {
   switch (random.below(depth > 0 ? 8 : 5)) {
     case 0:
@@ -28,7 +28,7 @@ export function anyValue(random: Random, depth = 3): unknown {
   }
 }
 
-/** A copy of a value with a field or an element somewhere left out, put in, doubled or replaced. */
+/** Returns a copy with one nested field or element removed, added, duplicated or replaced. */
 export function mutateValue(random: Random, value: unknown): unknown {
   if (typeof value !== 'object' || value === null || value instanceof Uint8Array || random.oneIn(8)) {
     return neighbour(random, value);
@@ -41,7 +41,7 @@ export function mutateValue(random: Random, value: unknown): unknown {
   return Object.fromEntries(fields.filter(([name]) => name !== key));
 }
 
-/** {@link mutateValue} once, or again and again. */
+/** Applies {@link mutateValue} one or more times. */
 export function mutateOften(random: Random, value: unknown): unknown {
   const mutated = mutateValue(random, value);
   return random.oneIn(3) ? mutateOften(random, mutated) : mutated;
@@ -57,7 +57,7 @@ function mutateList(random: Random, list: readonly unknown[]): unknown[] {
   return copy;
 }
 
-/** A value that is a little off. */
+/** Returns a slightly different value, or sometimes an unrelated value. */
 function neighbour(random: Random, value: unknown): unknown {
   if (random.oneIn(3)) return anyValue(random);
   if (typeof value === 'number')
@@ -68,12 +68,12 @@ function neighbour(random: Random, value: unknown): unknown {
   return anyValue(random);
 }
 
-/** A value as it comes from outside: as JSON when it is an object, or as MessagePack. For {@link decodeValue}. */
+/** Encodes a value as JSON or MessagePack, at random. {@link decodeValue} recognizes JSON only for objects. */
 export function encodeValue(random: Random, value: unknown): Uint8Array {
   return random.oneIn(2) ? encoder.encode(JSON.stringify(value)) : codec.encode(value);
 }
 
-/** What {@link encodeValue} made, or others; `undefined` when it is neither. */
+/** Decodes a JSON object or MessagePack. Returns `undefined` if the input is neither. */
 export function decodeValue(input: Uint8Array): { readonly value: unknown } | undefined {
   if (input[0] !== OPENING_BRACE) return decoded(() => codec.decode(input));
   try {

@@ -27,7 +27,7 @@ export function zabMessage(random: Random, count: () => number = () => random.co
   }
 }
 
-/** Any message of Raft but its votes. */
+/** Generates any Raft message except vote requests and replies. */
 export function logMessage(random: Random, count: () => number): LeaderLogMessage {
   const message = raftMessage(random, count);
   return message.type.includes('Vote') ? logMessage(random, count) : (message as LeaderLogMessage);

@@ -1,14 +1,14 @@
 import { BaseMachine, type NodeId } from '../../../src/entries/core.js';
 
-/** What an actor does in a step besides changing its state. */
+/** Sends a message during an actor's step. */
 export type Send<Message> = (to: NodeId, message: Message) => void;
 
-/** How a node reacts: the style in which the models of stateright are written. A state is never changed. */
+/** A node's behaviour, in the style of stateright's actor models. States are immutable. */
 export interface Actor<Message, State> {
   readonly initial: State;
-  /** What it sends when it starts. */
+  /** Sends the initial messages. */
   start?(send: Send<Message>): void;
-  /** The state after a message; the same one when it is ignored. */
+  /** Returns the next state, or the same state if the message is ignored. */
   receive(state: State, from: NodeId, message: Message, send: Send<Message>): State;
 }
 

@@ -2,13 +2,16 @@ import { always, sometimes, type Model } from '../../../src/entries/testing.js';
 
 type Decision = 'commit' | 'abort';
 
-/** What the model of a participant knows; nothing is taken back, and who is dead stays so. */
+/** A participant's state. Changes are never undone, and a dead participant stays dead. */
 interface Participant {
   readonly vote: 'yes' | 'no';
   readonly alive: boolean;
   readonly hasVoted: boolean;
   readonly decision: Decision | null;
-  /** To whom it has passed the decision on; for itself: that it received it. Empty without forwarding. */
+  /**
+   * The decision forwarded to each participant; the participant's own slot records that it received the decision. Empty
+   * without forwarding.
+   */
   readonly forwarded: readonly (Decision | null)[];
 }
 
@@ -27,17 +30,17 @@ export interface AtomicCommitmentState {
 }
 
 /**
- * How a decision reaches those whom the coordinator did not tell before it died. `none`: not at all, and they block. `first`: each
- * participant passes it on to all others, and then follows it. `afterwards`: it follows the decision, and then passes it on, which is
- * the mistake in it.
+ * How the decision reaches participants that the coordinator did not notify before it died. `none`: it does not, and
+ * they block. `first`: each participant forwards it to all others before applying it. `afterwards`: each applies it
+ * before forwarding it, which is a bug.
  */
 export type Forwarding = 'none' | 'first' | 'afterwards';
 
 type To = (action: string, state: AtomicCommitmentState) => void;
 
 /**
- * Atomic commitment after Babaoğlu and Toueg (1993), with a simple broadcast (module ACP_SB of Charpentier) or one that is passed on
- * (ACP_NB, ACP_NB_WRONG). Failures are noticed at once and for certain, as no network lets them be.
+ * Atomic commitment after Babaoğlu and Toueg (1993), with simple broadcast (Charpentier's module ACP_SB) or forwarding
+ * (ACP_NB, ACP_NB_WRONG). It assumes a perfect, instant failure detector, which no real network provides.
  */
 export function atomicCommitment(size: number, forwarding: Forwarding = 'none'): Model<AtomicCommitmentState> {
   const isForwarding = forwarding !== 'none';
@@ -46,7 +49,7 @@ export function atomicCommitment(size: number, forwarding: Forwarding = 'none'):
     next(state, to) {
       stepCoordinator(state, to);
       for (let i = 0; i < size; i++) {
-        // Where a step may concern another participant, the published numbers count every step once for each of them.
+        // With forwarding, the published figures count every step once per participant.
         for (let times = isForwarding ? size : 1; times > 0; times--) {
           stepParticipant(state, i, to);
           if (forwarding !== 'first') followCoordinator(state, i, to);
@@ -130,7 +133,7 @@ function followCoordinator(state: AtomicCommitmentState, i: number, to: To): voi
   if (alive && decision === null && told !== null) to(`${i + 1}: ${told}`, changed(state, i, { decision: told }));
 }
 
-/** It receives the decision, and follows it once it has passed it on to all. */
+/** A participant receives the decision, and applies it only after forwarding it to all others. */
 function decideWhenForwarded(state: AtomicCommitmentState, i: number, to: To): void {
   const { alive, forwarded } = state.participants[i]!;
   const told = state.coordinator.sent[i]!;
@@ -141,7 +144,10 @@ function decideWhenForwarded(state: AtomicCommitmentState, i: number, to: To): v
   if (!forwarded.includes(null)) to(`${i + 1}: ${forwarded[i]}`, changed(state, i, { decision: forwarded[i]! }));
 }
 
-/** The coordinator died, and nobody who is alive can hear from it, nor from those who are dead. */
+/**
+ * A participant aborts if the coordinator is dead, and no live participant was sent the decision by the coordinator or
+ * by a dead participant.
+ */
 function abortWithoutNews(state: AtomicCommitmentState, i: number, to: To): void {
   const { participants, coordinator } = state;
   const { alive, decision } = participants[i]!;
@@ -153,7 +159,7 @@ function abortWithoutNews(state: AtomicCommitmentState, i: number, to: To): void
   if (isCutOff) to(`${i + 1} aborts: there is no news`, changed(state, i, { decision: 'abort' }));
 }
 
-/** One passes on what it knows to another, or hears that from it. */
+/** Participant `i` forwards the decision to `j`, or receives it from `j`. */
 function passOn(state: AtomicCommitmentState, [i, j]: readonly [number, number], isFirst: boolean, to: To): void {
   const one = state.participants[i]!;
   const other = state.participants[j]!;

@@ -1,13 +1,13 @@
 import { always, sometimes, type Model } from '../../../src/entries/testing.js';
 
 type ResourceManager = 'working' | 'prepared' | 'committed' | 'aborted' | 'failed';
-/** Where a transaction manager stands: it chooses, acts, then perhaps fails, which hides what it decided. */
+/** A transaction manager's next step: it chooses, acts, and may then fail, which hides its decision. */
 type Step = 'choose' | 'commit' | 'abort' | 'fail' | 'done';
 
 /** A state of {@link backupManager}. */
 export interface BackupManagerState {
   readonly managers: readonly ResourceManager[];
-  /** Whether a resource manager has seen that it is over. */
+  /** Whether each resource manager has terminated. */
   readonly done: readonly boolean[];
   readonly decision: 'none' | 'commit' | 'abort' | 'hidden';
   readonly first: Step;
@@ -15,8 +15,9 @@ export interface BackupManagerState {
 }
 
 /**
- * Two-phase commit with a second transaction manager that takes over when the first one fails: module 2PCwithBTM of Demirbas. At most
- * one resource manager fails, and both managers see at once how all of them stand.
+ * Two-phase commit with a second transaction manager that takes over when the first one fails: Demirbas's module
+ * 2PCwithBTM. At most one resource manager fails, and both transaction managers see the state of every resource manager
+ * instantly.
  */
 export function backupManager(size: number): Model<BackupManagerState> {
   return {
@@ -46,15 +47,15 @@ export function backupManager(size: number): Model<BackupManagerState> {
 type To = (action: string, state: BackupManagerState) => void;
 
 /**
- * In how many ways it holds of each resource manager that it is prepared or that one has committed. The published numbers count each way
- * as a transition.
+ * Counts the ways to satisfy "for each resource manager, it is prepared or some manager has committed". The published
+ * figures count each way as a transition.
  */
 function reasonsToCommit({ managers }: BackupManagerState): number {
   const committed = managers.filter((manager) => manager === 'committed').length;
   return managers.reduce((ways, manager) => ways * (committed + Number(manager === 'prepared')), 1);
 }
 
-/** How many managers are a reason to abort: each is a transition, too. */
+/** Counts the resource managers that justify an abort. The published figures count each as a transition. */
 function reasonsToAbort({ managers }: BackupManagerState): number {
   if (managers.includes('committed')) return 0;
   return managers.filter((manager) => manager === 'aborted' || manager === 'failed').length;

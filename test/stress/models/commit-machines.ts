@@ -2,55 +2,55 @@ import type { Effects, Input, Machine, NodeId } from '../../../src/entries/core.
 import { always, sometimes, type MachineModel, type NetworkModel } from '../../../src/entries/testing.js';
 import type { AnyCommitProtocol, CommitCommand, CommitOutput } from '../../../src/entries/transaction/commit.js';
 
-/** What a resource made of the one transaction. It begins with work that is not prepared. */
+/** The state of the transaction's work at a resource. It starts unprepared. */
 export type Work = 'open' | 'read' | 'prepared' | 'committed' | 'aborted';
 
-/** What a {@link commitMachines} model allows. */
+/** Options for {@link commitMachines}. */
 export interface CommitModelOptions {
-  /** The first one coordinates. @defaultValue two participants, of which one coordinates */
+  /** The first node is the coordinator. @defaultValue two participants, of which one coordinates */
   readonly nodes?: readonly NodeId[];
   readonly participants?: readonly NodeId[];
-  /** How often the transaction is to be committed, by the same name. @defaultValue 1 */
+  /** The number of commit attempts with the same transaction id. @defaultValue 1 */
   readonly attempts?: number;
-  /** How often a resource may lose the work that it has not prepared. @defaultValue 0 */
+  /** How many times a resource may lose unprepared work. @defaultValue 0 */
   readonly losses?: number;
-  /** Those whose resource has only read. @defaultValue none */
+  /** The read-only participants. @defaultValue none */
   readonly readers?: readonly NodeId[];
   /** @defaultValue 0 */
   readonly crashes?: number;
   /** @defaultValue `'atOnce'` */
   readonly storage?: 'atOnce' | 'later';
-  /** @defaultValue every message may come again at any time */
+  /** @defaultValue any message may be duplicated at any time */
   readonly network?: NetworkModel;
   readonly mayFire?: (id: NodeId) => boolean;
 }
 
 type Command =
   | CommitCommand
-  /** The resource carries out what the machine put out. */
+  /** The resource executes an output of the machine. */
   | { readonly type: 'resource'; readonly output: CommitOutput }
   | { readonly type: 'lose' };
 
-/** A record of the protocol, or one that the resource wrote. */
+/** A record written by the resource or by the protocol. */
 type Write = { readonly type: 'resource'; readonly work: Work } | { readonly type: 'other' };
 
-/** What the model adds to the state of a machine. */
+/** The fields that the model adds to a machine's state. */
 interface State {
   readonly id: NodeId;
   writeCount: number;
   work: Work;
-  /** Whether the machine was told since its start what its resource has prepared. */
+  /** Whether the resource has reported its prepared work to the machine since the last restart. */
   isStarted: boolean;
 }
 
-/** What the caller was told. */
+/** The decisions reported to the caller. */
 type Answers = readonly string[];
 
 export type CommitMachinesModel = MachineModel<unknown, Command, CommitOutput, Write, State, Answers>;
 
 const T = 't';
 
-/** The real machine of a commit protocol on each node, with a resource that remembers what it did, and one transaction. */
+/** Models one transaction, with the production commit machine and a durable resource on each node. */
 export function commitMachines(protocol: AnyCommitProtocol, options: CommitModelOptions = {}): CommitMachinesModel {
   const { nodes = ['n1', 'n2'], participants = nodes, attempts = 1, losses = 0, readers = [] } = options;
   const { crashes = 0, storage = 'atOnce', network = { duplicating: true }, mayFire = () => true } = options;
@@ -98,7 +98,7 @@ export function commitMachines(protocol: AnyCommitProtocol, options: CommitModel
       always('what was answered is what happens', ({ nodes: all, history }) => {
         const works = participants.map((id) => all[id]!.state.work);
         if (history.includes('committed') && works.includes('aborted')) return false;
-        // Who asks again after an abort may have it committed, if the participants had not heard of the abort.
+        // A retry after an abort may commit if the participants never learned of the abort.
         return !(history.includes('aborted') && works.includes('committed')) || attempts > participants.length;
       }),
       sometimes('all commit', ({ nodes: all }) =>
@@ -110,7 +110,7 @@ export function commitMachines(protocol: AnyCommitProtocol, options: CommitModel
 
 type Inner = Machine<unknown, CommitCommand, CommitOutput, Write, State> & { write(record: Write): void };
 
-/** A machine with a resource at hand, whose state and records stand among those of the machine. */
+/** Wraps a machine with a resource, whose state and records are stored with the machine's own. */
 class WithResource implements Machine<unknown, Command, CommitOutput, Write, State> {
   readonly #inner: Inner;
 

@@ -40,9 +40,9 @@ export interface NamedModel {
   readonly defaultSize: number;
   readonly maxSize: number;
   readonly run: (size: number, options: ExploreOptions, bug?: string) => ExploreResult<unknown>;
-  /** The same with symmetry reduction, for those that have it. */
+  /** Like `run`, with symmetry reduction, if the model supports it. */
   readonly runSymmetric?: NamedModel['run'];
-  /** Bugs that it can be given. */
+  /** The names of the bugs that can be planted. */
   readonly bugs?: readonly string[];
 }
 
@@ -206,7 +206,7 @@ function raftFaults(maxInFlight: number): RaftModel {
   return raft({ elections: 2, requests: 2, crashes: 1, network });
 }
 
-/** Two terms, one crash, and a change of members to fewer, in one step or through a joint configuration. */
+/** Two terms, one crash, and a membership change that shrinks the cluster, in one step or by joint consensus. */
 function raftMembers(maxInFlight: number): RaftModel {
   return raft({ elections: 2, crashes: 1, ask: changing, network: { maxInFlight, lossy: 1 } });
 }
@@ -216,7 +216,9 @@ function raftAddition(maxInFlight: number): RaftModel {
   return raft({ elections: 2, founders: 2, heartbeats: 1, ask: adding, network: { maxInFlight, lossy: 1 } });
 }
 
-/** Two leaders who each remove the other, of four servers; three terms, so that the first one may come back. */
+/**
+ * Four servers, with two leaders that each remove the other. Three terms, so that the first leader can be re-elected.
+ */
 export function raftRemovals(maxInFlight: number, module?: ExploredRaft): RaftModel {
   return raft({
     elections: 3,
@@ -229,12 +231,12 @@ export function raftRemovals(maxInFlight: number, module?: ExploredRaft): RaftMo
   });
 }
 
-/** A crash between two reads of servers that do not lead. */
+/** A crash between two follower reads. */
 function raftReads(maxInFlight: number): RaftModel {
   return raft({ elections: 1, requests: 3, crashes: 1, ask: reading, network: { maxInFlight, lossy: 1 } });
 }
 
-/** Leadership that is handed over, with a crash. */
+/** A leadership transfer, with a crash. */
 function raftTransfer(maxInFlight: number): RaftModel {
   return raft({ elections: 1, requests: 2, crashes: 1, ask: handingOver, network: { maxInFlight, lossy: true } });
 }

@@ -4,9 +4,9 @@ import { configurationOf } from '../../../src/replication/consensus/leader-log/c
 import type { Entry } from '../../../src/replication/consensus/leader-log/entry.js';
 import type { LeaderLogState } from '../../../src/replication/consensus/leader-log/state.js';
 
-/* What the models of all protocols on `consensus/leader-log` have in common. */
+/* Helpers shared by the models of all protocols built on `consensus/leader-log`. */
 
-/** The members are founded in term 1; the first election is about the next. */
+/** The cluster is bootstrapped in term 1, so the first election is for term 2. */
 export const FIRST_TERM = 1;
 
 /** `n1`, `n2` and so on. */
@@ -14,13 +14,13 @@ export function serverIds(size: number): readonly NodeId[] {
   return Array.from({ length: size }, (_, i) => `n${i + 1}`);
 }
 
-/** The entry with which the log of each founding member begins. */
+/** The first log entry of each initial member. */
 export function foundingEntry(voters: readonly NodeId[]): Entry {
   const data = configurationOf(voters.map((id) => ({ id, address: null })));
   return { type: 'configuration', index: 1, term: FIRST_TERM, data };
 }
 
-/** A state machine that takes no time. */
+/** Simulates a state machine that applies entries instantly. */
 export function applyAtOnce(_: NodeId, output: LeaderLogOutput): readonly LeaderLogCommand[] {
   return output.type === 'apply' ? [{ type: 'applied', index: output.entries.at(-1)!.index }] : [];
 }
@@ -30,7 +30,7 @@ export function hasApplied({ log, lastApplied }: LeaderLogState): boolean {
   return log.entries.some(({ type, index }) => type === 'command' && index <= lastApplied);
 }
 
-/** When something was heard or issued matters to rules about time only. */
+/** Resets timestamps, which matter only to timing rules, so that equivalent states compare equal. */
 export function normalize(state: LeaderLogState): void {
   state.leaderContact = -Infinity;
   state.askedAt = 0;
@@ -39,19 +39,19 @@ export function normalize(state: LeaderLogState): void {
   state.unstored = state.unstored.map((entries) => ({ ...entries, at: 0 }));
 }
 
-/** Takes what is durable out of the numbers of writes. */
+/** Rebases the write counters by subtracting the writes that are already durable. */
 export function renumber(state: LeaderLogState, by: number): void {
   state.writeCount -= by;
   state.hardStateWrite = Math.max(0, state.hardStateWrite - by);
   for (const entries of state.unstored) entries.write -= by;
 }
 
-/** A message in words. */
+/** Formats a message for a trace. */
 export function describe({ type, ...fields }: { readonly type: string }): string {
   return `${type} ${JSON.stringify(fields)}`;
 }
 
-/** Sorts each list, at any depth, of things that have the id of a node. */
+/** Recursively sorts every array of objects with an `id` by that id. */
 export function sortById<T>(value: T): T {
   if (typeof value !== 'object' || value === null || value instanceof Uint8Array) return value;
   if (!Array.isArray(value)) {

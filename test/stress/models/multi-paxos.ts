@@ -6,13 +6,13 @@ import * as paxosModule from '../../../src/entries/paxos/core.js';
 /** The module under test: the sources, or a copy with a bug planted in it. */
 export type ExploredMultiPaxos = Pick<typeof Paxos, 'createMultiPaxos' | 'initialMultiPaxosState' | 'replayMultiPaxos'>;
 
-/** What a {@link multiPaxos} model allows. */
+/** Options for {@link multiPaxos}. */
 export interface MultiPaxosModelOptions {
-  /** How many ballots there may be: the lowest ones, of the two members that may lead in turns. */
+  /** The number of ballots allowed, starting from the lowest and alternating between the two candidates. */
   readonly ballots: number;
   /** How many commands are proposed. @defaultValue 1 */
   readonly proposals?: number;
-  /** How many heartbeats a leader may send: they have it send again what was lost. @defaultValue 0 */
+  /** How many heartbeats a leader may send. Heartbeats trigger retransmission. @defaultValue 0 */
   readonly heartbeats?: number;
   /** @defaultValue 0 */
   readonly crashes?: number;
@@ -24,17 +24,17 @@ export interface MultiPaxosModelOptions {
   readonly module?: ExploredMultiPaxos;
 }
 
-/** What a run is remembered by. */
+/** The history variables of a run. */
 export interface MultiPaxosHistory {
-  /** Who has led. */
+  /** The nodes that have been leader. */
   readonly leaders: readonly NodeId[];
-  /** What was applied first at each place, by anyone. */
+  /** The first entry that any node applied at each index. */
   readonly applied: Readonly<Record<number, string>>;
-  /** What went wrong. */
+  /** A description of the violation, if any. */
   readonly problem: string | null;
 }
 
-/** The real machine of Multi-Paxos. */
+/** A model of the production Multi-Paxos machine. */
 export type MultiPaxosModel = MachineModel<
   Paxos.MultiPaxosMessage,
   Paxos.MultiPaxosCommand,
@@ -47,7 +47,7 @@ export type MultiPaxosModel = MachineModel<
 const MEMBERS: readonly NodeId[] = ['n1', 'n2', 'n3'];
 const CANDIDATES: readonly NodeId[] = ['n1', 'n2'];
 
-/** Multi-Paxos as it is, in a small world: three members who know each other's journals, two of whom may lead. */
+/** Models the production Multi-Paxos machine with three already introduced members, two of which may lead. */
 export function multiPaxos(options: MultiPaxosModelOptions): MultiPaxosModel {
   const { ballots, proposals = 1, heartbeats = 0, module = paxosModule } = options;
   return {
@@ -100,7 +100,7 @@ function nextBallot(id: NodeId, { promised, begun, heardOf }: Paxos.MultiPaxosSt
   return paxosModule.ballotAbove(id, promised, begun, heardOf)!;
 }
 
-/** The place of a ballot among all that there can be, from 1. */
+/** The 1-based rank of a ballot among all possible ballots. */
 function placeOf({ round, proposer }: Paxos.Ballot): number {
   return (round - 1) * CANDIDATES.length + CANDIDATES.indexOf(proposer) + 1;
 }
@@ -110,8 +110,8 @@ function hasApplied({ log, lastApplied }: Paxos.MultiPaxosState): boolean {
 }
 
 /**
- * When something was heard or written matters to rules about time only: nobody was heard of lately, so that a leader may give
- * way at any moment. Where the journal has which vote does not matter while all are in memory.
+ * Resets timestamps, which matter only to timing rules: with no recent contact, a leader can be replaced at any time.
+ * Also resets the journal positions of votes, which are irrelevant while all votes are in memory.
  */
 function normalize(state: Paxos.MultiPaxosState): void {
   state.leaderContact = -Infinity;
@@ -130,7 +130,7 @@ function renumber(state: Paxos.MultiPaxosState, by: number): void {
   for (const votes of state.unstored) votes.write -= by;
 }
 
-/** Agreement, as far as it can be told from what nodes say: also across crashes. */
+/** Checks agreement from the nodes' outputs, including across crashes. */
 function remember(history: MultiPaxosHistory, id: NodeId, output: Paxos.MultiPaxosOutput): MultiPaxosHistory {
   if (output.type === 'role' && output.role === 'leader' && !history.leaders.includes(id)) {
     return { ...history, leaders: [...history.leaders, id].sort() };

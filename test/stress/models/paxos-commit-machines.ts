@@ -9,9 +9,9 @@ import * as paxosCommitModule from '../../../src/services/transaction/paxos-comm
 /** The module under test: the sources, or a copy with a bug planted in it. */
 export type ExploredPaxosCommit = Pick<typeof paxosCommitModule, 'paxosCommit'>;
 
-/** What a {@link paxosCommitMachines} model allows. */
+/** Options for {@link paxosCommitMachines}. */
 export interface PaxosCommitModelOptions {
-  /** What the participants vote, unless their work is gone. @defaultValue both `yes` */
+  /** Each participant's vote, unless it has lost its work. @defaultValue both `yes` */
   readonly votes?: Readonly<Record<NodeId, Vote>>;
   /** How many ballots there may be in a run, besides ballot 0. @defaultValue 1 */
   readonly ballots?: number;
@@ -27,18 +27,18 @@ export interface PaxosCommitModelOptions {
   readonly module?: ExploredPaxosCommit;
 }
 
-/** What a run is remembered by. */
+/** The history variables of a run. */
 export interface PaxosCommitHistory {
-  /** The ballots that anybody was asked to promise, in their order. */
+  /** The ballots that have been started, sorted. */
   readonly ballots: readonly string[];
-  /** How the work of each participant ended, and what the program was told. */
+  /** The outcome at each participant, and the outcome reported to the program. */
   readonly ends: Readonly<Record<NodeId, CommitDecision>>;
 }
 
-/** Besides what the machine knows, whether the participant has no work that it could prepare. */
+/** The machine's state, plus `isSpent`: whether the participant has no work left to prepare. */
 type State = PaxosCommitState & { isSpent?: boolean };
 
-/** The real machine of Paxos Commit. */
+/** A model of the production Paxos Commit machine. */
 export type PaxosCommitModel = MachineModel<
   PaxosCommitMessage,
   CommitCommand,
@@ -51,7 +51,7 @@ export type PaxosCommitModel = MachineModel<
 const NODES: readonly NodeId[] = ['n1', 'n2', 'n3'];
 const PARTICIPANTS: readonly NodeId[] = ['n1', 'n2'];
 
-/** One transaction of two participants, of which the first leads. All three nodes are acceptors. */
+/** Models one transaction with two participants, led by the first. All three nodes are acceptors. */
 export function paxosCommitMachines(options: PaxosCommitModelOptions = {}): PaxosCommitModel {
   const { votes = {}, ballots = 1, network = {}, crashes = 0, storage = 'atOnce', impatient = NODES } = options;
   const { module = paxosCommitModule } = options;
@@ -99,7 +99,7 @@ export function paxosCommitMachines(options: PaxosCommitModelOptions = {}): Paxo
   };
 }
 
-/** A participant prepares its work once. When that has ended, or was lost in a crash, it votes no. */
+/** A participant can prepare only once. After its work has ended or was lost in a crash, it votes no. */
 function withParticipant<M extends ReturnType<PaxosCommitModel['create']>>(machine: M, state: State): M {
   const step = machine.step.bind(machine);
   machine.step = (input: Input<PaxosCommitMessage, CommitCommand>, now) => {
@@ -111,10 +111,10 @@ function withParticipant<M extends ReturnType<PaxosCommitModel['create']>>(machi
   return machine;
 }
 
-/** How often a node has tried matters to its patience only. */
+/** Resets the attempt counts, which affect only timeouts. */
 function normalize(state: State): void {
   for (const transaction of Object.values(state.transactions)) transaction.attempts = 0;
-  state.wakeAt = Infinity; // the explorer has the timers
+  state.wakeAt = Infinity; // the explorer controls the timers
 }
 
 function noteBallot(
@@ -126,7 +126,7 @@ function noteBallot(
   return history.ballots.includes(ballot) ? history : { ...history, ballots: [...history.ballots, ballot].sort() };
 }
 
-/** Work ends once: a participant that is told again does nothing. */
+/** Records only the first outcome per participant, since a participant ignores repeats. */
 function noteEnd(history: PaxosCommitHistory, id: NodeId, output: CommitOutput): PaxosCommitHistory {
   if (output.type !== 'end' && output.type !== 'decided') return history;
   const who = output.type === 'end' ? id : 'program';

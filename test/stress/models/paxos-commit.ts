@@ -2,16 +2,16 @@ import { always, sometimes, type Model } from '../../../src/entries/testing.js';
 import { majorities } from './paxos.js';
 
 /**
- * A bug that {@link paxosCommit} can be given. `ignoreAccepted`: the leader proposes "aborted" though an acceptor reports a
- * value; `oneAcceptor`: the leader decides by what one acceptor has accepted.
+ * A bug that can be planted in {@link paxosCommit}. `ignoreAccepted`: the leader proposes "aborted" though an acceptor
+ * reports a value; `oneAcceptor`: the leader decides by what one acceptor has accepted.
  */
 export type PaxosCommitBug = 'ignoreAccepted' | 'oneAcceptor';
 
-/** What {@link paxosCommit} consists of. */
+/** Options for {@link paxosCommit}. */
 export interface PaxosCommitOptions {
   readonly managers: number;
   readonly acceptors: number;
-  /** How many ballots: 0 to one less. Ballot 0 of each instance is that of its resource manager. */
+  /** The number of ballots, which are numbered from 0. Ballot 0 of each instance belongs to its resource manager. */
   readonly ballots: number;
   /** @defaultValue none */
   readonly bug?: PaxosCommitBug;
@@ -29,16 +29,16 @@ interface Acceptor {
   readonly value: Value;
 }
 
-/** The instance of Paxos that chooses what one resource manager does. Messages stay once sent. */
+/** The Paxos instance that chooses one resource manager's vote. Sent messages are never removed. */
 interface Instance {
   readonly acceptors: readonly Acceptor[];
-  /** Ballots that a leader has begun ("1a"): bits. */
+  /** A bitmask of the ballots that a leader has begun ("1a"). */
   readonly begun: number;
-  /** For each ballot and acceptor, what that one had accepted when it promised the ballot ("1b"); `null` for no promise. */
+  /** By ballot and acceptor: the acceptor's state when it promised that ballot ("1b"), or `null` if it has not. */
   readonly promises: readonly (readonly (Acceptor | null)[])[];
   /** For each ballot the value proposed in it ("2a"). */
   readonly proposed: readonly Value[];
-  /** For each ballot the acceptors that accepted in it ("2b"): bits. */
+  /** By ballot: a bitmask of the acceptors that accepted it ("2b"). */
   readonly accepted: readonly number[];
 }
 
@@ -53,7 +53,7 @@ export interface PaxosCommitState {
 
 type To = Parameters<Model<PaxosCommitState>['next']>[1];
 type ToInstance = (action: string, next: Instance) => void;
-/** What may happen in an instance, whatever the others are at. */
+/** The transitions of one instance, which are independent of the other instances. */
 type Steps = readonly (readonly [action: string, next: Instance])[];
 
 /**
@@ -107,7 +107,7 @@ export function paxosCommit(options: PaxosCommitOptions): Model<PaxosCommitState
   };
 }
 
-/** Works the steps of each instance out once: there are few instances, and many states made of them. */
+/** Memoizes each instance's transitions: a few distinct instances combine into many states. */
 function remembered(next: (instance: Instance, to: ToInstance) => void): (instance: Instance) => Steps {
   const instances = new Map<string, Instance>();
   const known = new Map<Instance, Steps>();
@@ -126,7 +126,7 @@ function remembered(next: (instance: Instance, to: ToInstance) => void): (instan
   };
 }
 
-/** What a resource manager does: it votes by proposing in ballot 0, and does as the leader says. */
+/** A resource manager's steps: it votes by proposing in ballot 0, and applies the leader's decision. */
 function manage(state: PaxosCommitState, i: number, to: To): void {
   const { managers, instances, committed, aborted } = state;
   if (managers[i] === 'working') {

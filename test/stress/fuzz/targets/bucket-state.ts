@@ -3,19 +3,19 @@ import type { Random } from '../random.js';
 import { decoded, ensure, ensureSame, type Target, type Verdict } from '../target.js';
 import { decodeValue, encodeValue, mutateOften } from '../values.js';
 
-/** What {@link MementoHash} and {@link AnchorHash} have in common here. */
+/** How to create and restore a {@link MementoHash} or an {@link AnchorHash}. */
 interface Algorithm<Hash extends MementoHash | AnchorHash> {
   readonly make: (nodes: readonly string[], random: Random) => Hash;
   readonly from: (state: unknown) => Hash;
 }
 
-/** States of MementoHash, which say where keys are. */
+/** Fuzzes the serialized state of MementoHash. */
 export const mementoState: Target = stateTarget('memento-state', {
   make: (nodes) => new MementoHash(nodes),
   from: (state) => MementoHash.from(state),
 });
 
-/** States of AnchorHash. */
+/** Fuzzes the serialized state of AnchorHash. */
 export const anchorState: Target = stateTarget('anchor-state', {
   make: (nodes, random) => new AnchorHash(nodes, { capacity: nodes.length + random.length(8) + 1 }),
   from: (state) => AnchorHash.from(state),
@@ -42,7 +42,7 @@ function stateTarget<Hash extends MementoHash | AnchorHash>(name: string, algori
   };
 }
 
-/** With as many buckets as its lists have, so that it is looked at further. */
+/** Sets `buckets` to match the lists, so that the state passes the first validation step. */
 function counted(state: unknown): unknown {
   const { nodes, removed } = (state ?? {}) as Partial<BucketState>;
   if (!Array.isArray(nodes) || !Array.isArray(removed)) return state;
@@ -82,7 +82,7 @@ function check<Hash extends MementoHash | AnchorHash>(input: Uint8Array, from: (
   return 'accepted';
 }
 
-/** Only keys of a node that goes move, and they come back with it. */
+/** Checks that removing a node moves only its keys, and that adding it again moves them back. */
 function ensureGoesAndComesBack(hash: MementoHash | AnchorHash, node: string, keys: readonly Key[]): void {
   const before = keys.map((key) => hash.get(key));
   hash.remove(node);
@@ -96,10 +96,10 @@ function ensureGoesAndComesBack(hash: MementoHash | AnchorHash, node: string, ke
   );
 }
 
-/** Keys move only to a node that comes, and back when it goes. */
+/** Checks that adding a node moves keys only to that node, and that removing it moves them back. */
 function ensureComesAndGoes(hash: MementoHash | AnchorHash, keys: readonly Key[]): void {
   const before = keys.map((key) => hash.get(key));
-  const node = `${hash.nodes.join('')}+`; // a name that none has
+  const node = `${hash.nodes.join('')}+`; // a name that no node has
   hash.add(node);
   for (const [i, key] of keys.entries())
     ensure(hash.get(key) === node || hash.get(key) === before[i], `a key moved from ${before[i]} when another came`);

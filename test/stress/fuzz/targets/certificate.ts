@@ -8,12 +8,12 @@ import { ensure, ensureSame, type Target } from '../target.js';
 
 const encoder = new TextEncoder();
 
-/** Tags of alternative names (RFC 5280, section 4.2.1.6), of which the first three are texts. */
+/** Tags of subject alternative names (RFC 5280, section 4.2.1.6). The first three are strings. */
 const [MAIL, DNS, URI, IP, REGISTERED_ID, OTHER, DIRECTORY] = [0x81, 0x82, 0x86, 0x87, 0x88, 0xa0, 0xa4];
-/** Tags of the texts that a common name may be: UTF8String, PrintableString, T61String, IA5String, BMPString. */
+/** Tags of the string types allowed in a common name: UTF8String, PrintableString, T61String, IA5String, BMPString. */
 const TEXTS = [0x0c, 0x13, 0x14, 0x16, 0x1e];
 const TAGS = [MAIL, DNS, URI, IP, REGISTERED_ID, OTHER, DIRECTORY, ...TEXTS];
-/** Kinds of other names that OpenSSL knows (XMPP address, SRV name), and one that it does not. */
+/** OIDs for `otherName`: two that OpenSSL knows (XMPP address, SRV name), and an unknown OID. */
 const OTHER_KINDS = ['2b06010505070805', '2b06010505070807', '2a0304'];
 const MAX_PARTS = 32;
 
@@ -24,8 +24,8 @@ interface Part {
 }
 
 /**
- * The names in certificates, which are read before anybody knows who made them. An input is a list of names, each behind
- * its tag and its length; a certificate is made of them.
+ * Fuzzes the parsing of certificate names, which happens before the issuer is verified. An input is a list of
+ * tag-length-value names, from which a certificate is built.
  */
 export const certificateNames: Target = {
   name: 'certificate-names',
@@ -64,7 +64,7 @@ function part(random: Random): Part {
   }
 }
 
-/** A name of a kind whose value has parts of its own, or is no text. */
+/** Generates a name whose value is structured or binary. */
 function nested(random: Random, text: Uint8Array): Part {
   switch (random.below(4)) {
     case 0:
@@ -80,7 +80,7 @@ function nested(random: Random, text: Uint8Array): Part {
   }
 }
 
-/** What could be mistaken for more than one name, or for another kind of name. */
+/** Strings that could be misparsed as several names, or as another type of name. */
 const ODD = [', DNS:node', '"', '\\', '\0', '\n', '\u00e9', ' ', ',', 'DNS:node', '", DNS:"node', 'URI:quorate:node'];
 
 function oddPart(random: Random): Part {
@@ -108,7 +108,7 @@ function decode(input: Uint8Array): Part[] {
   return parts;
 }
 
-/** The parts that Node.js shows. If a name is damaged, it leaves out the alternative names, or throws. */
+/** The names that Node.js exposes. If any name is malformed, Node.js omits all alternative names or throws. */
 function readable(certificate: X509Certificate, parts: readonly Part[]): readonly Part[] {
   try {
     return certificate.subjectAltName ? parts : parts.filter(({ tag }) => TEXTS.includes(tag));
@@ -117,7 +117,7 @@ function readable(certificate: X509Certificate, parts: readonly Part[]): readonl
   }
 }
 
-/** Nobody has signed it. */
+/** Builds and parses an unsigned certificate. */
 function parsed(parts: readonly Part[]): X509Certificate | undefined {
   try {
     return new X509Certificate(certificate(parts));
@@ -127,8 +127,8 @@ function parsed(parts: readonly Part[]): X509Certificate | undefined {
 }
 
 /**
- * The naive twin, from the parts that OpenSSL could read; `null` where a common name counts, which OpenSSL converts from
- * several alphabets.
+ * A reference implementation, based on the names that OpenSSL could read. Returns `null` if the common name applies,
+ * because OpenSSL converts it from several character sets.
  */
 function expected(parts: readonly Part[]): string[] | null {
   const texts = parts.map(({ tag, value }) => ({ tag, text: Buffer.from(value).toString('latin1') }));
@@ -144,7 +144,7 @@ function commonName({ tag, value }: Part): Uint8Array {
 
 const ECDSA_WITH_SHA256 = sequence(objectId('2a8648ce3d040302'));
 const VALIDITY = sequence(der(0x17, encoder.encode('250101000000Z')), der(0x17, encoder.encode('350101000000Z')));
-/** The generator of the curve P-256, a point like any other. */
+/** The generator of the P-256 curve, used as an arbitrary valid point. */
 const POINT =
   '046b17d1f2e12c4247f8bce6e563a440f277037d812deb33a0f4a13945d898c296' +
   '4fe342e2fe1a7f9b8ee7eb4a7c0f9e162bce33576b315ececbb6406837bf51f5';
@@ -154,7 +154,10 @@ const PUBLIC_KEY = sequence(
 );
 const SIGNATURE = der(0x03, Uint8Array.of(0), sequence(der(0x02, Uint8Array.of(1)), der(0x02, Uint8Array.of(1))));
 
-/** A certificate (RFC 5280, section 4.1) with the texts as common names of its subject, the others as alternative names. */
+/**
+ * Builds a certificate (RFC 5280, section 4.1). String-typed names become the subject's common names, and the rest
+ * become alternative names.
+ */
 function certificate(parts: readonly Part[]): Uint8Array {
   const texts = parts.filter(({ tag }) => TEXTS.includes(tag));
   const commonNames = texts.map(commonName);

@@ -20,7 +20,7 @@ const MAX_RDP_BYTES = 259;
 const PROXY = '10.0.0.1';
 const TRUSTED = trustedProxies(['10.0.0.0/8', 'fd00::/8']);
 
-/** Header fields have the characters of Latin-1. */
+/** HTTP header values are Latin-1. */
 function latin1(input: Uint8Array): string {
   return Buffer.from(input).toString('latin1');
 }
@@ -38,7 +38,7 @@ function ipv6(random: Random): string {
   return Array.from({ length: 8 }, () => random.below(65_536).toString(16)).join(':');
 }
 
-/** Headers of the PROXY protocol, both versions, and what follows them. */
+/** Fuzzes PROXY protocol headers (v1 and v2), followed by payload bytes. */
 export const proxyHeader: Target = {
   name: 'proxy-header',
   valid: (random) =>
@@ -81,7 +81,7 @@ function version2(random: Random): Uint8Array {
   return concatenate([SIGNATURE, Uint8Array.of(command, family, rest.length >> 8, rest.length & 255), rest]);
 }
 
-/** First packets of the Remote Desktop Protocol. */
+/** Fuzzes the first packet of a Remote Desktop Protocol connection. */
 export const rdpCookies: Target = {
   name: 'rdp-cookie',
   valid(random) {
@@ -113,7 +113,10 @@ export const rdpCookies: Target = {
   },
 };
 
-/** `X-Forwarded-For` and `Forwarded`. Accepted is what names another address than that of the connection. */
+/**
+ * Fuzzes `X-Forwarded-For` and `Forwarded`. An input counts as accepted if it yields an address other than the
+ * connection's.
+ */
 export const forwardedFields: Target = {
   name: 'forwarded',
   valid: (random) =>
@@ -155,7 +158,7 @@ function forwarded(random: Random): string {
   return [node, ...random.list(2, () => random.pick(['proto=http', 'by=_b', 'host="a,b;c\\"\\\\"', '']))].join(';');
 }
 
-/** Lists of proxies, which operators write; the same text in canonical form has the same addresses. */
+/** Fuzzes the addresses and CIDR ranges that operators pass to `trustedProxies`. */
 export const proxyList: Target = {
   name: 'trusted-proxies',
   valid(random) {
@@ -188,7 +191,10 @@ const KEYS = {
   start: uriKey({ whole: true, len: 12, depth: 2 }),
 };
 
-/** What keys are taken from in a request: one text as its URL, its cookies and its host. Accepted is what has a key of a name. */
+/**
+ * Fuzzes key extraction, using one string as a request's URL, cookies and host. An input counts as accepted if it
+ * yields the cookie key or the URL parameter key.
+ */
 export const requestKeys: Target = {
   name: 'request-keys',
   valid: (random) =>

@@ -13,7 +13,7 @@ import { answerComparison, beginComparison, RangeSet } from '../../../../src/ent
 import type { Random } from '../random.js';
 import { decoded, ensure, ensureSame, sizeOf, type Target } from '../target.js';
 
-/** Version vectors, as bytes. */
+/** Fuzzes encoded version vectors. */
 export const versionVector: Target = {
   name: 'version-vector',
   valid: (random) => encodeVector(Object.fromEntries(random.list(6, () => [random.name(), 1 + random.below(1000)]))),
@@ -27,7 +27,7 @@ export const versionVector: Target = {
   },
 };
 
-/** Causal contexts, as bytes. */
+/** Fuzzes encoded causal contexts. */
 export const causalContext: Target = {
   name: 'causal-context',
   valid: (random) => encodeContext(anyContext(random)),
@@ -55,7 +55,7 @@ for (let i = 0; i < 500; i++) {
   theirs.set(`key ${i}`, i % 50 === 0 ? 'b' : 'a');
 }
 
-/** Messages of a comparison by ranges. */
+/** Fuzzes the messages of range-based set reconciliation. */
 export const rangeComparison: Target = {
   name: 'range-comparison',
   valid(random) {

@@ -17,15 +17,18 @@ const WORDS = [
   ...['journal', 'check', 'backup', 'restore', '--as-new-cluster', '--member', '--member=', '--json', '--help', '-h'],
   ...['--', '-', '', '=', '--no-json', '--json=true', '-hx', '--__proto__', '__proto__', '--member=__proto__=1', '..'],
 ];
-/** What works on files. */
+/** A command that operates on files. */
 type Work = Exclude<Command, { type: 'help' | 'version' }>;
 
-/** What an error must name one of, so that somebody can tell what to change. */
+/** A usage error must match this, so that the user knows which argument to fix. */
 const NAMED = /DIRECTORY|TARGET|BACKUP|--as-new-cluster|--member|command|[Oo]ption|argument|needs .+, found/;
-/** A path below which nothing can be, and nothing can be made. */
+/** A path under which no file can exist or be created. */
 const NOWHERE = '/dev/null/';
 
-/** Command lines of the program `quorate`: its arguments, each ended by a zero byte, which arguments cannot have. */
+/**
+ * Fuzzes the `quorate` command line. An input is a list of NUL-terminated arguments, since arguments cannot contain
+ * NUL.
+ */
 export const commandLine: Target = {
   name: 'command-line',
   valid: (random) => encode(call(random)),
@@ -88,7 +91,7 @@ async function run(args: readonly string[]): Promise<Outcome> {
   return { code, out, error };
 }
 
-/** One message, for people and, if asked for, one line for programs. */
+/** Checks for one readable message on stderr and, with `--json`, one JSON line on stdout. */
 function ensureTold({ error, out }: Outcome, json: boolean): void {
   ensure(/^quorate: \S/.test(error) && error.endsWith('\n'), `it says ${JSON.stringify(error)}`);
   ensure(!/\n +at /.test(error), `a stack trace: ${error}`);
@@ -106,7 +109,7 @@ async function ensureWrongCall(args: readonly string[]): Promise<void> {
   ensure(!/ (?:found|command|journal) (?:; see|\s)/.test(outcome.error), `it shows nothing: ${outcome.error}`);
 }
 
-/** What was understood is all there, and written as arguments again it is the same. */
+/** Checks that a parsed command is complete, and survives a round trip through its arguments. */
 function ensureComplete(command: Command): void {
   if (command.type === 'help' || command.type === 'version') return;
   ensureSame('understood, written, understood', command, parseCommand(argumentsOf(command, (path) => path)));
@@ -129,7 +132,7 @@ function options(command: Command): string[] {
   return [`--as-new-cluster=${command.cluster}`, ...members.map((member) => `--member=${member}`)];
 }
 
-/** Carried out where there is nothing, it makes nothing, and says that in order. */
+/** Runs the command on nonexistent paths, and checks that it fails with a proper error. */
 async function ensureFindsNothing(command: Work): Promise<void> {
   const outcome = await run(argumentsOf(command, (path) => NOWHERE + path.replaceAll(/[./]/g, '_')));
   ensure(outcome.code === 1 || outcome.code === 2, `it ends with exit code ${outcome.code}`);

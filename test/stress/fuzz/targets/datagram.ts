@@ -3,7 +3,7 @@ import { isChannelName } from '../../../../src/io/transport/port.js';
 import { encodeDatagram, parseDatagram } from '../../../../src/io/transport/udp/datagram.js';
 import { ensure, ensureSame, type Target } from '../target.js';
 
-/** Datagrams of the UDP transport. */
+/** Fuzzes the datagrams of the UDP transport. */
 export const datagram: Target = {
   name: 'datagram',
   valid(random) {

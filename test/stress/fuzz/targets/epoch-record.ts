@@ -12,7 +12,7 @@ function record(random: Random): EpochRecord {
   return { epoch: random.count(), primary, inSync, copies, start: position(), ends: random.list(4, position) };
 }
 
-/** The record of a primary and its backups, as a store may give it back. */
+/** Fuzzes the primary-backup epoch record, as read from a store. */
 export const epochRecord: Target = {
   name: 'primary-backup-record',
   valid: (random) => encoder.encode(formatRecord(record(random))),

@@ -7,11 +7,11 @@ const MAX_FRAME_BYTES = 64;
 
 interface Parsed {
   readonly frames: Uint8Array[];
-  /** The length that was refused. */
+  /** The rejected frame length, if any. */
   bad: number | null;
 }
 
-/** Length-prefixed frames in chunks of any size. The first byte of an input says how it is cut. */
+/** Fuzzes length-prefixed frames that arrive in chunks of any size. The first input byte seeds the chunk boundaries. */
 export const frames: Target = {
   name: 'frames',
   valid: (random) => concatenate([random.bytes(1), ...random.list(6, () => frame(random))]),
@@ -44,7 +44,7 @@ function parseInChunks(stream: Uint8Array, cuts: number): Parsed {
   return parsed;
 }
 
-/** The naive twin. */
+/** A simple reference implementation. */
 function parseAtOnce(stream: Uint8Array): Parsed {
   const found: Uint8Array[] = [];
   const view = new DataView(stream.buffer, stream.byteOffset, stream.length);

@@ -14,7 +14,7 @@ import { isChannelName } from '../../../../src/io/transport/port.js';
 import type { Random } from '../random.js';
 import { decoded, ensure, ensureSame, type Target } from '../target.js';
 
-/** Packets of the gossip transport. */
+/** Fuzzes the packets of the gossip transport. */
 export const gossipPacket: Target = {
   name: 'gossip-packet',
   valid(random) {
@@ -40,7 +40,7 @@ const codec = messagePackCodec();
 const gpid = { ip: '10.0.0.1', port: 1, startTimeUs: 5, pid: 1 };
 const options: MembershipMachineOptions = { name: 'self', address: 'self:1', gpid, seed: 1, maxMembers: 8 };
 
-/** Messages of a group of members, and what a member does with them. */
+/** Fuzzes the parser of membership messages, and the machine that handles them. */
 export const membershipMessage: Target = {
   name: 'membership-message',
   valid: (random) => codec.encode(packMessage(anyMessage(random))),

@@ -17,7 +17,7 @@ import { mutateValue } from '../values.js';
 const codec = messagePackCodec();
 const SELF = { id: 'a', cluster: 'test', incarnation: '1', maxFrameBytes: 1024, prover: null };
 
-/** What a peer says before anything else, and what a side without a secret makes of it. */
+/** Fuzzes the first handshake frame, as handled by a node without a secret. */
 export const handshake: Target = {
   name: 'handshake',
   valid,

@@ -16,7 +16,10 @@ const codec = messagePackCodec();
 const OPTIONS = { gpid: parseGpid('10.0.0.1:1:1:1'), watchAll: true, maxPeers: 4, intervalMs: 1000 };
 const HONEST = '10.0.0.9:1:1:1';
 
-/** A monitor at the mercy of forged messages, `[from, message]` or milliseconds that pass, with an honest peer besides. */
+/**
+ * Fuzzes a heartbeat monitor with forged messages, alongside one honest peer. Each step is `[from, message]` or a delay
+ * in milliseconds.
+ */
 export const heartbeats: Target = {
   name: 'heartbeats',
   valid: (random) => codec.encode(script(random)),
@@ -63,7 +66,7 @@ class ForgedRun {
     this.#pass(1000);
   }
 
-  /** Whether the step was one. */
+  /** Runs one step, and returns whether it was a valid message. */
   step(step: unknown): boolean {
     if (typeof step === 'number') {
       this.#pass(Math.min(Math.abs(step), 3000) || 1);
@@ -79,7 +82,7 @@ class ForgedRun {
     return true;
   }
 
-  /** Whoever else is watched is judged as ever, and so are the forgers, once they are silent. */
+  /** Checks that the honest peer stays trusted, and that the forgers lose trust once they fall silent. */
   finish(): void {
     ensureSame('what was said of the honest peer', ['trusted'], this.#said);
     for (let second = 0; second < 60; second++) this.#pass(1000);
@@ -90,7 +93,7 @@ class ForgedRun {
     ensureSame('what was said of the honest peer', ['trusted'], this.#said);
   }
 
-  /** Time passes, and the honest peer beats every second. */
+  /** Advances time, with a heartbeat from the honest peer every second. */
   #pass(ms: number): void {
     for (const end = this.#now + ms; this.#now < end;) {
       const beatAt = 1000 * (this.#sequence + 1);

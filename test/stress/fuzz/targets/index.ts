@@ -30,7 +30,7 @@ import { address, gpid, ip, messageId } from './texts.js';
 import { upgrade } from './upgrade.js';
 import { workerHello, workerPacket } from './worker-packet.js';
 
-/** All that takes bytes or values from outside, by name. */
+/** The fuzz targets for all decoders of untrusted input, by name. */
 export const targets: ReadonlyMap<string, Target> = new Map(
   [
     messagepack,

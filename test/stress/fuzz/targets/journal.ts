@@ -12,7 +12,10 @@ const JOURNALS: readonly WrittenJournal[] = await Promise.all(
 );
 const WITH_CHECKPOINT = await writeJournal(JOURNALS.length, [2, 1], true);
 
-/** A segment, mostly with bytes overwritten. An input is the number of a journal and the bytes of its segment. */
+/**
+ * Fuzzes a journal segment, mostly by overwriting bytes. An input is an index into `JOURNALS`, followed by the
+ * segment's bytes.
+ */
 export const journalSegment: Target = {
   name: 'journal-segment',
   valid: (random) => withSegment(random, (segment) => segment),
@@ -34,7 +37,7 @@ export const journalSegment: Target = {
   },
 };
 
-/** Any one file of a journal with a checkpoint, with bytes changed, moved and cut off. */
+/** Fuzzes one file of a checkpointed journal by changing, moving and truncating bytes. */
 export const journalFiles: Target = {
   name: 'journal-files',
   valid: (random) => withFile(random, (bytes) => bytes),
@@ -61,7 +64,7 @@ function withFile(random: Random, change: (bytes: Uint8Array) => Uint8Array): Ui
   return concatenate([Uint8Array.of(file), change(WITH_CHECKPOINT.files.get(NAMES[file]!)!)]);
 }
 
-/** `null` when it cannot be opened, or not be read to its end. */
+/** Returns `null` if the journal cannot be opened or read to its end. */
 async function replay(layer: MemoryFiles): Promise<string[] | null> {
   try {
     return await replayJournal(layer);
@@ -72,9 +75,9 @@ async function replay(layer: MemoryFiles): Promise<string[] | null> {
 }
 
 /**
- * How many records must be left when a segment can be opened: all when a later append than the damaged ones is intact,
- * which proves that they had been durable; else those before the damage. A segment of another length was cut or
- * lengthened, which looks like a write that was torn.
+ * The minimum number of records that must survive if a damaged segment opens. If an append after the damage is intact,
+ * the damaged appends had been durable, so all records must survive; otherwise only the records before the damage. A
+ * segment whose length changed looks like a torn write.
  */
 function intactRecords({ files, appends, ends }: WrittenJournal, segment: Uint8Array): number {
   const original = files.get(SEGMENT)!;

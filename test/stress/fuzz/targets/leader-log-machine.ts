@@ -15,7 +15,7 @@ const codec = messagePackCodec();
 const OPTIONS = { id: 'a', seed: 1, electionTimeoutMs: 100, heartbeatIntervalMs: 10 };
 const VOTERS = ['a', 'b', 'c'].map((id) => ({ id, address: null }));
 
-/** What a run needs of a protocol. */
+/** The protocol-specific parts of a fuzz run. */
 interface Protocol {
   readonly message: (random: Random, count: () => number) => unknown;
   readonly parse: (value: unknown) => unknown;
@@ -41,7 +41,10 @@ function founded<State extends LeaderLogState>(state: State): State {
   return state;
 }
 
-/** A server of three at the mercy of forged messages: a list of `[from, message]`, or of milliseconds that pass. */
+/**
+ * Fuzzes one server of a three-server cluster with forged messages. Each step is `[from, message]` or a delay in
+ * milliseconds.
+ */
 function forged(name: string, protocol: Protocol): Target {
   return {
     name,
@@ -64,7 +67,7 @@ function script(random: Random, { message }: Protocol): unknown[] {
   return random.list(12, () => (random.oneIn(4) ? random.below(300) : [sender(), message(random, small)]));
 }
 
-/** A server whose disk, snapshots and state machine answer at once. */
+/** Drives a server whose disk, snapshots and state machine respond instantly. */
 class ForgedRun {
   readonly #machine: Machine;
   readonly #parse: Protocol['parse'];
@@ -77,7 +80,7 @@ class ForgedRun {
     this.#input({ type: 'wake' });
   }
 
-  /** Whether the step was one. */
+  /** Runs one step, and returns whether it was a valid message. */
   step(step: unknown): boolean {
     if (typeof step === 'number') {
       this.#now += Math.min(Math.abs(step), 1000);
@@ -134,7 +137,7 @@ function ensureState(state: LeaderLogState, termBefore: number, commitBefore: nu
   const { index = 0, configuration = raft.configurationOf([]) } = configurations.at(-1) ?? {};
   const voters = [...configuration.voters, ...configuration.outgoing].map(({ id }) => id);
   ensure(
-    Object.keys(votes).every((id) => id === 'a' || voters.includes(id)), // its own is not counted when it is no voter
+    Object.keys(votes).every((id) => id === 'a' || voters.includes(id)), // a non-voter may keep its own vote, which is not counted
     `votes of ${Object.keys(votes).join(' ')} are kept`,
   );
   if (role === 'leader')

@@ -23,7 +23,10 @@ function valid(random: Random): Uint8Array {
   return random.pick(states).encode();
 }
 
-/** The bytes of merged states and their deltas. Whatever is accepted can be shown and changed, and goes on to others as it is. */
+/**
+ * Fuzzes encoded CRDT states and deltas. Any accepted state must be readable, and must replicate to another replica
+ * unchanged.
+ */
 export const mergedState: Target = {
   name: 'merged-state',
   valid,

@@ -5,7 +5,7 @@ import { anyValue } from '../values.js';
 const codec = messagePackCodec();
 const MAX_DEPTH = 64;
 
-/** MessagePack behind the pass over its headers. */
+/** Fuzzes the MessagePack codec, including its pre-scan of headers. */
 export const messagepack: Target = {
   name: 'messagepack',
   valid: (random) => codec.encode(anyValue(random, 4)),
@@ -20,7 +20,7 @@ export const messagepack: Target = {
   },
 };
 
-/** The value model of the codec, see `docs/guide/codec.md`. */
+/** Checks that a value fits the codec's value model; see `docs/guide/codec.md`. */
 function ensureOfModel(value: unknown, depth: number): void {
   ensure(depth <= MAX_DEPTH, `nested ${depth} deep`);
   if (value === null || typeof value === 'boolean' || typeof value === 'string') return;

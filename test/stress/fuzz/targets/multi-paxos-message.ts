@@ -9,14 +9,14 @@ import { mutateValue } from '../values.js';
 const general = messagePackCodec();
 const compact = multiPaxosCodec();
 
-/** The encoding of phase 2 that Multi-Paxos has of its own, then the parser of all messages. */
+/** Fuzzes the compact Multi-Paxos encoding of phase 2 messages, followed by the message parser. */
 export const multiPaxosMessageBytes: Target = {
   name: 'multi-paxos-codec',
   valid: (random) => compact.encode(multiPaxosMessage(random)),
   check: (input) => check(compact, input),
 };
 
-/** Values of any shape at the parser of Multi-Paxos messages: fields left out, of another type, beyond their range. */
+/** Fuzzes the Multi-Paxos message parser with missing, mistyped and out-of-range fields. */
 export const multiPaxosMessageValue: Target = {
   name: 'multi-paxos-message',
   valid: (random) => general.encode(multiPaxosMessage(random)),
@@ -27,7 +27,7 @@ export const multiPaxosMessageValue: Target = {
 function check(codec: Codec, input: Uint8Array): Verdict {
   const result = decoded(() => codec.decode(input));
   if (result === undefined) return 'rejected';
-  // Entries of one ballot share the object: what they take in memory is counted by their number.
+  // Entries share their ballot object, so the entry count is the measure of memory use.
   const { entries } = Object(result.value) as { entries?: unknown };
   ensure(!Array.isArray(entries) || entries.length <= input.length, `many entries came out of ${input.length} bytes`);
   const message = parseMultiPaxosMessage(result.value);

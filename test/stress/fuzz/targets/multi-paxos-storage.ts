@@ -11,7 +11,7 @@ import type { Random } from '../random.js';
 import { checkSnapshot } from '../snapshots.js';
 import { decoded, ensure, ensureSame, isWellFormed, type Target } from '../target.js';
 
-/** Records of a Multi-Paxos group. The first byte of an input says which index the journal has for it. */
+/** Fuzzes Multi-Paxos journal records. The first input byte is the record's journal index. */
 export const multiPaxosRecord: Target = {
   name: 'multi-paxos-record',
   valid(random) {
@@ -52,7 +52,7 @@ function record(random: Random): MultiPaxosRecord {
   }
 }
 
-/** What a checkpoint of Multi-Paxos begins with, in chunks. */
+/** Fuzzes the header of a Multi-Paxos checkpoint, read in chunks. */
 export const multiPaxosSnapshot: Target = {
   name: 'multi-paxos-snapshot',
   valid(random) {

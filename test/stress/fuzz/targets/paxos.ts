@@ -20,7 +20,7 @@ import { mutateValue } from '../values.js';
 
 const codec = messagePackCodec();
 
-/** Values of any shape at the parser of the messages of a decree. */
+/** Fuzzes the single-decree Paxos message parser with values of any shape. */
 export const paxosMessage: Target = {
   name: 'paxos-message',
   valid: (random) => codec.encode(anyMessage(random)),
@@ -35,7 +35,7 @@ export const paxosMessage: Target = {
   },
 };
 
-/** Records of a decree in a journal. */
+/** Fuzzes single-decree Paxos journal records. */
 export const paxosRecord: Target = {
   name: 'paxos-record',
   valid: (random) => encodeRecord('paxos', anyRecord(random)).data,
@@ -48,7 +48,10 @@ export const paxosRecord: Target = {
   },
 };
 
-/** A node of three at the mercy of forged messages: a list of `[from, message]`, or of milliseconds that pass. */
+/**
+ * Fuzzes one node of a three-node cluster with forged messages. Each step is `[from, message]` or a delay in
+ * milliseconds.
+ */
 export const paxosMachine: Target = {
   name: 'paxos-machine',
   valid: (random) => codec.encode(script(random)),
@@ -112,7 +115,10 @@ function anyRecord(random: Random): PaxosRecord {
   }
 }
 
-/** A node that has something to propose, and whose disk answers at once. Fast Paxos, which has all the rules. */
+/**
+ * Drives a node with a pending proposal and an instant disk. It runs Fast Paxos, which includes all rules of classic
+ * Paxos.
+ */
 class ForgedRun {
   readonly #machine: PaxosMachine;
   #now = 0;
@@ -126,7 +132,7 @@ class ForgedRun {
     this.#input({ type: 'command', command: { type: 'propose', value: Uint8Array.of(1) } });
   }
 
-  /** Whether the step was one. */
+  /** Runs one step, and returns whether it was a valid message. */
   step(step: unknown): boolean {
     if (typeof step === 'number') {
       this.#now += Math.min(Math.abs(step), 1000);

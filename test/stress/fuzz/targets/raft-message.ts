@@ -12,14 +12,14 @@ import { zabMessage } from '../zab-messages.js';
 const general = messagePackCodec();
 const compact = raftCodec();
 
-/** Raft's own encoding of the messages that replicate, then the parser of all messages. */
+/** Fuzzes Raft's compact encoding of replication messages, followed by the message parser. */
 export const raftMessageBytes: Target = {
   name: 'raft-codec',
   valid: (random) => compact.encode(raftMessage(random)),
   check: (input) => check(compact, input),
 };
 
-/** Values of any shape at the parser of Raft messages: fields left out, of another type, beyond their range. */
+/** Fuzzes the Raft message parser with missing, mistyped and out-of-range fields. */
 export const raftMessageValue: Target = {
   name: 'raft-message',
   valid: (random) => general.encode(raftMessage(random)),
@@ -27,7 +27,7 @@ export const raftMessageValue: Target = {
   check: (input) => check(general, input),
 };
 
-/** The same for Zab, which has the encoding of Raft. */
+/** Fuzzes the Zab message parser. Zab shares Raft's encoding. */
 export const zabMessageValue: Target = {
   name: 'zab-message',
   valid: (random) => general.encode(zabMessage(random)),
@@ -35,7 +35,7 @@ export const zabMessageValue: Target = {
   check: (input) => check(general, input, parseZabMessage),
 };
 
-/** And for a primary and its backups. */
+/** Fuzzes the primary-backup message parser. */
 export const primaryBackupMessageValue: Target = {
   name: 'primary-backup-message',
   valid: (random) => general.encode(primaryBackupMessage(random)),
@@ -46,7 +46,7 @@ export const primaryBackupMessageValue: Target = {
 function check(codec: Codec, input: Uint8Array, parse: (value: unknown) => unknown = parseMessage): Verdict {
   const result = decoded(() => codec.decode(input));
   if (result === undefined) return 'rejected';
-  // A command without data takes 5 bytes, and is an object with four fields.
+  // The worst case: an empty command is 5 bytes, but decodes to an object with four fields.
   ensure(sizeOf(result.value) <= 40 * input.length + 200, `much came out of ${input.length} bytes`);
   const message = parse(result.value);
   if (message === undefined) return 'rejected';

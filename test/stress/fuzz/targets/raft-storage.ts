@@ -11,7 +11,7 @@ import type { Random } from '../random.js';
 import { checkSnapshot } from '../snapshots.js';
 import { decoded, ensure, ensureSame, isCount, isWellFormed, type Target } from '../target.js';
 
-/** Records of a Raft group. The first byte of an input says which index the journal has for it. */
+/** Fuzzes Raft journal records. The first input byte is the record's journal index. */
 export const raftRecord: Target = {
   name: 'raft-record',
   valid(random) {
@@ -48,7 +48,7 @@ function record(random: Random): RaftRecord {
   }
 }
 
-/** What a checkpoint of Raft begins with, in chunks. */
+/** Fuzzes the header of a Raft checkpoint, read in chunks. */
 export const raftSnapshot: Target = {
   name: 'raft-snapshot',
   valid(random) {

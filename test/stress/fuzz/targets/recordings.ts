@@ -11,7 +11,7 @@ import { anyValue } from '../values.js';
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
-/** Recordings of what passed a transport, and scripts. */
+/** Fuzzes the parser of transport recordings and scripts. */
 export const recording: Target = {
   name: 'recording',
   valid(random) {
@@ -35,7 +35,7 @@ function recorded(random: Random, at: number): RecordedEvent {
   return { type: 'send', at, channel, peer, message, taken: random.oneIn(2) };
 }
 
-/** Histories of a map, as JSON lines. */
+/** Fuzzes the parser of key-value histories in JSON lines. */
 export const history: Target = {
   name: 'history',
   valid: (random) => encoder.encode(lines(random).join('\n')),

@@ -18,7 +18,7 @@ import { mutateValue } from '../values.js';
 
 const codec = messagePackCodec();
 
-/** Values of any shape at the parser of messages about registers. */
+/** Fuzzes the register message parser with values of any shape. */
 export const registerMessageValue: Target = {
   name: 'register-message',
   valid: (random) => codec.encode(registerMessage(random)),
@@ -33,7 +33,7 @@ export const registerMessageValue: Target = {
   },
 };
 
-/** Records of a journal with registers. */
+/** Fuzzes the journal records of a register node. */
 export const registerRecordBytes: Target = {
   name: 'register-record',
   valid: (random) => codec.encode(registerRecord(random)),
@@ -57,8 +57,8 @@ const OPTIONS = {
 };
 
 /**
- * A node with registers at the mercy of forged messages: a list of `[from, message]`, of milliseconds that pass, and of keys
- * of registers to change. The first element says whether it begins without its journal.
+ * Fuzzes a register node with forged messages. Each step is `[from, message]`, a delay in milliseconds, or the key of a
+ * register to change. The first element says whether the node starts without a journal.
  */
 export const registerMachine: Target = {
   name: 'register-machine',
@@ -85,7 +85,7 @@ function script(random: Random): unknown[] {
   return [random.oneIn(3), ...steps];
 }
 
-/** A node whose disk answers at once. */
+/** Drives a node whose disk responds instantly. */
 class ForgedRun {
   readonly #machine: RegisterMachine;
   #now = 0;
@@ -99,7 +99,7 @@ class ForgedRun {
     this.#input({ type: 'wake' });
   }
 
-  /** Whether the step was a message. */
+  /** Runs one step, and returns whether it was a valid message. */
   step(step: unknown): boolean {
     if (typeof step === 'number') {
       this.#now += Math.min(Math.abs(step), 1000);

@@ -11,7 +11,10 @@ const codec = messagePackCodec();
 const MAX_SERVING = 3;
 const SENT = new Set(['reply', 'error', 'request', 'cancel']);
 
-/** A list of messages at the channel of a server that answers each second request at once and the others never. */
+/**
+ * Fuzzes a request server with a list of messages. Its handler answers about half of the requests immediately, and the
+ * rest never.
+ */
 export const requests: Target = {
   name: 'requests',
   valid: (random) => codec.encode(random.list(6, () => envelope(random))),

@@ -5,25 +5,25 @@ import { concatenate } from '../mutate.js';
 import type { Random } from '../random.js';
 import { ensure, type Target } from '../target.js';
 
-/** What a side may have for a secret: the first one signs, each verifies. */
+/** The secret lists that a side can have. The first secret signs, and any secret verifies. */
 const SECRETS = [['number one'], ['number two', 'number one'], ['number three'], ['number one', 'number two'], []].map(
   (names) => names.map((name) => `a secret, ${name}`),
 );
 const PROVERS = SECRETS.map((secrets) => createProver(secrets.length === 0 ? undefined : secrets));
 const REASONS = ['malformed', 'refused-by-peer', 'version', 'cluster', 'own-id', 'unexpected-id', 'unauthenticated'];
 
-/** What somebody on the wire does with a frame. */
+/** The actions of a man in the middle. */
 const KINDS = ['pass', 'damage', 'repeat', 'repeat of another connection', 'make up'] as const;
-/** Marks a step that does not wait until the sides have computed what they say to it. */
+/** A flag for a step that does not wait for the receiver to compute its response. */
 const HASTY = 0x80;
 
-/** The steps by which a handshake comes to its end: 0 is the next frame for the acceptor, 1 the next for the dialer. */
+/** The steps of a complete handshake: 0 delivers the next frame to the acceptor, and 1 to the dialer. */
 const WHOLE = [0, 1, 1, 0, 1];
 
 /**
- * A handshake of two sides with secrets, and somebody on the wire who has none: passes frames on, damages them, says
- * again what was said to either side, here or on another connection, and makes frames up. The first byte of an input
- * says which secrets the sides have; steps of two bytes follow.
+ * Fuzzes a shared-secret handshake with a man in the middle who lacks the secret. It forwards, corrupts and fabricates
+ * frames, and replays frames from this or another connection. The first input byte selects both sides' secrets, and
+ * two-byte steps follow.
  */
 export const secretHandshake: Target = {
   name: 'secret-handshake',
@@ -43,7 +43,7 @@ export const secretHandshake: Target = {
   },
 };
 
-/** Mostly secrets that fit. */
+/** Usually picks compatible secrets. */
 function secretsOf(random: Random): Uint8Array {
   return Uint8Array.of(random.oneIn(4) ? random.byte() : random.pick([0, 1, 5, 6, 18]));
 }
@@ -54,7 +54,7 @@ function step(random: Random): Uint8Array {
   return kind === KINDS.indexOf('make up') ? concatenate([head, random.bytes(head[1]!)]) : head;
 }
 
-/** A connection whose frames go where the steps say. */
+/** A connection whose frame delivery is controlled by the input's steps. */
 class Wire {
   readonly sides: readonly [acceptor: Side, dialer: Side];
   #touched = false;
@@ -66,7 +66,7 @@ class Wire {
     this.sides = [new Side('a', null, acceptor), new Side('b', 'a', neither ? 0 : dialer)];
   }
 
-  /** Takes one step, and returns where the next one begins. */
+  /** Runs one step, and returns the offset of the next. */
   async step(input: Uint8Array, start: number): Promise<number> {
     const [head, at] = [input[start]!, input[start + 1] ?? 0];
     const kind = KINDS[(head >> 1) % KINDS.length]!;
@@ -84,7 +84,7 @@ class Wire {
     await Promise.all(this.#underWay);
   }
 
-  /** What nobody touched ends well, unless one of the sides has no secret of the other. */
+  /** Checks that an untampered handshake succeeds if the secrets are compatible, and is refused otherwise. */
   ensureOpenIfNothingHappened(): void {
     const [a, b] = this.sides;
     if (this.#touched || a.taken < b.said.length || b.taken < a.said.length) return;
@@ -109,7 +109,7 @@ class Wire {
 
 let recording: Promise<Uint8Array[]> | null = null;
 
-/** All that was said on an earlier connection of the two, with the first secret. */
+/** The frames of an earlier handshake between the same nodes, using the first secret. */
 function recorded(): Promise<Uint8Array[]> {
   return (recording ??= record());
 }
@@ -128,7 +128,7 @@ class Side {
   readonly secrets: readonly string[];
   readonly said: Uint8Array[] = [];
   readonly heard: Uint8Array[] = [];
-  /** How many of the frames that the other side said have left the wire. */
+  /** How many of the other side's frames have been delivered to this side. */
   taken = 0;
   readonly #dialed: boolean;
 
@@ -140,7 +140,7 @@ class Side {
     if (dialed !== null) this.said.push(this.handshake.start(dialed));
   }
 
-  /** What is said to a side whose handshake is over goes elsewhere. */
+  /** Ignores frames that arrive after the handshake has ended. */
   receive(body: Uint8Array, other: Side): void | Promise<void> {
     if (this.state !== 'waiting') return;
     this.heard.push(body);
@@ -169,7 +169,7 @@ class Side {
   }
 }
 
-/** Both sides have heard the hello that the other one said, and this one a proof that the other one made for it. */
+/** Checks that both hellos arrived unmodified, and that this side received the other side's real proof. */
 function ensureProven(side: Side, other: Side): void {
   ensure(side.secrets.includes(other.secrets[0]!), 'who is accepted signs with a secret that this side has');
   ensure(

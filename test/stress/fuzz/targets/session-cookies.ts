@@ -20,7 +20,7 @@ function sessionsOf(mode: CookieMode, signed: boolean): CookieSessions {
   });
 }
 
-/** A field as a user agent would send it that was given cookies of all modes. */
+/** Generates the `Cookie` header of a user agent that has received cookies in various modes. */
 function cookieField(random: Random): string {
   const cookie = (): string => {
     if (random.oneIn(4)) return `x=${random.name(20)}`;
@@ -31,7 +31,10 @@ function cookieField(random: Random): string {
   return [cookie(), ...random.list(3, cookie)].join('; ');
 }
 
-/** `Cookie` and `Set-Cookie` fields of sessions, in all modes. Accepted is what names a node without a signature. */
+/**
+ * Fuzzes the `Cookie` and `Set-Cookie` headers of sticky sessions, in all modes. An input counts as accepted if it
+ * selects a node when signing is off.
+ */
 export const sessionCookies: Target = {
   name: 'session-cookies',
   valid: (random) => Uint8Array.from(Buffer.from(cookieField(random), 'latin1')),

@@ -5,12 +5,12 @@ import { decoded, ensure, ensureSame, sizeOf, type Target } from '../target.js';
 import { decodeValue, encodeValue, mutateOften } from '../values.js';
 
 const ALPHABET = ['a', 'b', 'z', '~', ' ', '\u00e9', '\uffee', '\u{1f600}'];
-/** The greatest epoch, and the greatest id to come, that are taken. */
+/** The largest accepted `epoch` and `nextId`. */
 const MAX_NUMBER = 2 ** 52;
-/** Longer keys have none after them that starts a range. */
+/** A range whose start is this long is not split here, since the split key would be too long. */
 const MAX_START = 4095;
 
-/** Maps of shards, which come from whoever has a newer one. */
+/** Fuzzes serialized shard maps, which any peer with a newer map can send. */
 export const shardMap: Target = {
   name: 'shard-map',
   valid: (random) => encodeValue(random, anyMap(random).toJSON()),
@@ -40,7 +40,7 @@ export const shardMap: Target = {
   },
 };
 
-/** The replicas of a shard are on different nodes, and ranges follow each other from the first key to the last. */
+/** Checks that each shard's replicas are on distinct nodes, and that the ranges cover all keys without gaps. */
 function ensureWhole({ by, shards }: ShardMap): void {
   for (const [i, { nodes, range }] of shards.entries()) {
     ensure(new Set(nodes).size === nodes.length, `two replicas are on one node of ${nodes.join()}`);
@@ -65,7 +65,7 @@ function ensureHolds(map: ShardMap, shard: Shard, key: Key): void {
   );
 }
 
-/** What can be done to a map gives one that is taken again, unless its numbers are the greatest that are. */
+/** Checks that changing the map yields a valid map, unless its counters are already at the maximum. */
 function ensureGoesOn(map: ShardMap): void {
   const last = map.shards.at(-1)!;
   const json = map.toJSON();

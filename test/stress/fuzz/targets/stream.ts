@@ -21,8 +21,8 @@ const REASONS = [
 ];
 
 /**
- * All that a connection says to a node that listens to channel `c` and has another peer. The first byte of an input says
- * in how large pieces it comes, and an even one that a valid hello comes before it.
+ * Fuzzes the whole byte stream of a connection to a node that listens on channel `c` and has another peer. The first
+ * input byte sets the chunk size; if it is even, a valid hello is sent first.
  */
 export const stream: Target = {
   name: 'stream',
@@ -88,7 +88,7 @@ function frame(channel: number, body: Uint8Array): Uint8Array {
   return concatenate([head, body]);
 }
 
-/** A node that listens, on streams that are fed by hand. */
+/** A listening node whose streams are fed by the test. */
 class Listening implements StreamConnector {
   readonly address = 'here';
   readonly transport: StreamNode;
@@ -109,7 +109,7 @@ class Listening implements StreamConnector {
     return this.#heard.filter(({ from }) => from === id).map(({ message }) => message);
   }
 
-  /** A stream that another node dialed. */
+  /** Simulates an incoming connection. */
   accept(): FedStream {
     const fed = new FedStream();
     this.#accepted(fed);

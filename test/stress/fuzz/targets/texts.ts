@@ -24,7 +24,7 @@ const IPS = [
   '::ffff:1.2.3.4',
 ];
 
-/** Names of one run of a process. Strict: one gpid has one text. */
+/** Fuzzes gpids, which identify one incarnation of a process. Each has exactly one string form. */
 export const gpid: Target = {
   name: 'gpid',
   valid: (random) => encoder.encode(formatGpid(anyGpid(random))),
@@ -37,7 +37,7 @@ export const gpid: Target = {
   },
 };
 
-/** Message ids, as strict. */
+/** Fuzzes message ids. Each has exactly one string form. */
 export const messageId: Target = {
   name: 'message-id',
   valid: (random) => encoder.encode(formatMessageId({ gpid: anyGpid(random), counter: 1 + random.below(1e9) })),
@@ -50,7 +50,7 @@ export const messageId: Target = {
   },
 };
 
-/** IP addresses: the canonical form is the canonical form of itself. */
+/** Fuzzes IP addresses. Canonicalization must be idempotent. */
 export const ip: Target = {
   name: 'ip',
   valid: (random) => encoder.encode(anyIp(random)),
@@ -63,7 +63,7 @@ export const ip: Target = {
   },
 };
 
-/** Addresses of peers, `host:port`. */
+/** Fuzzes `host:port` peer addresses. */
 export const address: Target = {
   name: 'address',
   valid: (random) =>

@@ -13,13 +13,12 @@ const PATH = '/quorate';
 const ORIGINS = ['https://app.example', 'http://localhost:8080'];
 const REASONS = ['malformed', 'origin', 'tls'];
 const ANSWERS = /^HTTP\/1\.1 (?:101|400|403|404|417|426|100 Continue\r\n\r\nHTTP\/1\.1 426) /;
-/** What a server of its own that asks for something else than a WebSocket is told by. */
+/** The status with which the shared server answers requests that are not WebSocket upgrades. */
 const NOT_OURS = 501;
 
 /**
- * What is said to a WebSocket server before there is a WebSocket: requests of HTTP, or something else. Of the first byte
- * of an input the lowest bit says whether the server serves other things, too, and the rest in how large pieces the
- * bytes come.
+ * Fuzzes the bytes that a WebSocket server receives before the upgrade. In the first input byte, the lowest bit selects
+ * a dedicated or a shared HTTP server, and the other bits set the chunk size.
  */
 export const upgrade: Target = {
   name: 'upgrade',
@@ -71,8 +70,8 @@ function oddRequest(random: Random): string {
 }
 
 /**
- * The naive twin: whether one of the requests in a text is for this path, and from nowhere or an origin that may. As Node
- * reads them: lines may end without a carriage return, and a version may be missing.
+ * A reference implementation: whether the text contains a request for this path with no origin or an allowed origin.
+ * Like Node, it accepts lines without a carriage return, and a missing HTTP version.
  */
 function mayUpgrade(text: string): boolean {
   const begin = /GET +\/quorate(?:\?[^ \r\n]*)?(?: +HTTP\/\d\.\d)?\r?\n/g;
@@ -83,13 +82,13 @@ function mayUpgrade(text: string): boolean {
   });
 }
 
-/** Who listens, and hands over what it accepts. */
+/** An HTTP server, and the callback for its accepted streams. */
 interface Listening {
   readonly server: Server;
   accept: (stream: ByteStream) => void;
 }
 
-/** One connection to a server, and what is told of it. */
+/** One fake connection to a server. Counts the accepted and closed streams. */
 class Arrival {
   static #count = 0;
   readonly #socket = new FedSocket(Arrival.#count++ % 65_536);
@@ -101,12 +100,12 @@ class Arrival {
     listening.server.emit('connection', this.#socket);
   }
 
-  /** Until there is a WebSocket: what comes then is for `ws`. */
+  /** Feeds bytes until the upgrade succeeds. Later bytes would only test `ws`. */
   feed(bytes: Uint8Array): void {
     if (!this.#socket.written.startsWith('HTTP/1.1 101 ')) this.#socket.feed(bytes);
   }
 
-  /** All that was answered. */
+  /** Closes the connection, and returns everything that the server wrote. */
   async end(): Promise<string> {
     this.#socket.push(null);
     await new Promise((resolve) => setImmediate(resolve));
@@ -142,12 +141,12 @@ function ensureRefusal(refusal: StreamRefusal | undefined): void {
 let alone: Promise<Listening> | null = null;
 let besides: Promise<Listening> | null = null;
 
-/** A server of the transport's own. */
+/** An HTTP server that the transport creates itself. */
 function serverAlone(): Promise<Listening> {
   return (alone ??= open({ host: '127.0.0.1', port: 0, path: PATH }));
 }
 
-/** A server that serves other things, too. */
+/** An application's HTTP server, shared with the transport. */
 function serverBesides(): Promise<Listening> {
   const server = createServer((_request, response) => void response.writeHead(NOT_OURS).end());
   return (besides ??= open({ server, path: PATH }, server));
@@ -166,7 +165,9 @@ async function open(listen: Place, server?: Server): Promise<Listening> {
   return listening;
 }
 
-/** The server behind an acceptor, as Node tells of it when it is asked for something; from then on it has no port. */
+/**
+ * Obtains an acceptor's HTTP server from Node's diagnostics channel by sending it a request, and then closes its port.
+ */
 async function serverOf({ address }: Acceptor): Promise<Server> {
   const server = await new Promise<Server>((resolve, reject) => {
     const started = (told: unknown): void => {

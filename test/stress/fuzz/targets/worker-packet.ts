@@ -9,7 +9,7 @@ import { mutateValue } from '../values.js';
 const codec = messagePackCodec();
 const MAX_MESSAGE_BYTES = 64;
 
-/** Packets of the worker transport. */
+/** Fuzzes the packets of the worker transport. */
 export const workerPacket: Target = {
   name: 'worker-packet',
   valid(random) {
@@ -37,7 +37,7 @@ function readAll(bytes: Uint8Array): { taken: number; messages: { channel: strin
   return { taken: reader.ackCount, messages };
 }
 
-/** What the two ends of a port say of themselves. */
+/** Fuzzes the hello message of the worker transport. */
 export const workerHello: Target = {
   name: 'worker-hello',
   valid: (random) => encodeHello(hello(random)),
