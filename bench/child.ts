@@ -2,10 +2,13 @@ import { fork, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 
-/** What a child answers: a value, or what went wrong. */
+/** A child's response: a value or an error. */
 type Answer = { readonly value: unknown } | { readonly error: string };
 
-/** A process that answers one question after another; it starts when it is first asked. Its program calls {@link answer}. */
+/**
+ * A child process that handles requests one at a time, and starts on the first request. Its program calls
+ * {@link answer}.
+ */
 export class Child<Question, Value> {
   readonly #program: URL;
   readonly #flags: readonly string[];
@@ -23,7 +26,7 @@ export class Child<Question, Value> {
     return this.#process !== null;
   }
 
-  /** Asks when all earlier questions have been answered. */
+  /** Sends a request once all earlier requests have been answered. */
   ask(question: Question): Promise<Value> {
     const asked = this.#last.then(() => this.#ask(question));
     this.#last = asked.catch(() => {});
@@ -42,21 +45,21 @@ export class Child<Question, Value> {
   #start(): ChildProcess {
     const child = fork(fileURLToPath(this.#program), {
       execArgv: [...process.execArgv, '--expose-gc', '--no-deprecation', ...this.#flags],
-      serialization: 'advanced', // numbers that JSON has not
+      serialization: 'advanced', // JSON has no NaN or Infinity
     });
     this.#ended = once(child, 'exit').then(([code]) => Promise.reject(new Error(`the process ended: ${code}`)));
     this.#ended.catch(() => {});
     return child;
   }
 
-  /** Ends the process. */
+  /** Disconnects, which makes the process exit. */
   close(): void {
     this.#process?.disconnect();
     this.#process = null;
   }
 }
 
-/** In the child: answers the questions, until the parent is gone. */
+/** Runs in the child: handles requests until the parent disconnects. */
 export function answer<Question>(how: (question: Question) => unknown): void {
   const tell = (value: Answer): void => void process.send!(value);
   process.on('message', (question) => {

@@ -1,67 +1,67 @@
 import { median, quartiles, type Quartiles } from './statistics.js';
 
-/** What the value of a case counts. */
+/** The unit of a case's value. */
 export type Unit = 'ns/op' | 'ops/s' | 'ms' | 'bytes' | 'ratio';
 
-/** A further figure of a round, such as its CPU time. It is reported under the name of its case plus its own. */
+/** An extra measurement from a round, such as CPU time. It is reported as "case name, detail name". */
 export interface Detail {
   readonly name: string;
   readonly unit: Unit;
   readonly value: number;
 }
 
-/** The figures of one round. */
+/** The measurements of one round. */
 export interface Sample {
   readonly value: number;
   readonly details: readonly Detail[];
 }
 
-/** The peer that is a second copy of the current build. Its ratio would be 1 without noise. */
+/** The label of a second copy of the current build, run as a control. Without noise, its ratio would be 1. */
 export const SAME_BUILD = 'the same build';
 
-/** What all cases have. */
+/** Fields common to all cases. */
 interface CaseBase {
-  /** What is measured. Ours and its peers have the same name. */
+  /** The name of the measurement. Cases with the same name are compared. */
   readonly name: string;
-  /** `name@version` when this measures somebody else's work; none when it measures ours. */
+  /** `name@version` of the peer library; absent when the case measures the current build. */
   readonly peer?: string;
   /** The cases of one stage run all their rounds, and are closed, before the next stage begins. */
   readonly stage?: string;
-  /** Frees what the case holds; called once, after the last round. */
+  /** Releases the case's resources. Called once, after the last round. */
   close?(): void | Promise<void>;
 }
 
-/** A case that the harness times: `run` does the work as often as it is told, nothing else. */
+/** A case timed by the harness. `run` must do nothing but repeat the operation `iterations` times. */
 export interface TimedCase extends CaseBase {
   readonly unit: 'ns/op' | 'ops/s';
   run(iterations: number): void | Promise<void>;
 }
 
-/** A case that measures itself, for about as many seconds as it is told where that makes sense. */
+/** A case that measures itself, for about `seconds` where a duration applies. */
 export interface MeasuredCase extends CaseBase {
   readonly unit: Unit;
   measure(seconds: number): number | Promise<number | Sample>;
-  /** What all rounds together say, where that is more than the median of what each says. */
+  /** The combined result of all rounds, reported instead of their median. */
   total?(): number;
 }
 
 export type Case = TimedCase | MeasuredCase;
 
-/** What a file in `suites/` exports as default: its cases, made when the suite runs. */
+/** The default export of a file in `suites/`: a function that creates the cases. */
 export type Suite = () => readonly Case[] | Promise<readonly Case[]>;
 
-/** What a file in `suites/` may export as `report`: what people are to read of the results, instead of a plain table. */
+/** The optional `report` export of a file in `suites/`: formats the results instead of the default table. */
 export type Report = (results: readonly Result[], options: Pick<RunOptions, 'seconds' | 'rounds'>) => string;
 
-/** How long one round of one case takes, and how many there are, unless a suite exports `defaults` or a flag is given. */
+/** The duration and number of rounds, unless overridden by a suite's `defaults` export or a flag. */
 export const DEFAULTS = { seconds: 0.5, rounds: 5 };
 
-/** What `npm run bench -- SUITE --json` prints for each case. */
+/** The record that `npm run bench -- SUITE --json` prints for each case. */
 export interface Result {
   readonly suite: string;
   readonly case: string;
   readonly unit: Unit;
-  /** The median of the rounds, or what they say together. In JSON null when it is none, or endless. */
+  /** The median of the rounds, or the case's `total`. JSON shows NaN and Infinity as `null`. */
   readonly value: number;
   readonly peer: string | null;
   /** The first round, before any warm-up. */
@@ -74,7 +74,7 @@ interface RunOptions {
   /** How long one round of one case takes. */
   readonly seconds: number;
   readonly rounds: number;
-  /** The most rounds that run first and do not count. A case stops warming up once it is steady. @defaultValue 0 */
+  /** The maximum number of uncounted warm-up rounds. A case stops warming up once it is steady. @defaultValue 0 */
   readonly warmUp?: number;
   /** Called after each round of each comparison, with the progress of its stage. */
   readonly progress?: (done: number, total: number, what: string) => void;
@@ -159,7 +159,9 @@ function resultsOf(suite: string, comparison: readonly Series[], rounds: number)
   return results.sort((a, b) => position(a) - position(b));
 }
 
-/** One round of a timed case, in its unit. `pace` remembers how many iterations a second it makes. */
+/**
+ * Runs one round of a timed case, and returns the result in its unit. `pace` caches each case's iterations per second.
+ */
 async function time(one: TimedCase, seconds: number, pace: Map<TimedCase, number>): Promise<number> {
   let perSecond = pace.get(one) ?? (await calibrate(one, seconds / 4));
   const iterations = Math.max(1, Math.round(perSecond * seconds));
@@ -168,7 +170,9 @@ async function time(one: TimedCase, seconds: number, pace: Map<TimedCase, number
   return one.unit === 'ops/s' ? perSecond : 1e9 / perSecond;
 }
 
-/** Doubles the iterations until they take long enough to tell, and the code is compiled; returns iterations a second. */
+/**
+ * Doubles the iteration count until a run lasts `seconds`, which also warms up the JIT. Returns iterations per second.
+ */
 async function calibrate(one: TimedCase, seconds: number): Promise<number> {
   for (let iterations = 1; ; iterations *= 2) {
     const took = await secondsOf(one, iterations);

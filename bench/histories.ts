@@ -1,9 +1,9 @@
 import { seededRandom } from 'quorate/core';
 import type { HistoryOperation } from 'quorate/testing';
 
-/** An object that does what it is told at once: the sequential truth. */
+/** A sequential reference implementation of the object under test. */
 export interface Subject<Input, Output> {
-  /** Does it, and says what it returned. */
+  /** Applies an operation and returns its result. */
   apply(input: Input): Output;
 }
 
@@ -12,10 +12,10 @@ export interface Usage<Input, Output> {
   readonly seed: number;
   readonly callers: number;
   readonly operations: number;
-  /** How likely a caller never hears what became of its call; half of these never happen. */
+  /** The probability that a call's outcome is unknown. Half of such calls never take effect. */
   readonly unknown?: number;
   subject(): Subject<Input, Output>;
-  /** What the caller asks for next. */
+  /** Generates a caller's next operation. */
   input(random: () => number, caller: number, number: number): Input;
 }
 
@@ -29,9 +29,9 @@ interface Draft<Input> {
 }
 
 /**
- * A history that is linearizable by construction: callers call at random times, each call takes effect at a moment between
- * call and return (or later, where its outcome is unknown), and the object does what it is told in the order of these
- * moments. One seed, one history.
+ * Generates a history that is linearizable by construction. Calls start at random times, and each gets a linearization
+ * point between call and return (possibly later, if its outcome is unknown). Operations are applied in the order of
+ * these points. The seed determines the history.
  */
 export function simulateHistory<Input, Output>(usage: Usage<Input, Output>): HistoryOperation<Input, Output>[] {
   const drafts = draftCalls(usage).sort((a, b) => a.calledAt - b.calledAt);

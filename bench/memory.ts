@@ -4,7 +4,10 @@ import { runInNewContext } from 'node:vm';
 setFlagsFromString('--expose-gc');
 const collectGarbage = runInNewContext('gc') as () => void;
 
-/** The memory of the process without garbage. Another thread frees array buffers after a collection, and the next collection waits for it. */
+/**
+ * Returns memory usage after garbage collection. Collects twice, because a background thread frees array buffers and
+ * only the next collection waits for it.
+ */
 export function liveMemory(): NodeJS.MemoryUsage {
   collectGarbage();
   collectGarbage();

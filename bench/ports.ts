@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { createServer, type AddressInfo } from 'node:net';
 
-/** Different ports of the loopback address that are free now, for peers that cannot choose their own. */
+/** Returns distinct free loopback ports, for peers that cannot choose their own. */
 export async function freePorts(count: number): Promise<number[]> {
   const servers = Array.from({ length: count }, () => createServer().listen(0, '127.0.0.1'));
   await Promise.all(servers.map((server) => once(server, 'listening')));
@@ -10,7 +10,7 @@ export async function freePorts(count: number): Promise<number[]> {
   return ports;
 }
 
-/** A port of the loopback address that is free now. */
+/** Returns a free loopback port. */
 export async function freePort(): Promise<number> {
   return (await freePorts(1))[0]!;
 }

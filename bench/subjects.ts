@@ -9,10 +9,10 @@ import type {
 } from 'quorate/testing';
 import type { Usage } from './histories.js';
 
-/** How a kind of object is used: everything but seed and size. */
+/** A reference implementation and its input generator: a `Usage` without seed and size. */
 export type Kind<Input, Output> = Pick<Usage<Input, Output>, 'subject' | 'input'>;
 
-/** A whole number below a limit. */
+/** Returns a random integer below `limit`. */
 function below(random: () => number, limit: number): number {
   return Math.floor(random() * limit);
 }
@@ -38,7 +38,7 @@ export const casRegister: Kind<CasRegisterInput, unknown> = {
   },
 };
 
-/** Gets, puts, appends and deletes of so many keys. */
+/** Gets, puts, appends and deletes over `keys` distinct keys. */
 export function keyValue(keys: number): Kind<KeyValueInput, KeyValueOutput> {
   return {
     subject() {
@@ -64,7 +64,7 @@ export function keyValue(keys: number): Kind<KeyValueInput, KeyValueOutput> {
   };
 }
 
-/** Puts numbers in and takes them out, a few more in than out. */
+/** Enqueues and dequeues numbers, with slightly more enqueues than dequeues. */
 export const queue: Kind<QueueInput, QueueOutput> = {
   subject() {
     const items: unknown[] = [];
@@ -79,7 +79,7 @@ export const queue: Kind<QueueInput, QueueOutput> = {
   input: (random, _caller, number) => (random() < 0.52 ? { op: 'enqueue', value: number } : { op: 'dequeue' }),
 };
 
-/** Callers that acquire and release; tokens have gaps. */
+/** Acquires and releases a lock whose fencing tokens have gaps. */
 export const lock: Kind<LockInput, LockOutput> = {
   subject() {
     let holder: string | null = null;

@@ -1,4 +1,4 @@
-// The process of one app.
+// The child process that runs one app under load.
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';

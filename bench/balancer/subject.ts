@@ -1,6 +1,6 @@
 /**
- * A process that measures one strategy, ours or a peer's. Each has one of its own, as a program that uses one of them: what
- * several share would otherwise be compiled for all of them at once, and be slower for each.
+ * Measures one balancing strategy, ours or a peer's. Each strategy runs in its own process, as in a real program:
+ * otherwise shared call sites would become polymorphic and slow every strategy down.
  */
 import { seededRandom } from 'quorate/core';
 import type * as Balancers from 'quorate/balancer';
@@ -8,7 +8,7 @@ import type { Lease } from 'quorate/balancer';
 import { answer } from '../child.js';
 import { keep } from '../harness.js';
 
-/** What to measure: nanoseconds of a request, which are its pick and its end, or of its pick alone. */
+/** The measurement to run: nanoseconds per request (`pick` plus `done`), or per `pick` alone. */
 export interface Question {
   readonly subject: string;
   readonly part: 'request' | 'pick';
@@ -16,15 +16,15 @@ export interface Question {
   readonly seconds: number;
 }
 
-/** Picks, for a request with this key, and returns what it is told when the request is over. */
+/** Picks a node for a key, and returns the lease to complete when the request ends. */
 type Pick = (key: string) => Lease | null;
 
-/** Makes one with these nodes. Only what is measured is loaded. */
+/** Creates a balancer over the named nodes. Imports only the library under test. */
 type Maker = (names: readonly string[]) => Promise<Pick>;
 
 const PER_NODE = 2;
 const WARM_UP_SECONDS = 0.5;
-/** As many different requests as orders in which they end, before all begins anew. */
+/** The sequences of keys and of completions repeat after this many requests. */
 const KEYS = 65_536;
 const keys = Array.from({ length: KEYS }, (_, i) => `session:${String(i * 97).padStart(8, '0')}`);
 const clients = Array.from({ length: KEYS }, (_, i) => `10.${i >> 8}.${i & 255}.${(i * 7919) & 255}`);
@@ -43,7 +43,7 @@ const makers: Readonly<Record<string, Maker>> = {
   LeastOutstanding: ours(({ LeastOutstanding }, names) => new LeastOutstanding(names)),
   PowerOfTwoChoices: ours(({ PowerOfTwoChoices }, names) => new PowerOfTwoChoices(names)),
   PeakEwma: ours(({ PeakEwma }, names) => new PeakEwma(names)),
-  /** To know what the strategy costs by itself: the clock of the platform is asked twice a request. */
+  /** Isolates the cost of the strategy from that of the system clock, which it reads twice per request. */
   'PeakEwma, idle clock': ours(({ PeakEwma }, names) => {
     let now = 0;
     return new PeakEwma(names, { now: () => (now += 0.25) });
@@ -76,7 +76,7 @@ const makers: Readonly<Record<string, Maker>> = {
   'undici BalancedPool': undici,
 };
 
-/** Weights of 1 to 4, in turn. */
+/** Assigns the weights 1 to 4 cyclically. */
 function weighted(names: readonly string[]): [string, number][] {
   return names.map((name, i) => [name, 1 + (i % 4)]);
 }
@@ -90,13 +90,13 @@ function ours(make: Make): Maker {
   };
 }
 
-/** Peers are told nothing when a request is over. */
+/** Peer libraries do not track completion, so they have no lease. */
 function nothing(chosen: unknown): null {
   keep(chosen);
   return null;
 }
 
-/** A strategy as the registry of a broker has it, which is not started; it is given the list of endpoints each time. */
+/** A Moleculer strategy on a broker that is never started. It receives the endpoint list on every call. */
 function moleculer(name: 'RoundRobin' | 'Random' | 'Shard'): Maker {
   return async (names) => {
     const { default: library } = await import('moleculer');
@@ -111,7 +111,7 @@ function moleculer(name: 'RoundRobin' | 'Random' | 'Shard'): Maker {
   };
 }
 
-/** What a `BalancedPool` does with a request until an upstream is chosen: these upstreams take it, and do nothing. */
+/** Measures `BalancedPool` up to the choice of an upstream. The upstreams accept requests and do nothing. */
 async function undici(names: readonly string[]): Promise<Pick> {
   const { BalancedPool, Pool } = await import('undici');
   class IdlePool extends Pool {
@@ -129,7 +129,7 @@ async function undici(names: readonly string[]): Promise<Pick> {
   };
 }
 
-/** Requests with a strategy, two for each node at a time: each that begins follows the end of another one, drawn by lot. */
+/** Keeps two requests per node in flight. Before each new request, a randomly chosen request completes. */
 class Requests {
   readonly #pick: Pick;
   readonly #open: (Lease | null)[];
@@ -155,14 +155,14 @@ class Requests {
     }
   }
 
-  /** The same, but as many requests end before others begin; returns the milliseconds of the picks. */
+  /** Like `run`, but completes requests in a batch first, then times only the picks. Returns milliseconds. */
   picks(count: number): number {
     const open = this.#open;
     const ends = this.#ends;
     const pick = this.#pick;
     const first = this.#count & (KEYS - 1); // a multiple of the count
     this.#count += count;
-    for (let i = first; i < first + count; i++) open[ends[i]!]?.done(); // some once more, which changes nothing
+    for (let i = first; i < first + count; i++) open[ends[i]!]?.done(); // completing a lease twice has no effect
     const began = performance.now();
     for (let i = first; i < first + count; i++) open[ends[i]!] = pick(keys[i]!);
     return performance.now() - began;
@@ -177,23 +177,23 @@ answer(async ({ subject, part, nodes, seconds }: Question): Promise<number> => {
     const names = Array.from({ length: nodes }, (_, i) => `10.0.${i >> 8}.${i & 255}:8080`);
     requests = new Requests(await makers[subject]!(names), nodes);
     made.set(nodes, requests);
-    time(requests, WARM_UP_SECONDS); // until the code is compiled
+    time(requests, WARM_UP_SECONDS); // JIT warm-up
   }
-  time(requests, seconds / 4); // the process was idle meanwhile, and others had the caches
+  time(requests, seconds / 4); // warm the CPU caches, which other processes have used since the last round
   return part === 'pick' ? timePicks(requests, nodes, seconds) : time(requests, seconds);
 });
 
-/** Nanoseconds of each pick. */
+/** Returns nanoseconds per pick. */
 function timePicks(requests: Requests, nodes: number, seconds: number): number {
   const end = performance.now() + seconds * 1000;
-  const batch = nodes < 64 ? 8 : 64; // a small part of what is in flight, and long enough to be timed
+  const batch = nodes < 64 ? 8 : 64; // a small share of the in-flight requests, but enough to time
   let elapsed = 0;
   let count = 0;
   for (; performance.now() < end; count += batch) elapsed += requests.picks(batch);
   return (elapsed * 1e6) / count;
 }
 
-/** Nanoseconds of each request: of the processor, as others want it, too, that of the collector of garbage included. */
+/** Returns CPU nanoseconds per request, including garbage collection. Wall time would depend on other processes. */
 function time(requests: Requests, seconds: number): number {
   const end = performance.now() + seconds * 1000;
   const before = process.cpuUsage();

@@ -1,13 +1,13 @@
-/** A process that measures one cache, ours or a peer's. Each has one of its own, as a program that uses one of them. */
+/** Measures one cache, ours or a peer's. Each cache runs in its own process, as in a real program. */
 import { answer } from '../child.js';
 import { keep } from '../harness.js';
 
-/** What to measure, in nanoseconds of the processor. */
+/** The measurement to run. The result is in CPU nanoseconds per operation. */
 export interface Question {
   readonly subject: string;
-  /** `hit`: a read that finds something. `evict`: a write to a full cache of a key that it lacks. */
+  /** `hit` reads a cached key. `evict` writes a new key to a full cache. */
   readonly what: 'hit' | 'evict';
-  /** Whether values expire, in an hour. */
+  /** Whether values have a one-hour TTL. */
   readonly expire: boolean;
   readonly seconds: number;
 }
@@ -23,7 +23,7 @@ const BATCH = 4096;
 const HOUR = 3_600_000;
 const keys = Array.from({ length: KEYS }, (_, i) => `session:${String(i * 97).padStart(8, '0')}`);
 
-/** Only the one that is measured is loaded. */
+/** Each factory imports only the library under test. */
 const makers: Readonly<Record<string, (ttlMs: number | undefined) => Promise<Subject>>> = {
   Sieve: (ttlMs) => ours('Sieve', ttlMs),
   Lru: (ttlMs) => ours('Lru', ttlMs),
@@ -40,12 +40,12 @@ async function ours(policy: 'Sieve' | 'Lru' | 'WTinyLfu', ttlMs = Infinity): Pro
   return new cache.Cache<string, string>({ maxEntries: ENTRIES, policy: cache[policy], ttlMs });
 }
 
-/** In an order that the caches of the processor do not foresee. */
+/** Reads in an order that defeats CPU prefetching. */
 function read(subject: Subject, from: number): void {
   for (let i = from; i < from + BATCH; i++) keep(subject.get(keys[(i * 7919) % ENTRIES]!));
 }
 
-/** Each key comes again when it is long gone. */
+/** A key is written again only long after its eviction. */
 function write(subject: Subject, from: number): void {
   for (let i = from; i < from + BATCH; i++) subject.set(keys[i & (KEYS - 1)]!, 'value');
 }
@@ -57,7 +57,7 @@ answer(async ({ subject: name, what, expire, seconds }: Question): Promise<numbe
   const run = made.get(id) ?? { subject: await makers[name]!(expire ? HOUR : undefined), at: 0 };
   if (!made.has(id)) for (const key of keys.slice(0, ENTRIES)) run.subject.set(key, 'value');
   made.set(id, run);
-  await time(run, what, seconds / 4); // until the code is compiled, and the processor has the caches
+  await time(run, what, seconds / 4); // warm up the JIT and the CPU caches
   return time(run, what, seconds);
 });
 
@@ -69,7 +69,7 @@ async function time(run: { readonly subject: Subject; at: number }, what: Questi
   for (; performance.now() < end; count += BATCH) {
     work(run.subject, run.at);
     run.at += BATCH;
-    await new Promise(setImmediate); // turns of the event loop, as a server has them: then caches ask for the time again
+    await new Promise(setImmediate); // yield to the event loop as a server would, so that caches must read the clock again
   }
   const { user, system } = process.cpuUsage(before);
   return ((user + system) * 1000) / count;

@@ -2,7 +2,7 @@ import type { Case, Detail, Sample } from '../harness.js';
 import type { Load } from './client.js';
 import type { Cost, LoadOptions } from './cluster.js';
 
-/** How many clients put at a time: a measurement each. */
+/** The numbers of concurrent clients to measure. */
 export const CLIENTS = [1, 64, 256];
 const CONNECTIONS = 8;
 const VALUE_BYTES = 128;
@@ -10,17 +10,17 @@ const VALUE_BYTES = 128;
 /** A cluster that can be put under load. */
 export interface Subject {
   load(options: LoadOptions): Promise<Load>;
-  /** As `load`, with the CPU time of a put. */
+  /** Like `load`, but also reports the CPU time per put. */
   measure?(options: LoadOptions): Promise<Load & { readonly cost: Cost }>;
   stop(): Promise<void>;
 }
 
-/** The load of so many clients, for any length of time. */
+/** Returns the load options for a number of clients, without a duration. */
 export function loadBy(clients: number): Omit<LoadOptions, 'seconds'> {
   return { clients, connections: Math.min(CONNECTIONS, clients), valueBytes: VALUE_BYTES };
 }
 
-/** Clusters by the name of the peer that each is; `null` for the one that they are compared with. */
+/** Clusters with their peer labels. The baseline cluster has the label `null`. */
 export type Contenders = readonly (readonly [peer: string | null, subject: Subject])[];
 
 /** The cases of clusters that take turns under each load, and are stopped after the last round. */

@@ -1,6 +1,6 @@
 /**
- * The client process: closed-loop clients, each of which puts the next value when the previous put was acknowledged,
- * over a few connections that they share. One run for each message; the answer has the rate and the latencies.
+ * The load generator. Closed-loop clients share a few connections, and each sends its next put when the previous put is
+ * acknowledged. Each `run` message starts a run, and the response has the throughput and latencies.
  */
 import { Mutex } from 'quorate/coordination';
 import { connectStore } from 'quorate/coordination/node';
@@ -14,14 +14,15 @@ import { put } from './put-machine.js';
 import { puts as state } from './put-state.js';
 import type { ServerOptions } from './server.js';
 
-/** What {@link Cluster} asks of the client process. */
+/** The parameters of a run, which {@link Cluster} sends to the client process. */
 export interface Run {
   readonly leader: NodeId;
   readonly address: string;
-  /** What the servers run. */
+  /** The replication engine of the servers. */
   readonly engine?: ServerOptions['engine'] | 'zookeeper';
   /**
-   * `put` puts values. `lock` takes and releases locks, each client its own, with a session for each connection: of the `store` alone.
+   * `put` writes values. `lock` (engine `store` only) makes each client acquire and release its own locks, with one
+   * session per connection.
    *
    * @defaultValue `'put'`
    */
@@ -30,39 +31,39 @@ export interface Run {
   readonly connections: number;
   readonly valueBytes: number;
   readonly seconds: number;
-  /** Ends after so many puts, if not before. @defaultValue none */
+  /** The maximum number of puts. @defaultValue none */
   readonly puts?: number;
   /** How many keys each client has. @defaultValue as many as in the peer's program */
   readonly keys?: number;
 }
 
-/** What the client process is told: one run after another, and `end` for the end of one. */
+/** A message to the client process: `run` starts a run, and `end` stops it early. */
 export type ToClient = { readonly type: 'run'; readonly run: Run } | { readonly type: 'end' };
 
-/** What came of a {@link Run}. */
+/** The result of a {@link Run}. */
 export interface Load {
   readonly opsPerSecond: number;
   readonly p50Ms: number;
   readonly p99Ms: number;
 }
 
-/** What the client process answers. */
+/** The response of the client process. */
 export interface ClientLoad extends Load {
   readonly puts: number;
-  /** The processor time of the client process. */
+  /** The CPU time of the client process. */
   readonly cpuUs: number;
 }
 
 const KEYS = 1000;
 
-/** When the run under way ends. */
+/** The time at which the current run ends. */
 let end = 0;
 
 function tell(answer: ClientLoad | { readonly error: string }): void {
   process.send!(answer);
 }
 
-/** Something that puts go through. */
+/** A client connection to any of the engines. */
 export interface Connection {
   put(key: string, value: Uint8Array): Promise<unknown>;
   close(): Promise<void>;
@@ -90,7 +91,7 @@ async function openStoreClient({ leader, address, does }: Run): Promise<Connecti
   const store = await connectStore({ cluster: 'bench', members: { [leader]: address } });
   await store.put('first', ''); // opens the session
   const lock = async (key: string): Promise<void> => (await new Mutex(store, key).lock()).release();
-  if (does === 'lock') await lock('first-lock'); // takes a lease, as the peer does before it is timed
+  if (does === 'lock') await lock('first-lock'); // acquires a lease before timing starts, as the peer's client does
   return { put: does === 'lock' ? lock : (key, value) => store.put(key, value), close: () => store.close() };
 }
 

@@ -5,14 +5,14 @@ import type { ClientLoad, Run, ToClient } from './client.js';
 
 type Answer = ClientLoad | { readonly error: string };
 
-/** The process of `client.ts`, which has all clients of a cluster. It ends when this process is gone. */
+/** Controls the `client.ts` process, which runs all clients of a cluster and exits when its parent does. */
 export class Clients {
   readonly #process = fork(fileURLToPath(new URL('./client.ts', import.meta.url)), {
     stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
   });
   readonly #ended = once(this.#process, 'exit');
 
-  /** Makes one run, and resolves with its figures, or with why it failed. */
+  /** Performs one run, and resolves with its results or its error. */
   async run(run: Run): Promise<Answer> {
     const answered = once(this.#process, 'message') as Promise<[Answer]>;
     this.#tell({ type: 'run', run });
@@ -20,12 +20,12 @@ export class Clients {
     return (await Promise.race([answered, ended]))[0];
   }
 
-  /** Ends the run that is under way: its clients finish the puts that they have begun. */
+  /** Stops the current run. Clients finish their in-flight puts. */
   endRun(): void {
     this.#tell({ type: 'end' });
   }
 
-  /** Ends the process. */
+  /** Kills the process. */
   async stop(): Promise<void> {
     this.#process.kill('SIGKILL');
     await this.#ended;

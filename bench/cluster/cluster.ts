@@ -11,15 +11,15 @@ import type { CaughtUp, FromServer, ServerOptions, ToServer } from './server.js'
 
 const SERVER = fileURLToPath(new URL('./server.ts', import.meta.url));
 
-/** How often a load is tried. */
+/** The maximum number of attempts per load. */
 const ATTEMPTS = 3;
-/** Time for an election in between. */
+/** Long enough for an election between attempts. */
 const RETRY_MS = 2000;
 
-/** What a load is like, besides where it goes. */
+/** The parameters of a load, without its target. */
 export type LoadOptions = Omit<Run, 'leader' | 'address' | 'engine'>;
 
-/** What a put costs, in nanoseconds of processor time: in the client, on the leader and on a follower. */
+/** CPU nanoseconds per put in the client, on the leader and on a follower. */
 export interface Cost {
   readonly client: number;
   readonly leader: number;
@@ -42,7 +42,7 @@ export class Cluster {
     this.#leaderKnown = new Promise((resolve) => (this.#knowLeader = resolve));
   }
 
-  /** Starts all, on journals in a new folder, and waits for a leader. */
+  /** Starts all servers, with journals in a new folder, and waits for a leader. */
   static async start(size = 3, options: ServerOptions = {}): Promise<Cluster> {
     const cluster = new Cluster(options);
     const ids = Array.from({ length: size }, (_, i) => String.fromCharCode(97 + i));
@@ -52,7 +52,7 @@ export class Cluster {
     return cluster;
   }
 
-  /** Puts the leader under load; anew when another one was elected meanwhile, which a busy machine can bring about. */
+  /** Puts the leader under load. Retries if leadership changes, which can happen on a busy machine. */
   async load(options: LoadOptions): Promise<ClientLoad> {
     for (let attempt = 1; ; attempt++) {
       const leader = this.#leader!;
@@ -65,7 +65,7 @@ export class Cluster {
     }
   }
 
-  /** As {@link load}, and measures what a put costs. All servers must be up meanwhile. */
+  /** Like {@link load}, but also measures the CPU time per put. All servers must stay up. */
   async measure(options: LoadOptions): Promise<Load & { readonly cost: Cost }> {
     const ids = [...this.#servers.keys()];
     const before = await Promise.all(ids.map((id) => this.#cpuUs(id)));
@@ -90,12 +90,12 @@ export class Cluster {
     });
   }
 
-  /** The processor time of the leader since it started, in microseconds. */
+  /** The CPU time of the leader since it started, in microseconds. */
   leaderCpuUs(): Promise<number> {
     return this.#cpuUs(this.#leader!);
   }
 
-  /** Opens an inspection on each server. Resolves with a function that says where that of the leader is. */
+  /** Opens an inspection endpoint on each server. Resolves with a function that returns the current leader's URL. */
   async inspect(): Promise<() => string> {
     const urls = new Map<NodeId, string>();
     for (const [id, server] of this.#servers) {
@@ -109,12 +109,12 @@ export class Cluster {
     return () => urls.get(this.#leader!)!;
   }
 
-  /** Ends the load that is under way: its clients finish the puts that they have begun. */
+  /** Stops the current load. Clients finish their in-flight puts. */
   endLoad(): void {
     this.#clients.endRun();
   }
 
-  /** Kills a server that does not lead. */
+  /** Kills a follower and returns its id. */
   async stopFollower(): Promise<NodeId> {
     const id = [...this.#servers.keys()].find((other) => other !== this.#leader)!;
     const server = this.#servers.get(id)!;
@@ -125,13 +125,13 @@ export class Cluster {
     return id;
   }
 
-  /** Starts a server that was stopped, with what is in its journal, at its former address. */
+  /** Restarts a stopped server with its existing journal and address. */
   async restart(id: NodeId): Promise<void> {
     await this.#listen(id);
     this.#join(id);
   }
 
-  /** Resolves when a follower lacks no more than what is on the way to it; says how it got what it lacked. */
+  /** Resolves when a follower lacks only in-flight entries, and reports whether it needed a snapshot. */
   async caughtUp(id: NodeId): Promise<CaughtUp> {
     const leader = this.#servers.get(this.#leader!)!;
     tell(leader, { type: 'catch-up', of: id });
@@ -145,7 +145,7 @@ export class Cluster {
     });
   }
 
-  /** Ends all processes and removes what they stored. */
+  /** Kills all processes and deletes their data. */
   async stop(): Promise<void> {
     const all = [...this.#servers.values()].filter(({ exitCode }) => exitCode === null);
     const ended = all.map((child) => once(child, 'exit'));
@@ -155,7 +155,7 @@ export class Cluster {
   }
 
   async #listen(id: NodeId): Promise<void> {
-    // `fork` passes on the loader that this process runs TypeScript with. The server ends when this process is gone.
+    // `fork` passes on this process's TypeScript loader. The server exits when this process does.
     const server = fork(SERVER, { stdio: ['ignore', 'ignore', 'inherit', 'ipc'] });
     this.#servers.set(id, server);
     const listening = once(server, 'message') as Promise<[FromServer & { type: 'listening' }]>;

@@ -4,10 +4,10 @@ import { Metrics, raftMetrics } from 'quorate/metrics';
 import type { RaftNode } from 'quorate/raft';
 import type { FileJournal } from 'quorate/storage/file';
 
-/** What requests to the inspection of a measured server send. */
+/** The bearer token for the inspection endpoint of a benchmark server. */
 export const TOKEN = 'the-token-of-the-benchmark';
 
-/** Opens an inspection with a token and metrics, as the guides do. Resolves with its address. */
+/** Opens an inspection endpoint with a token and metrics, as the guides do. Resolves with its address. */
 export async function openInspected(node: RaftNode, journal: FileJournal, transport: Transport): Promise<string> {
   const member = { node, journal, transport, status: () => node.status() };
   const metrics = new Metrics();

@@ -1,10 +1,10 @@
 import { allocateBytes } from 'quorate/core';
 import type { CommittedCommand, StateMachine } from 'quorate/host';
 
-/** How many commands a piece of a snapshot has. */
+/** The number of commands per snapshot chunk. */
 const PIECE = 1000;
 
-/** A put: the length of the key in two bytes, the key, which is ASCII, and the value. */
+/** Encodes a put as a two-byte key length, the ASCII key and the value. */
 export function put(key: string, value: Uint8Array): Uint8Array {
   const bytes = allocateBytes(2 + key.length + value.length);
   bytes[0] = key.length >> 8;
@@ -14,9 +14,9 @@ export function put(key: string, value: Uint8Array): Uint8Array {
   return bytes;
 }
 
-/** A map: the last put of each key. A snapshot is those, each after its length in four bytes. */
+/** Stores the latest put for each key. A snapshot lists these puts, each with a four-byte length prefix. */
 export class PutMachine implements StateMachine<null> {
-  /** `snapshot` copies the entries, so the node can go on applying while it reads them. */
+  /** `snapshot` copies the entries, so the node can keep applying while it reads them. */
   readonly snapshotIsFrozen = true;
   readonly #puts = new Map<string, Uint8Array>();
   readonly #decoder = new TextDecoder();

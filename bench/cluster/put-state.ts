@@ -1,6 +1,6 @@
 import { defineState, map } from 'quorate/state';
 
-/** What `put-machine.ts` does, as users write it. */
+/** The equivalent of `put-machine.ts`, written with `defineState` as a user would. */
 export const puts = defineState(
   { values: map<string, Uint8Array>() },
   { put: ({ values }, key: string, value: Uint8Array) => values.set(key, value) },

@@ -4,12 +4,12 @@ import { mkdirSync, mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-/** Journals belong on a disk that fsync means something on, which a folder for temporary files may not be. */
+/** Journals need a real disk: fsync may be a no-op in the system's temporary folder. */
 const DATA = fileURLToPath(new URL('../.data/', import.meta.url));
 
 /**
- * A new folder for what a benchmark stores, and the processes that use it. Whatever ends the benchmark, SIGKILL included,
- * they end and the folder goes: a process of its own sees to that.
+ * A temporary folder for a benchmark's data, and the processes that use it. A separate sweeper process kills them and
+ * removes the folder however the benchmark exits, even by SIGKILL.
  */
 export class Scratch {
   readonly directory: string;
@@ -18,20 +18,20 @@ export class Scratch {
   constructor(prefix: string) {
     mkdirSync(DATA, { recursive: true });
     this.directory = mkdtempSync(join(DATA, `${prefix}-`));
-    // Detached: Ctrl-C in a terminal goes to all processes of the group, and this one has work left then.
+    // Detached, because Ctrl-C signals the whole process group and the sweeper must survive to clean up.
     this.#sweeper = fork(fileURLToPath(new URL('./sweeper.ts', import.meta.url)), [this.directory], {
       detached: true,
-      execArgv: ['--import', import.meta.resolve('tsx')], // whatever this process was started with
+      execArgv: ['--import', import.meta.resolve('tsx')], // do not inherit this process's flags
       stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
     });
   }
 
-  /** A process that does not notice by itself when the benchmark is over. */
+  /** Registers a process to be killed when the benchmark exits. */
   watch({ pid }: ChildProcess): void {
     if (pid !== undefined) this.#sweeper.send(pid);
   }
 
-  /** Ends the processes and removes the folder. */
+  /** Kills the processes and removes the folder. */
   async end(): Promise<void> {
     if (this.#sweeper.exitCode !== null) return;
     const swept = once(this.#sweeper, 'exit');

@@ -1,7 +1,6 @@
 /**
- * One server of the measured cluster: a process of its own with a TCP transport, a file journal and a node that
- * replicates a map, as a user would set it up, with default options where nothing else is said. `cluster.ts` starts it
- * and talks to it by IPC.
+ * One server process of the benchmark cluster: a TCP transport, a file journal and a node that replicates a map. It
+ * uses default options unless stated otherwise. `cluster.ts` starts it and controls it over IPC.
  */
 import { connectStore, openStore } from 'quorate/coordination/node';
 import { parseAddress, systemClock, type NodeId } from 'quorate/core';
@@ -17,32 +16,32 @@ import { ZabNode } from 'quorate/zab';
 import { PutMachine } from './put-machine.js';
 import { puts } from './put-state.js';
 
-/** Of the options of a node, those that a measurement may set. */
+/** The node options that a benchmark may set. */
 export interface ServerOptions extends Pick<
   RaftNodeOptions,
   'snapshotEveryEntries' | 'trailingEntries' | 'maxTrailingEntries'
 > {
   /**
-   * Which protocol replicates. `typed` is Raft below a replicated state,
-   * `store` the store of `quorate/coordination`.
+   * The replication protocol. `typed` is a replicated state on Raft, and `store` is the store from
+   * `quorate/coordination`.
    *
    * @defaultValue `'raft'`
    */
   readonly engine?: 'raft' | 'paxos' | 'zab' | 'primary-backup' | 'typed' | 'store';
-  /** For `primary-backup`. */
+  /** Used only by the `primary-backup` engine. */
   readonly backups?: Backups;
 }
 
 /** How a primary and its backups are set up. */
 export interface Backups {
-  /** The members of the embedded store that has their record. */
+  /** The members of the embedded store that holds the group's configuration record. */
   readonly store: Readonly<Record<NodeId, string>>;
   readonly key: string;
   /** How many backups a put waits for. */
   readonly acks: 'all' | number;
 }
 
-/** What {@link Cluster} tells a server. */
+/** A message from {@link Cluster} to a server. */
 export type ToServer =
   | { readonly type: 'listen'; readonly id: NodeId; readonly address: string | null; readonly directory: string }
   | { readonly type: 'join'; readonly members: Readonly<Record<NodeId, string>>; readonly options: ServerOptions }
@@ -54,24 +53,24 @@ export type ToServer =
 export interface CaughtUp {
   readonly type: 'caught-up';
   readonly of: NodeId;
-  /** Whether it got a snapshot, or entries alone. */
+  /** Whether the follower needed a snapshot, rather than only log entries. */
   readonly snapshot: boolean;
 }
 
-/** What a server answers. */
+/** A message from a server to its parent process. */
 export type FromServer =
   | { readonly type: 'listening'; readonly address: string }
   | { readonly type: 'leading' }
   | { readonly type: 'inspected'; readonly url: string }
   | CaughtUp
-  /** The processor time since the server started. */
+  /** The CPU time since the server started. */
   | { readonly type: 'cpu'; readonly us: number };
 
-/** Who lacks no more entries than this has caught up: a loaded cluster has so many on the way. */
+/** A follower within this many entries has caught up: a loaded cluster has about this many in flight. */
 const CAUGHT_UP_LAG = 1000;
 const LOOK_MS = 10;
 
-/** What all kinds of nodes have. */
+/** The events common to the nodes of all engines. */
 interface Node {
   on(event: 'failed', listener: (error: unknown) => void): unknown;
   on(event: 'role', listener: (change: { readonly role: string }) => void): unknown;
@@ -128,13 +127,13 @@ async function openPrimaryOrBackup(
   { store: members, key, acks }: Backups,
 ): Promise<PrimaryBackupNode | AsyncPrimaryBackupNode> {
   const all = { ...options, key, store: await connectStore({ cluster: 'bench', members }) };
-  // A primary that went on without its slow backup would be measured alone.
+  // If the primary could drop a slow backup, the benchmark would measure unreplicated writes.
   const neverAlone = { ...all, minInSync: 2 };
   if (acks === 0) return AsyncPrimaryBackupNode.open(neverAlone);
   return PrimaryBackupNode.open(acks === 'all' ? neverAlone : { ...all, acks });
 }
 
-/** A member opens its own transport, at the address that was free. */
+/** A member opens its own transport, so this first closes the transport that reserved the address. */
 async function openWhole(engine: 'typed' | 'store', members: Members, options: NodeOptions): Promise<Node> {
   const { id } = transport;
   await transport.close();
@@ -142,7 +141,7 @@ async function openWhole(engine: 'typed' | 'store', members: Members, options: N
   return engine === 'typed' ? (await openMember({ ...all, state: puts })).node : (await openStore(all)).node;
 }
 
-/** As the leader, watches a follower. */
+/** Runs on the leader: polls a follower's progress, and reports when it has caught up. */
 function watch(of: NodeId, snapshot: boolean): void {
   if (!(node instanceof RaftNode)) return;
   const peer = node.status().peers.find(({ id }) => id === of);
@@ -151,7 +150,7 @@ function watch(of: NodeId, snapshot: boolean): void {
   else setTimeout(watch, LOOK_MS, of, seen);
 }
 
-/** Of a server with the engine `raft`. Other measurements do not even load the code. */
+/** Requires the `raft` engine. The import is lazy so that other benchmarks do not load the code. */
 async function inspect(): Promise<void> {
   const { openInspected } = await import('./inspected.js');
   tell({ type: 'inspected', url: await openInspected(node as RaftNode, journal, transport) });

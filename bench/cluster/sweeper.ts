@@ -1,6 +1,6 @@
 /**
- * Waits until the process that started it is gone or hangs up, then kills the processes that it was told of and removes
- * the folder that is its argument.
+ * Waits until the parent process exits or disconnects, then kills the registered processes and removes the folder named
+ * by its argument.
  */
 import { rmSync } from 'node:fs';
 
@@ -13,7 +13,7 @@ function kill(pid: number): void {
   try {
     process.kill(pid, 'SIGKILL');
   } catch {
-    // it has ended
+    // already exited
   }
 }
 
@@ -23,4 +23,4 @@ process.on('disconnect', () => {
   rmSync(process.argv[2]!, { recursive: true, force: true, ...RETRIES });
   process.exit(0);
 });
-for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => {}); // it ends when its work is done
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => {}); // exit only after cleaning up

@@ -6,13 +6,13 @@ import { Child } from '../child.js';
 import { SAME_BUILD, type MeasuredCase, type Sample } from '../harness.js';
 import type { Question } from './subject.js';
 
-/** Many short rounds cancel a drifting machine better than a few long ones. */
+/** Many short rounds cancel out drift in machine speed better than a few long rounds. */
 export const SHORT_ROUNDS = { seconds: 0.3, rounds: 12 };
 
 /** The work of one case. Every contender gets the same number of operations. */
 export interface Work<Load extends string> {
   readonly load: Load;
-  /** The operations in a round, for each of `--seconds`. */
+  /** The operations per round, multiplied by `--seconds`. */
   readonly perSecond: number;
   /** How many rounds' worth of extra warm-up follow the first round. V8 optimizes after thousands of calls. @defaultValue 0 */
   readonly priming?: number;
@@ -24,7 +24,7 @@ export interface Work<Load extends string> {
 export class Contender<Setup extends string> {
   readonly #child: Child<Question, Sample>;
 
-  /** @param peer - its label; none for the current build */
+  /** @param peer - the contender's label; omit it for the current build */
   constructor(
     program: URL,
     readonly setup: Setup,
@@ -62,7 +62,7 @@ export function builds<Setup extends string>(program: URL, setup: Setup): Conten
   ];
 }
 
-/** Below `node_modules`, the release finds the same dependencies as the current build. */
+/** Unpacks the last release under `node_modules`, where it resolves the same dependencies as the current build. */
 function unpackRelease(): URL {
   const folder = new URL(`../../node_modules/.cache/quorate-${LATEST}/`, import.meta.url);
   const manifest = new URL('package/package.json', folder);
@@ -73,7 +73,7 @@ function unpackRelease(): URL {
   return manifest;
 }
 
-/** The cases in which each contender does each work. */
+/** Returns one case for each combination of workload and contender. */
 export function compare(
   title: string,
   works: readonly Work<string>[],

@@ -20,10 +20,10 @@ const stops: (() => unknown)[] = [];
 let scratch: Scratch | undefined;
 let read = async (): Promise<Counters> => ({});
 
-/** What the server has counted so far, such as statements or log entries. */
+/** Reads the server's cumulative counters, such as statements or log entries. */
 export const readCounters = (): Promise<Counters> => read();
 
-/** Sets what {@link readCounters} reads. */
+/** Sets the function behind {@link readCounters}. */
 export function countWith(counters: typeof read): void {
   read = counters;
 }
@@ -36,7 +36,7 @@ export function atEnd(stop: () => unknown): void {
   stops.push(stop);
 }
 
-/** Closes a client before its server stops. */
+/** Registers a client to be closed before its server stops. */
 export function closing<Client extends { close(): unknown }>(client: Client): Client {
   atEnd(() => client.close());
   return client;

@@ -1,4 +1,4 @@
-/** The inside of a contender's process. */
+/** The code that runs inside a contender's process. */
 import { answer } from '../child.js';
 import { cpuSecondsBelow, cpuSecondsOf } from '../cpu-time.js';
 import type { Detail, Sample, Unit } from '../harness.js';
@@ -14,7 +14,7 @@ export type Question =
     }
   | 'close';
 
-/** What a load has measured itself. */
+/** Measurements that a load reports itself. */
 export interface Timing {
   /** @defaultValue the count that `run` was given */
   readonly count?: number;
@@ -26,12 +26,12 @@ export interface Timing {
 
 /** One round of `count` operations. */
 export interface Load {
-  /** Not measured. */
+  /** Setup, which is not measured. */
   before?(count: number): Promise<unknown>;
   run(count: number): Promise<Timing | void>;
   /** Finishes background work that `run` has caused. It is part of the CPU time and the counts, but not of the rate. */
   settle?(): Promise<unknown>;
-  /** Not measured. */
+  /** Cleanup, which is not measured. */
   after?(): Promise<unknown>;
 }
 
@@ -73,7 +73,7 @@ async function sampleOf(load: Load, wanted: number, unit: Unit): Promise<Sample>
   return { value: unit === 'ms' ? p50Ms! : opsPerSecond, details };
 }
 
-/** A load from callers that each wait for a call before making the next. Calls are numbered across rounds. */
+/** A closed-loop load: each caller awaits its call before making the next. Calls are numbered across rounds. */
 export function calling(callers: number, call: (number: number) => Promise<unknown>): Load {
   let next = 0;
   return {

@@ -1,4 +1,4 @@
-// The process of one store.
+// The child process that runs one coordination store under load.
 import { Mutex, type CoordinationStore } from 'quorate/coordination';
 import { connectPostgres } from 'quorate/coordination/postgres';
 import { sqlStore } from 'quorate/coordination/sql';

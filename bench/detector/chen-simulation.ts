@@ -1,7 +1,7 @@
 /**
- * The simulation of Chen, Toueg & Aguilera (2002, section 7): heartbeats every second, of which 1 % are lost, and which
- * take 20 ms on average with an exponential distribution; for each bound of the detection time two detectors of theirs and
- * the simple one with two cut-offs.
+ * The simulation from Chen, Toueg & Aguilera (2002, section 7): one heartbeat per second, 1 % loss, and exponentially
+ * distributed delays with a mean of 20 ms. For each bound on detection time, it compares their two detectors with the
+ * simple detector at two cut-offs.
  */
 import { ChenNfdE, ChenNfdS, exponentialDelay, qualityOfNfdS, type FailureDetector } from 'quorate/detector';
 import { CutOffTimeout } from './cut-off-timeout.js';
@@ -9,13 +9,13 @@ import { CutOffTimeout } from './cut-off-timeout.js';
 const intervalMs = 1000;
 const MEAN_DELAY = 20;
 
-/** The link, for `exponentialTrace`. */
+/** The link parameters for `exponentialTrace`. */
 export const link = { intervalMs, loss: 0.01, meanDelayMs: MEAN_DELAY };
 
 const simple = (bound: number, cutOffMs: number): FailureDetector =>
   new CutOffTimeout({ timeoutMs: bound - cutOffMs, cutOffMs, intervalMs });
 
-/** Each detector, made so that detection takes no longer than a bound, or no longer on average for NFD-E. */
+/** Factories that configure each detector for a bound on detection time. For NFD-E, the bound holds on average. */
 export const methods = {
   'NFD-S': (bound: number): FailureDetector =>
     new ChenNfdS({ firstSentAt: 0, intervalMs, shiftMs: bound - intervalMs }),
@@ -28,16 +28,16 @@ export const methods = {
 /** The name of a detector. */
 export type Method = keyof typeof methods;
 
-/** What NFD-S does by the formulas of the paper, in milliseconds. */
+/** The quality of NFD-S as predicted by the paper's formulas, in milliseconds. */
 export function analytic(bound: number): { readonly mistakeRecurrenceMs: number; readonly mistakeDurationMs: number } {
   const delay = exponentialDelay(MEAN_DELAY);
   return qualityOfNfdS({ intervalMs, shiftMs: bound - intervalMs, loss: link.loss, delay });
 }
 
-/** How many heartbeats the figures of {@link rows} were computed with, by another program. */
+/** The number of heartbeats in the independent simulation that produced {@link rows}. */
 export const REFERENCE_HEARTBEATS = 4_000_000;
 
-/** For each bound in milliseconds how often mistakes recur, in seconds: of a simulation by another program. */
+/** Reference results from an independent simulation: mistake recurrence time in seconds, per bound in milliseconds. */
 export const rows: readonly { readonly bound: number; readonly recurrence: Readonly<Record<Method, number>> }[] = [
   { bound: 1100, recurrence: { 'NFD-S': 60.33, 'NFD-E': 60.04, 'SFD-L': 1.04, 'SFD-S': 5.27 } },
   { bound: 1250, recurrence: { 'NFD-S': 100.3, 'NFD-E': 100.29, 'SFD-L': 64.98, 'SFD-S': 36.41 } },

@@ -12,25 +12,27 @@ import {
 } from 'quorate/detector';
 import { measureDetector, type HeartbeatTrace, type MeasuredDetector } from 'quorate/testing';
 
-/** A detector in the comparison, with the one knob that trades the detection time for mistakes. */
+/** A detector in the comparison. Its one tuning parameter (the knob) trades detection time against false positives. */
 export interface Contender {
   readonly name: string;
-  /** What the knob is called. */
+  /** The name of the tuning parameter. */
   readonly knob: string;
-  /** The least and greatest value that it takes. The detection time grows with it. */
+  /** The minimum and maximum of the knob. Detection time increases with the knob. */
   readonly range: readonly [number, number];
-  /** @param targetMs - what the detection time is to be, for what is chosen besides */
+  /** @param targetMs - the target detection time, from which other parameters are derived */
   make(knob: number, intervalMs: number, targetMs: number): FailureDetector;
 }
 
-/** As in the paper: no pause, and no least deviation. */
+/** As in the paper: no acceptable pause and no minimum standard deviation. */
 const asMeasured = { acceptablePauseMs: 0, minStandardDeviationMs: 0.001 };
 const DURATIONS = [0.001, 10_000] as const;
 const THRESHOLDS = [0.001, 300] as const;
-/** What messages take over the wide area, for a first guess only. */
+/** The typical WAN delay, used only for an initial estimate. */
 const DELAY = 140;
 
-/** How many checks must be missed, so that checks are about as frequent as heartbeats: on average half of one more passes. */
+/**
+ * The miss count at which checks are about as frequent as heartbeats. Detection takes half an interval more on average.
+ */
 const misses = (intervalMs: number, targetMs: number): number =>
   Math.max(1, Math.round((targetMs - DELAY) / intervalMs - 0.5));
 
@@ -82,27 +84,27 @@ export const contenders: readonly Contender[] = [
   },
 ];
 
-/** The one that has none: a single point. */
+/** Bertier's detector has no tuning parameter, so it yields a single data point. */
 export const bertier = {
   name: 'Bertier',
   make: (intervalMs: number): FailureDetector => new Bertier({ intervalMs }),
 };
 
-/** A detector on a trace, and the knob that gave the detection time. */
+/** A detector's results on a trace, and the knob value that produced them. */
 export interface Tuned {
   readonly knob: number;
   readonly measured: MeasuredDetector;
 }
 
-/** How far a mean detection time may be from what it is to be. */
+/** The allowed relative error between the mean detection time and its target. */
 const CLOSE = 0.001;
-/** How much of the trace the knob is looked for on at first. */
+/** The number of heartbeats used for the initial bisection. */
 const FIRST = 30_000;
 
 /**
- * What the contender does on the trace with its knob turned so that its mean detection time is as wanted, within a thousandth;
- * null when no value of the knob comes within a hundredth. First by bisection on the beginning, unless there is a guess,
- * then by secants on the whole.
+ * Tunes the knob until the mean detection time is within 0.1 % of the target, and returns the results; `null` if no
+ * value comes within 1 %. Bisects on a prefix of the trace (unless `guess` is given), then uses the secant method on
+ * the whole trace.
  */
 export function atDetectionTime(one: Contender, trace: HeartbeatTrace, targetMs: number, guess?: number): Tuned | null {
   const play = (on: HeartbeatTrace, knob: number): MeasuredDetector =>
@@ -117,10 +119,10 @@ export function atDetectionTime(one: Contender, trace: HeartbeatTrace, targetMs:
   return from === null ? null : bySecants((knob) => play(trace, knob), off, from, one.range);
 }
 
-/** Where a growing function is about 0; null when it is not in the range. */
+/** Finds an approximate root of an increasing function; `null` if the range has none. */
 function byBisection(off: (knob: number) => number, [least, most]: readonly [number, number]): number | null {
   let [low, high] = [least, most];
-  if (off(low) > 20 * CLOSE || off(high) < -20 * CLOSE) return null; // the beginning is not the whole
+  if (off(low) > 20 * CLOSE || off(high) < -20 * CLOSE) return null; // allow slack, since a prefix only approximates the trace
   while (high / low - 1 > CLOSE / 100) {
     const middle = high > 2 * low ? Math.sqrt(low * high) : (low + high) / 2;
     const found = off(middle);
@@ -139,7 +141,7 @@ function bySecants(
 ): Tuned | null {
   let best = { knob: guess, measured: play(guess) };
   let [knob, error] = [guess, off(best.measured)];
-  let slope = 1 / guess; // of what is proportional to its knob
+  let slope = 1 / guess; // assume at first that detection time is proportional to the knob
   for (let step = 0; step < 6 && Math.abs(off(best.measured)) > CLOSE; step++) {
     const next = Math.min(Math.max(knob - error / slope, knob / 1.5, least), knob * 1.5, most);
     if (next === knob) break;

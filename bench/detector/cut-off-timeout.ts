@@ -1,9 +1,9 @@
 import { FixedTimeout, type FailureDetector } from 'quorate/detector';
 
 /**
- * The "simple" detector that Chen, Toueg & Aguilera (2002, section 7) compare theirs with, SFD: a fixed timeout from the last
- * heartbeat on that took no longer than a cut-off; the others are ignored, so that detection takes timeout and cut-off at
- * most. It must know when heartbeats are sent: number i at i intervals.
+ * SFD, the "simple" baseline detector in Chen, Toueg & Aguilera (2002, section 7). It is a fixed timeout that ignores
+ * heartbeats delayed by more than a cut-off, so detection takes at most the timeout plus the cut-off. It assumes that
+ * heartbeat i is sent at i intervals.
  */
 export class CutOffTimeout implements FailureDetector {
   readonly #timeout: FixedTimeout;

@@ -1,28 +1,28 @@
 /**
- * A process that plays traces to one detector. Each has one of its own: what detectors share would otherwise be compiled for
- * all of them at once, and be several times as slow.
+ * Replays traces against one detector. Each detector runs in its own process: otherwise shared call sites would become
+ * polymorphic and several times slower.
  */
 import { exponentialTrace, measureDetector, wideAreaTrace } from 'quorate/testing';
 import { answer } from '../child.js';
 import { link, methods, rows, type Method } from './chen-simulation.js';
 import { atDetectionTime, bertier, contenders, type Tuned } from './contenders.js';
 
-/** What to play: a wide area to a contender, or Chen's link to a detector of theirs. */
+/** The trace to replay: a WAN trace for a contender, or Chen's link for a detector from that paper. */
 export type Question =
   | {
       readonly trace: 'stationary' | 'bursts';
       readonly seed: number;
       readonly heartbeats: number;
       readonly contender: string;
-      /** Mean detection times, ascending; none for the one without a knob. */
+      /** Target mean detection times, ascending; empty for Bertier's detector, which cannot be tuned. */
       readonly targets: readonly number[];
     }
   | { readonly trace: 'chen'; readonly seed: number; readonly heartbeats: number; readonly method: Method };
 
-/** For each target, or for each of Chen's bounds, what was measured; null where the contender cannot be there. */
+/** One result per target (or per bound in Chen's simulation); `null` where the detector cannot reach the target. */
 export type Played = readonly (Tuned | null)[];
 
-/** The knobs that were found, which are good guesses for other seeds. */
+/** Knob values from earlier rounds, used as initial guesses for other seeds. */
 const knobs = new Map<string, number>();
 
 answer((question: Question): Played => {

@@ -8,14 +8,14 @@ import type { Played, Question } from './quality-subject.js';
 /** The mean detection times at which detectors are compared, in milliseconds. */
 export const TARGETS = [200, 225, 250, 275, 300, 325, 350, 375, 400, 450, 500, 750, 1000, 1500, 2000];
 
-/** The two wide areas. */
+/** The two kinds of WAN trace. */
 export const AREAS = ['stationary', 'bursts'] as const;
 type Area = (typeof AREAS)[number];
 
-/** So many heartbeats of a trace are played a round, for each second that a round may take. */
+/** The number of heartbeats replayed per second of a round's duration. */
 const HEARTBEATS = { stationary: 800_000, bursts: 800_000, chen: 8_000_000 };
 
-/** What all rounds say of a detector, each of which has a trace of its own. */
+/** A detector's results pooled over all rounds. Each round uses a different trace. */
 export interface Pooled {
   readonly knob: number;
   readonly detectionTimeMs: number;
@@ -50,7 +50,7 @@ export class Play {
     this.#rounds[round] = await this.#child.ask(this.#question(round + 1, heartbeats));
   }
 
-  /** What all rounds say of a target or a bound, by its index; null when the detector cannot be there. */
+  /** Pools all rounds for the target or bound at `index`; `null` if the detector cannot reach it. */
   pooled(index: number): Pooled | null {
     const rounds = this.#rounds.map((played) => played[index] ?? null);
     return rounds.length === 0 || rounds.includes(null) ? null : pool(rounds as Tuned[]);
@@ -59,7 +59,7 @@ export class Play {
 
 function pool(rounds: readonly Tuned[]): Pooled {
   const sum = (of: (tuned: Tuned) => number): number => rounds.reduce((total, tuned) => total + of(tuned), 0);
-  /** What the rounds say of a figure, with so many figures in each. */
+  /** Combines the estimates of all rounds, weighted by `count`. */
   const together = (of: (tuned: Tuned) => Estimate, count: (tuned: Tuned) => number): Estimate => {
     const with_ = rounds.filter((tuned) => count(tuned) > 0);
     const all = sum(count);
@@ -87,11 +87,11 @@ function pool(rounds: readonly Tuned[]): Pooled {
   };
 }
 
-/** Everything that is played, a process for each detector, as many at once as there are cores. */
+/** Runs all replays, with one process per detector and at most one active replay per core. */
 export class Comparison {
   readonly #children: Child<Question, Played>[] = [];
   readonly #rounds: Promise<void>[] = [];
-  /** Two of the same process are far apart, so that they do not wait for each other. */
+  /** Replays that share a process are far apart in this list, so that they do not wait for each other. */
   readonly plays: readonly Play[];
 
   constructor() {
@@ -111,7 +111,7 @@ export class Comparison {
     ];
   }
 
-  /** Plays all of a round; once, however often it is called. */
+  /** Runs all replays of a round. Repeated calls return the same promise. */
   run(round: number, seconds: number): Promise<void> {
     return (this.#rounds[round] ??= this.#run(round, seconds));
   }

@@ -1,6 +1,6 @@
 /**
- * A process that measures one kind of detector, ours or a peer's. Each has one of its own, as a program that uses one of
- * them: what several share would otherwise be compiled for all of them at once, and be slower for each.
+ * Measures one detector, ours or a peer's. Each detector runs in its own process, as in a real program: otherwise
+ * shared call sites would become polymorphic and slow every detector down.
  */
 import type * as Detectors from 'quorate/detector';
 import type { FailureDetector } from 'quorate/detector';
@@ -8,14 +8,14 @@ import { answer } from '../child.js';
 import { keep } from '../harness.js';
 import { liveBytes } from '../memory.js';
 
-/** What to measure: nanoseconds of a call, or the bytes of a detector besides its samples. */
+/** The measurement to run: nanoseconds per call, or bytes per detector excluding its samples. */
 export interface Question {
   readonly subject: string;
   readonly what: 'heartbeat' | 'isSuspect' | 'suspicion' | 'deadline' | 'bytes';
   readonly seconds: number;
 }
 
-/** What detectors have in common, ours and others. */
+/** The common interface of our detectors and the peers'. */
 interface Subject {
   heartbeat(at: number, sequence: number): void;
   isSuspect(now: number): boolean;
@@ -24,9 +24,9 @@ interface Subject {
 }
 
 interface Maker {
-  /** How many samples it remembers by default; 0 without a window. */
+  /** The default window size in samples; 0 if the detector has no window. */
   readonly window: number;
-  /** Only the one that is measured is loaded. */
+  /** Imports only the library under test. */
   load(): Promise<(windowSize: number) => Subject>;
 }
 
@@ -87,7 +87,7 @@ const own: Readonly<Record<string, Maker>> = {
   ),
 };
 
-/** What a program pays for each of them that uses all kinds at once. */
+/** Calls all of our detectors, to measure their cost in a program that uses every kind. */
 const together: Maker = {
   window: 1000,
   load: async () => {
@@ -121,7 +121,7 @@ const makers: Readonly<Record<string, Maker>> = {
     },
   },
   afd: {
-    window: 1000, // 100 by default: as many as the others
+    window: 1000, // its default is 100; use the same size as the others
     load: async () => {
       const { default: afd } = await import('afd');
       return (windowSize) => {
@@ -136,7 +136,7 @@ const makers: Readonly<Record<string, Maker>> = {
   },
 };
 
-/** What makes one with a window of this size, of all that is exported. */
+/** Takes the module's exports, and returns a function that creates a detector with a given window size. */
 type Make = (detectors: typeof Detectors) => (windowSize: number) => FailureDetector;
 
 function ours(window: number, make: Make): Maker {
@@ -144,14 +144,14 @@ function ours(window: number, make: Make): Maker {
 }
 
 const INTERVAL = 1000;
-/** Delays up to 30 ms, and times at which is asked, up to an interval and a half behind the last heartbeat. */
+/** Heartbeat delays of up to 30 ms, and query times of up to 1.5 intervals after the last heartbeat. */
 const delays = Float64Array.from({ length: 4096 }, (_, i) => (((i * 7919) % 4096) / 4096) * 30);
 const waits = Float64Array.from({ length: 4096 }, (_, i) => 30 + (((i * 5051) % 4096) / 4096) * 1.5 * INTERVAL);
 const arrivalOf = (sequence: number): number => sequence * INTERVAL + delays[sequence & 4095]!;
 
-/** Heartbeats go on from one question to the next. */
+/** The detector and its heartbeat sequence persist across measurements. */
 let detector: Subject | undefined;
-let sent = 1; // some take a time of 0 for none
+let sent = 1; // some libraries treat time 0 as unset
 
 answer(async ({ subject, what, seconds }: Question): Promise<number> => {
   const maker = makers[subject]!;
@@ -173,7 +173,7 @@ function heartbeats(subject: Subject, seconds: number): number {
 
 type Asked = Exclude<Question['what'], 'heartbeat' | 'bytes'>;
 
-/** Loops of their own, so that each calls one method only; sums, so that no number is put into an object. */
+/** One loop per method keeps call sites monomorphic. Summing the results avoids boxing numbers. */
 const loops: Readonly<Record<Asked, (subject: Subject, last: number, calls: number) => number>> = {
   isSuspect: (subject, last, calls) => {
     let sum = 0;
@@ -197,7 +197,7 @@ function questions(subject: Subject, what: Asked, seconds: number): number {
   return timed(seconds, (calls) => keep(loops[what](subject, last, calls)));
 }
 
-/** Nanoseconds a call, of processor time: nothing here waits, and what else runs on the machine then matters little. */
+/** Returns CPU nanoseconds per call. Nothing here waits, and CPU time is largely unaffected by other processes. */
 function timed(seconds: number, run: (calls: number) => void): number {
   const start = process.cpuUsage().user;
   let took = 0;
@@ -206,7 +206,7 @@ function timed(seconds: number, run: (calls: number) => void): number {
   return (1000 * took) / calls;
 }
 
-/** The bytes of each of 100,000 that have a full window, besides their samples of 8 bytes. */
+/** Returns the mean size of 100,000 detectors with full windows, excluding their 8-byte samples. */
 function bytes(make: () => Subject, samples: number): number {
   const COUNT = 100_000;
   const all = new Array<Subject | undefined>(COUNT).fill(undefined);

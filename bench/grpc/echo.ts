@@ -10,7 +10,7 @@ export interface Text {
   readonly text: string;
 }
 
-/** Throws unless the answer is what was sent. */
+/** Throws unless the response equals the request. */
 export function checkEcho(sent: string, { text }: Text): void {
   if (text !== sent) throw new Error(`the server answered "${text}"`);
 }

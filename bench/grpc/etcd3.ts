@@ -1,7 +1,7 @@
 import { Etcd3 } from 'etcd3';
 import type { Contender } from '../rpc/contender.js';
 
-/** As many as 64 clients write in the suite `coordination`. */
+/** The number of keys that 64 clients write in the `coordination` suite. */
 const KEYS = 64_000;
 
 /** Puts through `etcd3`. Its servers are in `stores.ts`. */
@@ -11,7 +11,7 @@ export const etcd3: Contender = {
     const { kv } = new Etcd3({ hosts, grpcOptions: { 'grpc.enable_http_proxy': 0 } });
     let puts = 0;
     return {
-      warmUpMs: 30_000, // the code of three members takes some 20,000 puts to compile
+      warmUpMs: 30_000, // the three members need about 20,000 puts for JIT warm-up
       call: (text) => kv.put({ key: Buffer.from(`k/${puts++ % KEYS}`), value: Buffer.from(text) }),
     };
   },

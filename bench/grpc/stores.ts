@@ -11,14 +11,14 @@ import type { Server } from '../rpc/pair.js';
 
 const QUORATE = fileURLToPath(new URL('../../dist/cli/main.js', import.meta.url));
 
-/** Three members of etcd. */
+/** Starts a three-member etcd cluster. */
 export async function startEtcd(): Promise<Server> {
   const scratch = new Scratch('etcd');
   const { members, addresses } = await startEtcdMembers(scratch);
   return storeOf(scratch, members, leaderOf(addresses));
 }
 
-/** Three processes of `quorate cluster start --etcd-port`. */
+/** Starts three processes of `quorate cluster start --etcd-port`. */
 export async function startStore(): Promise<Server> {
   const [scratch, ports, ids] = [new Scratch('quorate'), await freePorts(6), ['a', 'b', 'c']];
   const all = ids.flatMap((id, i) => ['--member', `${id}=127.0.0.1:${ports[i]}`]);

@@ -1,20 +1,22 @@
 /**
- * A process that measures one way to place keys, ours or a peer's. Each has one of its own, as a program that uses one of
- * them: what several share, a hash above all, would otherwise be compiled for all of them at once, and be slower for each.
+ * Measures one key placement algorithm, ours or a peer's. Each runs in its own process, as in a real program: otherwise
+ * shared code, especially the hash function, would become polymorphic and slow them all down.
  */
 import { keep } from '../harness.js';
 import { liveMemory } from '../memory.js';
 
-/** What to measure, for {@link Answer}. */
+/** The measurement to run. The process replies with an {@link Answer}. */
 export interface Question {
   readonly subject: string;
   readonly nodes: number;
-  /** `lookup`: nanoseconds. `build`: milliseconds until the first lookup. `point`: bytes of a point. */
+  /**
+   * `lookup`: nanoseconds per lookup. `build`: milliseconds until the first lookup. `point`: bytes per virtual node.
+   */
   readonly what: 'lookup' | 'build' | 'point';
   readonly seconds: number;
 }
 
-/** A number, or what went wrong. */
+/** The measured value, or an error. */
 export type Answer = number | { readonly error: string };
 
 interface Getter {
@@ -25,7 +27,7 @@ const KEYS = 65_536;
 const POINTS = 160;
 const keys = Array.from({ length: KEYS }, (_, i) => `session:${String(i * 97).padStart(8, '0')}`);
 
-/** Only the one that is measured is loaded. */
+/** Each loader imports only the library under test. */
 const makers: Readonly<Record<string, () => Promise<(names: readonly string[]) => Getter>>> = {
   ring: async () => {
     const { HashRing } = await import('quorate/hashing');
@@ -50,7 +52,7 @@ const makers: Readonly<Record<string, () => Promise<(names: readonly string[]) =
   'consistent-hash': async () => {
     const { default: ConsistentHash } = await import('consistent-hash');
     return (names) => {
-      const ring = new ConsistentHash({ range: 16_777_213 }); // its default caps the points
+      const ring = new ConsistentHash({ range: 16_777_213 }); // the default range is too small for this many virtual nodes
       for (const name of names) ring.add(name, POINTS);
       return ring;
     };
@@ -77,11 +79,11 @@ async function answer({ subject, nodes, what, seconds }: Question): Promise<numb
   if (what === 'point') return bytesOfPoint(() => make(names), nodes);
   const hash = made.get(nodes) ?? make(names);
   made.set(nodes, hash);
-  keep(hash.get('key')); // the first lookup lays out what is looked up in
+  keep(hash.get('key')); // the first lookup builds the lookup table
   return lookup(hash, seconds);
 }
 
-/** Different keys all the time, so that caches of answers do not help. */
+/** Cycles through many keys, so that result caches do not help. */
 function lookup(hash: Getter, seconds: number): number {
   const start = performance.now();
   const end = start + seconds * 1000;
@@ -100,7 +102,7 @@ function build(make: () => Getter): number {
   return performance.now() - start;
 }
 
-/** What typed arrays hold of a ring. */
+/** Returns the typed-array bytes per virtual node of a ring. */
 function bytesOfPoint(make: () => Getter, nodes: number): number {
   const before = liveMemory().arrayBuffers;
   const ring = make();

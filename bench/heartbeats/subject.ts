@@ -1,7 +1,4 @@
-/**
- * A process that measures heartbeats with many peers: one of its own for each question, so that none is measured in the memory
- * of another.
- */
+/** Measures heartbeats with many peers. Each measurement gets its own process, so that it has a clean heap. */
 import { messagePackCodec } from 'quorate/codec';
 import { NOTHING } from 'quorate/core';
 import { LogisticPhi, type FailureDetector } from 'quorate/detector';
@@ -10,7 +7,7 @@ import { answer } from '../child.js';
 import { keep } from '../harness.js';
 import { liveBytes } from '../memory.js';
 
-/** What to measure: nanoseconds of a heartbeat that arrives, or of each that is sent; bytes of a peer. */
+/** The measurement to run: nanoseconds per heartbeat received, parsed or sent, or bytes per peer. */
 export interface Question {
   readonly what: 'received' | 'parsed' | 'sent' | 'bytes';
   readonly detector: 'fixed timeout' | 'phi';
@@ -18,7 +15,7 @@ export interface Question {
 }
 
 const PEERS = 100_000;
-/** Samples of the windows, of 8 bytes each, that are not counted. */
+/** The detector's window size. Its 8-byte samples are excluded from the bytes per peer. */
 const WINDOW = 100;
 const INTERVAL_MS = 1000;
 
@@ -33,7 +30,7 @@ function newMachine(detector: Question['detector']): HeartbeatMachine {
   return machine;
 }
 
-/** Its peers beat one after the other, each once a second of virtual time; wakes are on time. */
+/** A monitor whose peers send heartbeats in turn, each once per second of virtual time. Timers fire on time. */
 class Watched {
   readonly #machine: HeartbeatMachine;
   readonly #runs = ids.map((_, i) => `10.${i >> 16}.${(i >> 8) & 255}.${i & 255}:4100:1700000000000000:${i + 1}`);
@@ -68,7 +65,7 @@ function beatOf(run: string, sequence: number, sentAt: number): Heartbeat {
   return { type: 'beat', run, sequence, sentAt, intervalMs: INTERVAL_MS };
 }
 
-/** Nanoseconds of each of what `work` does as often as it is told. */
+/** Calls `work` in batches for `seconds`, and returns nanoseconds per operation. */
 function time(seconds: number, batch: number, work: (count: number) => void): number {
   const start = performance.now();
   let done = 0;
@@ -113,7 +110,7 @@ function timeReceiving({ detector, seconds }: Question): number {
   return time(seconds, 10_000, (count) => watched!.beat(count));
 }
 
-/** All that a monitor holds for a peer that has beaten twice, but for its id and the window of its detector. */
+/** A monitor's memory per peer after two heartbeats, excluding the peer's id and the detector's window. */
 function bytesOfPeer(detector: Question['detector']): number {
   keep(ids);
   const before = liveBytes();

@@ -8,7 +8,10 @@ import { liveBytes } from '../memory.js';
 import { median } from '../statistics.js';
 import { AT_ONCE, INPUT, times } from './contenders.js';
 
-/** Without `fillTo`, the answer is the milliseconds of a claim. With it, the bytes of heap that each new job took besides its input. */
+/**
+ * Without `fillTo`, measures milliseconds per claim. With `fillTo`, measures heap bytes per new job, excluding its
+ * input.
+ */
 export interface Question {
   readonly engine: keyof typeof ENGINES;
   readonly url: string;

@@ -2,15 +2,15 @@ import { setTimeout } from 'node:timers/promises';
 import type { Jobs, WorkerOptions } from 'quorate/jobs';
 import { atEnd, closing, durablePostgres, durableRedis, poolOf } from '../compare/servers.js';
 
-/** How many callers add, how many handlers run, and how many jobs a worker fetches at once. */
+/** The number of concurrent producers, of concurrent handlers, and of jobs per fetch. */
 export const AT_ONCE = 64;
 /** 128 bytes as JSON. */
 export const INPUT = { body: 'x'.repeat(117) };
 
-/** What the loads need from a job queue. */
+/** The job queue operations that the loads need. */
 export interface JobQueue {
   add(): Promise<unknown>;
-  /** In one call. */
+  /** Adds `count` jobs in one call. */
   addMany(count: number): Promise<unknown>;
   /** Starts a worker, and returns a function that stops it. */
   work(handler: () => void): Promise<() => Promise<unknown>>;
@@ -24,7 +24,7 @@ export interface JobQueue {
 
 export const times = <Item>(length: number, item: Item): Item[] => new Array<Item>(length).fill(item);
 
-/** @param workers - the client of the worker */
+/** @param workers - the client that the worker uses */
 export function ours(jobs: Jobs, options: WorkerOptions = {}, workers = jobs): JobQueue {
   const queue = jobs.queue('q');
   return {
@@ -67,7 +67,7 @@ export async function pgBoss(): Promise<JobQueue> {
   return {
     add: () => boss.send('q', INPUT),
     addMany: (count) => boss.insert(times(count, { name: 'q', data: INPUT })),
-    // Its own worker would sleep for at least 500 ms after each batch.
+    // Fetches in a loop, because pg-boss's own worker sleeps for at least 500 ms after each batch.
     async work(handler) {
       let isStopped = false;
       const fetching = (async () => {

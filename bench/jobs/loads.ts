@@ -12,7 +12,7 @@ export type LoadName = keyof ReturnType<typeof loadsOf>;
 
 /** Tracks the jobs of a queue from `add` to their completion. */
 class Flow {
-  /** Added, and not handled yet. */
+  /** The number of jobs added but not yet handled. */
   open = 0;
   stopWorker = async (): Promise<unknown> => undefined;
   #firstCallAt: number | undefined;

@@ -1,9 +1,9 @@
 import { closeSync, openSync, readSync } from 'node:fs';
 import { performance, PerformanceObserver } from 'node:perf_hooks';
 
-/** A timer that is due so often looks at what was done since. */
+/** The interval at which CPU time is sampled. */
 const LOOK_MS = 1;
-/** Collections of garbage are reported so late. */
+/** How long to wait for garbage collections to be reported. */
 const REPORT_MS = 20;
 
 interface Span {
@@ -16,8 +16,8 @@ interface Step extends Span {
 }
 
 /**
- * Finds the longest step of a program: the processor time of one turn of the event loop, without collections of garbage. Counts up to a
- * millisecond too much. Linux only.
+ * Finds the longest event loop turn by CPU time, excluding garbage collection. May overestimate by up to 1 ms. Linux
+ * only.
  */
 export class Steps {
   readonly #steps: Step[] = [];
@@ -37,7 +37,7 @@ export class Steps {
     this.#observer.observe({ entryTypes: ['gc'] });
   }
 
-  /** The processor time of this thread in milliseconds. The kernel updates it when it is asked for that of the process. */
+  /** The CPU time of this thread in milliseconds. Calling `process.cpuUsage()` makes the kernel update the counter. */
   #worked(): number {
     process.cpuUsage();
     const length = readSync(this.#schedule, this.#text, 0, this.#text.length, 0);
@@ -50,12 +50,12 @@ export class Steps {
     this.#steps.push({ from, to: this.#last.at, worked: this.#last.worked - worked });
   }
 
-  /** The processor time of this thread since the search began, in milliseconds: on a calm machine the work takes little longer. */
+  /** The CPU milliseconds of this thread since construction. On an idle machine this is close to the elapsed time. */
   get threadMs(): number {
     return this.#worked() - this.#begun;
   }
 
-  /** Ends the search; resolves with milliseconds. */
+  /** Stops sampling, and resolves with the longest step in milliseconds. */
   async longest(): Promise<number> {
     clearInterval(this.#timer);
     await new Promise((resolve) => setTimeout(resolve, REPORT_MS));

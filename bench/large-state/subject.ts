@@ -1,4 +1,7 @@
-/** A cluster of one member with a large state: writes a snapshot while sets go on, or starts with what another process wrote. */
+/**
+ * A single-member cluster with a large state. It either writes a snapshot under write load, or starts from a snapshot
+ * that another process wrote.
+ */
 import { setTimeout } from 'node:timers/promises';
 import { openStoreReplica, storeStatus, transact } from 'quorate/coordination/embedded';
 import { defineState, map, openReplica } from 'quorate/state';
@@ -7,7 +10,7 @@ import { MemoryNetwork } from 'quorate/transport/memory';
 import { answer } from '../child.js';
 import { Steps } from './steps.js';
 
-/** First `write`, then `start` in another process. */
+/** The measurement to run: first `write`, then `start` in a new process. */
 export interface LargeStateQuestion {
   readonly do: 'write' | 'start';
   /** A state with a `map`, or the store of `quorate/coordination`. */
@@ -17,27 +20,27 @@ export interface LargeStateQuestion {
   readonly valueBytes: number;
 }
 
-/** What it took. */
+/** The time and memory that the operation used. */
 export interface LargeStateAnswer {
   readonly ms: number;
-  /** Processor time of all threads. */
+  /** CPU time of all threads. */
   readonly processorMs: number;
-  /** Processor time of the main thread. */
+  /** CPU time of the main thread. */
   readonly threadMs: number;
   readonly longestStepMs: number;
   readonly rssBytes: number;
 }
 
-/** Sets that wait for an answer while a snapshot is written. */
+/** The number of concurrent writers while the snapshot is written. */
 const CLIENTS = 8;
-/** How many keys one command adds: as many as a transaction of a store may have. */
+/** Keys added per command: the maximum that a store transaction allows. */
 const FILL_KEYS = 128;
-/** After the state was made, until its garbage is gone. */
+/** The delay after filling the state, so that garbage collection can finish. */
 const CALM_MS = 1000;
 
 const keyOf = (number: number): string => `key-${String(number).padStart(12, '0')}`;
 
-/** In one piece, as texts are that came from a client. */
+/** Returns a flat string (not a V8 rope), like a string decoded from a client's request. */
 function valueOf(number: number, bytes: number): string {
   return new TextDecoder().decode(new TextEncoder().encode(String(number).padEnd(bytes, 'value ')));
 }
@@ -53,7 +56,7 @@ const large = defineState(
   { size: ({ values }) => values.size },
 );
 
-/** What is measured, with what both kinds have in common. */
+/** The common interface of a replicated map and a store. */
 interface Member {
   fill(from: number, to: number, valueBytes: number): Promise<unknown>;
   set(key: string, value: string): Promise<unknown>;

@@ -13,7 +13,7 @@ import type { GroupMachine } from './group.js';
 type MachineInput = Input<MembershipMessage, MembershipCommand>;
 type MachineEffects = Effects<MembershipMessage, MembershipOutput, never>;
 
-/** The timer of the loop that sends a message. */
+/** Maps a message type to the timer of the loop that sends it. */
 const LOOPS: Partial<Record<MembershipMessage['type'], string>> = {
   ping: 'probe',
   pingRequest: 'probe',
@@ -21,9 +21,9 @@ const LOOPS: Partial<Record<MembershipMessage['type'], string>> = {
 };
 
 /**
- * A member that is slow as in the paper on Lifeguard, where each thread of memberlist blocks before it sends a message and after it has
- * received one. So the loops that probe and gossip stop at their next message, while the timers of suspicions go on. What has waited takes
- * no time afterwards.
+ * A slow member as modelled in the Lifeguard paper, where each memberlist thread blocks before sending and after
+ * receiving a message. The probe and gossip loops therefore stall at their next message, while suspicion timers keep
+ * running. The backlog is processed instantly when the block ends.
  */
 export class BlockedMember implements GroupMachine {
   readonly #options: MembershipMachineOptions;
@@ -35,7 +35,7 @@ export class BlockedMember implements GroupMachine {
   #now = -Infinity;
   #until = -Infinity;
 
-  /** @param blockedUntil - the end of the block that lasts at a time; not later than that time if there is none */
+  /** @param blockedUntil - returns the end of the block in effect at `now`, or at most `now` if there is none */
   constructor(options: MembershipMachineOptions, state: MembershipState, blockedUntil: (now: number) => number) {
     this.#options = options;
     this.#blockedUntil = blockedUntil;
@@ -54,7 +54,7 @@ export class BlockedMember implements GroupMachine {
     this.#now = now;
     this.#until = this.#blockedUntil(now);
     this.#inputs.push(input);
-    if (input.type === 'wake') this.#run(this.#inputs.splice(-1)); // timers end before what has waited is read
+    if (input.type === 'wake') this.#run(this.#inputs.splice(-1)); // timers fire before the backlog is processed
     if (now >= this.#until) this.#run(this.#inputs.splice(0));
   }
 
@@ -78,7 +78,7 @@ export class BlockedMember implements GroupMachine {
     if (this.#now < this.#until) this.#stopLoops(this.#messages.slice(first));
   }
 
-  /** The loops that want to send these messages go on when the block ends. */
+  /** Postpones the loops that produced these messages until the block ends. */
   #stopLoops(messages: readonly Outgoing<MembershipMessage>[]): void {
     const loops = messages.flatMap(({ message }) => LOOPS[message.type] ?? []);
     if (loops.length === 0 || this.#machine.wakeAt >= this.#until) return;
@@ -89,7 +89,7 @@ export class BlockedMember implements GroupMachine {
   }
 }
 
-/** A member without Lifeguard's buddy system: it does not put a suspicion first into each message to the suspected member. */
+/** Disables Lifeguard's buddy system, which puts the suspicion first in every message to a suspected member. */
 export function withoutBuddy(machine: GroupMachine): GroupMachine {
   return {
     get size() {

@@ -1,18 +1,19 @@
 import type { Case, Unit } from '../harness.js';
 
-/** A figure of simulations. */
+/** A metric computed from simulation runs. */
 export interface Figure<Sample> {
   readonly unit: Unit;
-  /** What the samples of all rounds say together. */
+  /** Aggregates the samples of all rounds. */
   readonly of: (samples: readonly Sample[]) => number;
-  /** What others have published for the same settings. */
+  /** The published value for the same settings. */
   readonly published?: number | undefined;
 }
 
 /**
- * Cases whose figures come from one simulation a round. Nothing is timed: a round is a seed, and all rounds count together.
+ * Creates cases that share one simulation per round. Nothing is timed: each round uses a new seed, and all rounds are
+ * aggregated.
  *
- * @param source - who published figures
+ * @param source - the source of the published values
  */
 export function casesOf<Sample>(
   what: string,
@@ -36,7 +37,7 @@ export const sum = (values: readonly number[]): number => values.reduce((total, 
 
 export const mean = (values: readonly number[]): number => sum(values) / values.length;
 
-/** The least value that this share of all values does not exceed. */
+/** The nearest-rank quantile: the smallest value that is at least as large as `share` of all values. */
 export function quantile(values: readonly number[], share: number): number {
   return [...values].sort((a, b) => a - b)[Math.ceil(share * values.length) - 1] ?? NaN;
 }

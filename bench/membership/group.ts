@@ -14,45 +14,46 @@ import {
 } from 'quorate/membership';
 import { Simulation, type TraceEvent } from 'quorate/testing';
 
-/** What a member said of another one. */
+/** An event that member `by` emitted about member `of`. */
 export interface Said {
   readonly at: number;
   readonly by: NodeId;
   readonly of: NodeId;
-  /** `event`: it got a broadcast of that one. */
+  /** `event` means that `by` received a broadcast from `of`. */
   readonly type: 'suspected' | 'failed' | 'updated' | 'event';
 }
 
-/** The machine of a member, or something around it. */
+/** A member's state machine, or a wrapper around it. */
 export type GroupMachine = Machine<MembershipMessage, MembershipCommand, MembershipOutput, never, MembershipState> & {
   readonly size: number;
 };
 
-/** Makes the machine of a member. */
+/** Creates a member's state machine. */
 export type Make = (options: MembershipMachineOptions, state: MembershipState) => GroupMachine;
 
-/** How long members take to know each other. */
+/** The time allowed for members to discover each other. */
 const SETTLE_MS = 120_000;
 
-/** A group of members in a simulation, on a network that takes 0.1 to 1 ms, and at first loses nothing. */
+/** A simulated group of members. The network has a latency of 0.1 to 1 ms, and initially no loss. */
 export class SimulatedGroup {
   readonly names: readonly NodeId[];
+  /** The events emitted by all members, in order. */
   readonly said: Said[] = [];
-  /** Messages that have arrived. */
+  /** The number of messages delivered. */
   messages = 0;
-  /** What one member of each hundred has received. */
+  /** The bytes received by a 1 % sample of the members. */
   bytes = 0;
-  /** Told of each message that arrives. */
+  /** Called for each delivered message. */
   onMessage: ((from: NodeId, to: NodeId, message: MembershipMessage) => void) | null = null;
   readonly #machines = new Map<NodeId, GroupMachine>();
   readonly #simulation;
   readonly #places: ReadonlyMap<NodeId, number>;
-  /** Those that know each other from the start. */
+  /** The members that know each other from the start. */
   #founders: readonly KnownMember[] = [];
 
   /**
-   * @param settleMs - how long they have to find each other; `null` when they know each other from the start
-   * @param make - makes the machine of a member
+   * @param settleMs - the time allowed for discovery; `null` if all members know each other from the start
+   * @param make - creates a member's state machine
    */
   constructor(
     size: number,
@@ -69,7 +70,7 @@ export class SimulatedGroup {
         return { update: { member: self, accuser: null }, suspicion: null, goneAt: Infinity };
       });
     const conditions = { latencyMs: [0.1, 1], delayed: 0, loss: 0, duplication: 0, clockDrift: 0 } as const;
-    const peerNotices = settleMs !== null; // for 10,000 members at once they would take 6 GB
+    const peerNotices = settleMs !== null; // peer notices would need 6 GB for 10,000 members
     const counted = new Set(this.names.filter((_, i) => i % 100 === 50));
     const onEvent = ({ node, what }: TraceEvent): void => {
       if (what.type !== 'message') return;
@@ -123,28 +124,28 @@ export class SimulatedGroup {
     return this.#simulation.random();
   }
 
-  /** Ends a member. It is back after so long. */
+  /** Crashes a member, which rejoins after `downMs`. */
   crash(name: NodeId, downMs: number): void {
     this.#simulation.fault({ type: 'crash', node: name, downMs });
     this.#simulation.after(downMs + 1, () => this.#join(name));
   }
 
-  /** A member says something else of itself. */
+  /** Updates a member's metadata. */
   describe(name: NodeId, metadata: MemberMetadata): void {
     this.#simulation.nodes.get(name)!.command({ type: 'describe', metadata });
   }
 
-  /** A member tells all something. */
+  /** Broadcasts an event from a member. */
   broadcast(name: NodeId, body: Uint8Array): void {
     this.#simulation.nodes.get(name)!.command({ type: 'tell', name: 'news', body, relays: null });
   }
 
-  /** From now on the network loses this share of all messages. */
+  /** Sets the message loss rate. */
   lose(loss: number): void {
     this.#simulation.setConditions({ loss });
   }
 
-  /** How often a ping has ended in a suspicion. */
+  /** The number of pings that led to a suspicion. */
   get accusations(): number {
     return this.names.reduce((sum, name) => sum + this.#machines.get(name)!.state().counters.accused, 0);
   }
@@ -168,7 +169,7 @@ export class SimulatedGroup {
 
 const codec = messagePackCodec();
 
-/** What a message takes, without what a transport adds. */
+/** The encoded size of a message, excluding transport overhead. */
 export function bytesOf(message: MembershipMessage): number {
   return codec.encode(packMessage(message)).length;
 }

@@ -1,19 +1,19 @@
 import { answer } from '../child.js';
 import { SimulatedGroup } from './group.js';
 
-/** How a group took the crash of one member. */
+/** Measurements of a large group after one member crashes. */
 export interface LargeCrash {
-  /** From the crash until the first member says that it has failed. */
+  /** The time from the crash until the first member reports the failure. */
   readonly firstMs: number;
-  /** Until all members say so. */
+  /** The time from the crash until all members report the failure. */
   readonly allMs: number;
-  /** Of members that are well. */
+  /** The number of failure reports about healthy members. */
   readonly falseAlarms: number;
-  /** What a member gets in a second. */
+  /** Messages received per member per second. */
   readonly messages: number;
-  /** How many seconds a second of processor time simulates. */
+  /** Simulated seconds per second of CPU time. */
   readonly speed: number;
-  /** The most memory that the process has had. */
+  /** The peak memory of the process. */
   readonly bytes: number;
 }
 

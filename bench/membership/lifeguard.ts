@@ -1,6 +1,6 @@
 /**
- * The experiments of Dadgar, Phillips & Currey, "Lifeguard: Local Health Awareness for More Accurate Failure Detection" (2018, section V):
- * of 128 members some are blocked at the same time, once or again and again.
+ * The experiments of Dadgar, Phillips & Currey, "Lifeguard: Local Health Awareness for More Accurate Failure Detection"
+ * (2018, section V): some of 128 members are blocked simultaneously, either once or repeatedly.
  */
 import type { NodeId } from 'quorate/core';
 import { create, type MembershipMachineOptions } from 'quorate/membership';
@@ -39,7 +39,7 @@ export const configurations = {
   Lifeguard: lifeguard(5, 6),
 } as const satisfies Record<string, Configuration>;
 
-/** The first members are blocked from the end of the quiet time on. */
+/** Creates a group whose first `slow` members start blocking after the quiet period. */
 function groupOf(configuration: Configuration, slow: number, blockedMs: number, runningMs: number, seed: number) {
   const names = new Set<NodeId>();
   const blockedUntil = (now: number): number =>
@@ -54,18 +54,18 @@ function groupOf(configuration: Configuration, slow: number, blockedMs: number, 
   return { group, isSlow: (name: NodeId) => names.has(name) };
 }
 
-/** For each blocked member that counted as failed, from the start of its block. */
+/** Detection latencies for each blocked member that was declared failed, measured from the start of its block. */
 export interface Latencies {
-  /** Until the first healthy member said so. */
+  /** The time until the first healthy member reported the failure. */
   readonly firstMs: readonly number[];
-  /** Until all healthy ones did, if they did. */
+  /** The time until all healthy members reported the failure, if they all did. */
   readonly allMs: readonly number[];
 }
 
 /** The paper's Threshold experiment: members are blocked once. */
 export function blockOnce(configuration: Configuration, slow: number, blockedMs: number, seed: number): Latencies {
   const { group, isSlow } = groupOf(configuration, slow, blockedMs, Infinity, seed);
-  group.run(blockedMs + 2000); // by then they have refuted what is said of them
+  group.run(blockedMs + 2000); // long enough for the blocked members to refute their failure
   const failed = group.said.filter(({ type, by }) => type === 'failed' && !isSlow(by));
   const times = group.names
     .filter(isSlow)
@@ -76,20 +76,20 @@ export function blockOnce(configuration: Configuration, slow: number, blockedMs:
   };
 }
 
-/** What a group did while members were blocked again and again. */
+/** False positives and traffic while members were blocked repeatedly. */
 export interface Mistakes {
-  /** How often any member said that a healthy one has failed: the paper's FP. */
+  /** Failure reports about healthy members: the paper's FP. */
   readonly falseAlarms: number;
-  /** How often a healthy one did: FP-. */
+  /** Failure reports about healthy members by healthy members: the paper's FP-. */
   readonly byHealthy: number;
   readonly messages: number;
   readonly bytes: number;
 }
 
-/** One in so many messages is encoded to estimate the bytes of all. */
+/** Total bytes are estimated by encoding one in this many messages. */
 const WEIGHED = 61;
 
-/** The paper's Interval experiment: members are blocked again and again, until a block ends after two minutes. */
+/** The paper's Interval experiment: members are blocked repeatedly, until a block ends after two minutes. */
 export function blockOften(
   configuration: Configuration,
   slow: number,

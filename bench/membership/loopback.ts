@@ -4,24 +4,24 @@ import { Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { openMembership } from 'quorate/membership/node';
 
-/** What a group on loopback took: the same as the program in `peers/memberlist` measures. */
+/** Measurements of a group on loopback. The program in `peers/memberlist` reports the same values. */
 export interface LoopbackGroup {
-  /** What a member sends a second while nothing happens. */
+  /** Bytes sent per member per second while idle. */
   readonly bytes: number;
-  /** From when a member is killed until the first one says that it has failed. */
+  /** The time from killing a member until the first failure report. */
   readonly firstMs: number;
-  /** The same until all say so. */
+  /** The time from killing a member until all others have reported the failure. */
   readonly lastMs: number;
 }
 
-/** After that time members of both have begun to compare all that they know every 30 s. */
+/** By this time, both implementations have started their full state sync, which runs every 30 s. */
 const SETTLE_MS = 60_000;
 const QUIET_MS = 30_000;
 const KILLS = 3;
 
 let sent = 0;
 
-/** Counts the bytes that a method of sockets is given, until the result is called. */
+/** Patches a socket method to count the bytes sent. Returns a function that removes the patch. */
 function countBytes<Name extends string>(sockets: Record<Name, unknown>, name: Name): () => void {
   const method = sockets[name] as (this: unknown, data: Uint8Array, ...others: unknown[]) => unknown;
   sockets[name] = function (this: unknown, data: Uint8Array, ...others: unknown[]) {
@@ -31,7 +31,7 @@ function countBytes<Name extends string>(sockets: Record<Name, unknown>, name: N
   return () => (sockets[name] = method);
 }
 
-/** Opens a group with the default options, lets it rest, and kills some members one after the other. */
+/** Opens a group with default options, measures its idle traffic, then kills a few members one by one. */
 export async function measureLoopback(size: number): Promise<LoopbackGroup> {
   const restore = [countBytes(DatagramSocket.prototype, 'send'), countBytes(Socket.prototype, 'write')];
   const listen = { host: '127.0.0.1', port: 0 };

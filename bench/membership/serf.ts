@@ -1,6 +1,7 @@
 /**
- * Groups with the defaults, which are serf's, beside the convergence simulator of serf's documentation. That simulator is a formula: news
- * spreads on a logistic curve, and each round of gossip sends and receives full packets.
+ * Compares groups with default options (the same as Serf's) with the convergence simulator in Serf's documentation.
+ * That simulator is a formula: an update spreads on a logistic curve, and every gossip round sends and receives full
+ * packets.
  */
 import { bytesOf, SimulatedGroup } from './group.js';
 
@@ -10,7 +11,7 @@ const PACKET_BYTES = 1400;
 const PROBE_MS = 1000;
 const SUSPICION_MULTIPLIER = 4;
 
-/** What serf's simulator gives as the most that a member sends and receives in a second: 328 kbit. */
+/** The maximum traffic per member per second according to Serf's simulator: 328 kbit. */
 export const SERF_BYTES = (2 * FANOUT * PACKET_BYTES * 1000) / GOSSIP_MS;
 
 /** The settings of serf's simulator. */
@@ -18,19 +19,19 @@ export interface Setting {
   readonly size: number;
   /** The share of messages that are lost. */
   readonly loss: number;
-  /** The share of members that have crashed, which the others do not know yet. */
+  /** The share of members that have crashed but are not yet detected. */
   readonly crashed: number;
 }
 
-/** When a share of all members has some news, by serf's simulator. */
+/** The time for an update to reach `share` of the members, according to Serf's simulator. */
 export function serfSpreadMs({ size, loss, crashed }: Setting, share: number): number {
   const growth = (FANOUT / 2) * (1 - loss) * (1 - crashed);
   return (GOSSIP_MS * Math.log(((size + 1) * share) / (1 - share))) / growth;
 }
 
 /**
- * When a share of all members knows of a crash, on average. Serf publishes no such figure, so this adds up its defaults: an interval until
- * the first ping, one for that ping, the shortest suspicion, and the time by its simulator.
+ * The mean time until `share` of the members know of a crash. Serf publishes no such figure, so this sums its defaults:
+ * one interval until the first ping, one for the ping, the minimum suspicion timeout, and the simulator's spread time.
  */
 export function serfDetectionMs(setting: Setting, share: number): number {
   return PROBE_MS * (2 + SUSPICION_MULTIPLIER * Math.log10(setting.size)) + serfSpreadMs(setting, share);
@@ -50,12 +51,12 @@ function crash(group: SimulatedGroup, count: number): number {
   return left;
 }
 
-/** When each of so many members said something, after a time; `Infinity` for those that have not. */
+/** Returns each member's delay from `since` to its event; `Infinity` for members without an event. */
 function delays(said: readonly { readonly at: number }[], since: number, members: number): number[] {
   return Array.from({ length: members }, (_, i) => (said[i]?.at ?? Infinity) - since);
 }
 
-/** When each living member got a broadcast. */
+/** Returns the time for a broadcast to reach each live member. */
 export function spreadMs(setting: Setting, seed: number): number[] {
   const group = groupOf(setting, seed);
   const living = crash(group, Math.round(setting.crashed * setting.size));
@@ -66,7 +67,7 @@ export function spreadMs(setting: Setting, seed: number): number[] {
   return delays(heard, at, living);
 }
 
-/** When each other member said that a crashed one has failed. */
+/** Returns the time for each live member to report a crash. */
 export function detectionMs(setting: Setting, seed: number): number[] {
   const group = groupOf(setting, seed);
   const living = crash(group, 1);
@@ -76,7 +77,7 @@ export function detectionMs(setting: Setting, seed: number): number[] {
   return delays(failed(), at, living);
 }
 
-/** What a member sends and receives in a second while there is more news than gossip can carry, without what a transport adds. */
+/** Bytes sent and received per member per second while gossip is saturated, excluding transport overhead. */
 export function busiestBytes(size: number, seed: number): number {
   const group = groupOf({ size, loss: 0, crashed: 0 }, seed);
   for (let i = 0; i < 500; i++) group.broadcast(group.names[i % size]!, new Uint8Array(100));

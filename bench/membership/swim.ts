@@ -1,6 +1,6 @@
 /**
- * The experiments of Das, Gupta & Motivala, "SWIM" (2002, section 5): a period of 2 s, one helper, and news that travels only with pings and
- * their answers.
+ * The experiments of Das, Gupta & Motivala, "SWIM" (2002, section 5): a period of 2 s, one indirect probe, and updates
+ * piggybacked only on pings and acks.
  */
 import type { MembershipMachineOptions } from 'quorate/membership';
 import { SimulatedGroup } from './group.js';
@@ -10,7 +10,10 @@ type Options = Partial<MembershipMachineOptions>;
 const PERIOD_MS = 2000;
 const NEVER_MS = 2 ** 40;
 
-/** The paper passes news on 3 ⌈ln(n + 1)⌉ times, and suspects for as many periods. Whole multipliers of log10 come within 7 % of that. */
+/**
+ * The paper retransmits an update 3 ⌈ln(n + 1)⌉ times, and uses as many periods as the suspicion timeout. Integer
+ * multiples of log10 are within 7 % of that.
+ */
 function groupOf(size: number, seed: number, options: Options = {}): SimulatedGroup {
   const times = 3 * Math.ceil(Math.log(size + 1));
   const paper: Options = {
@@ -25,16 +28,22 @@ function groupOf(size: number, seed: number, options: Options = {}): SimulatedGr
     syncIntervalMs: NEVER_MS,
   };
   const group = new SimulatedGroup(size, { ...paper, ...options }, seed, null);
-  group.run(PERIOD_MS * (2 + group.random() * (size - 1))); // to any place in a round of pings
+  group.run(PERIOD_MS * (2 + group.random() * (size - 1))); // advance to a random point in the probe cycle
   return group;
 }
 
-/** The mean of {@link periodsToDetect} when each member pings a random one in each period. For large groups e / (e - 1). */
+/**
+ * The expected value of {@link periodsToDetect} with uniformly random ping targets. Tends to e / (e - 1) for large
+ * groups.
+ */
 export function detectionLaw(size: number): number {
   return 1 / (1 - (1 - 1 / (size - 1)) ** (size - 1));
 }
 
-/** In which period after a crash the member is first pinged, as the paper's analysis counts. It is suspected one period after that ping. */
+/**
+ * The number of periods until a crashed member is first pinged, as counted in the paper. Suspicion follows one period
+ * later.
+ */
 export function periodsToDetect(size: number, seed: number): number {
   const group = groupOf(size, seed);
   const at = group.now;
@@ -43,7 +52,10 @@ export function periodsToDetect(size: number, seed: number): number {
   return Math.max(1, Math.ceil((group.said[0]!.at - at) / PERIOD_MS - 1));
 }
 
-/** When nothing happens: the messages of a member in a period, and the most periods between two pings of one member to another. */
+/**
+ * Measures an idle group: messages per member per period, and the longest gap in periods between pings for any pair of
+ * members.
+ */
 export function quiet(size: number, seed: number): { readonly messages: number; readonly longestGap: number } {
   const group = groupOf(size, seed);
   const pingedAt = new Map<string, number>();
@@ -58,7 +70,7 @@ export function quiet(size: number, seed: number): { readonly messages: number; 
   return { messages: (group.messages - before) / periods / size, longestGap: Math.round(longestMs / PERIOD_MS) };
 }
 
-/** After how many periods each other member had the news of one. */
+/** The number of periods for one member's update to reach each other member. */
 export function periodsToInfect(size: number, seed: number): number[] {
   const group = groupOf(size, seed);
   const at = group.now;
@@ -67,26 +79,26 @@ export function periodsToInfect(size: number, seed: number): number[] {
   return group.said.map((said) => (said.at - at) / PERIOD_MS);
 }
 
-/** The share of pings that end in a suspicion although all are well. The paper's bound has e / (e - 1) as a further factor. */
+/** The expected share of pings that lead to a false suspicion. The paper's bound has an extra factor of e / (e - 1). */
 export function mistakeLaw(loss: number, helpers: number): number {
   return (1 - (1 - loss) ** 2) * (1 - (1 - loss) ** 4) ** helpers;
 }
 
-/** What loss does to a group of 17 in which all are well. */
+/** The effect of message loss on a group of 17 healthy members. */
 export interface Lossy {
   readonly pings: number;
-  /** Without suspicion each of these would be a false alarm. */
+  /** Without the suspicion mechanism, each suspicion would be a false positive. */
   readonly suspicions: number;
-  /** How many members never counted as failed, for any other. */
+  /** The number of members that were never declared failed. */
   readonly kept: number;
 }
 
-/** As figure 4 of the paper, for 175 s, but with all members there from the start. */
+/** Reproduces figure 4 of the paper (175 s), except that all members are present from the start. */
 export function lossy(loss: number, helpers: number, seed: number): Lossy {
   const [size, periods] = [17, 87.5];
   const group = groupOf(size, seed, { indirectProbes: helpers });
   group.lose(loss);
-  group.run(PERIOD_MS); // the first verdicts are of pings that lost nothing
+  group.run(PERIOD_MS); // skip the pings that were sent before the loss began
   const before = group.accusations;
   group.run(periods * PERIOD_MS);
   const lost = new Set(group.said.filter(({ type }) => type === 'failed').map(({ of }) => of));

@@ -1,5 +1,5 @@
 declare module 'opossum' {
-  /** What the benchmarks use of it. */
+  /** The subset of the API that the benchmarks use. */
   export default class CircuitBreaker<T> {
     constructor(action: () => Promise<T>, options?: { timeout?: number | false });
     fire(): Promise<T>;

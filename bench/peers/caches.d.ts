@@ -1,5 +1,5 @@
 declare module 'lru-cache' {
-  /** The part that is measured. */
+  /** The subset of the API that the benchmarks use. */
   export class LRUCache<Key, Value> {
     constructor(options: { readonly max: number; readonly ttl?: number });
     get(key: Key): Value | undefined;

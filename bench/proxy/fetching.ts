@@ -3,7 +3,7 @@ import { fetch, Response } from 'undici';
 import { answer } from '../child.js';
 import { keep } from '../harness.js';
 
-/** What is asked of the process. */
+/** The measurement to run. */
 export interface Question {
   readonly by: 'quorate' | 'undici' | 'floor';
   readonly url: string;
@@ -14,7 +14,7 @@ const CONCURRENT = 16;
 
 const balanced = new Map<string, (path: string) => Promise<{ text(): Promise<string> }>>();
 
-/** A response that tells when its body was read. */
+/** A `Response` prototype that observes when the body has been read. */
 const listening = Object.create(Response.prototype) as { text(this: Response): Promise<string> };
 listening.text = function () {
   const text = Response.prototype.text.call(this);
@@ -22,7 +22,10 @@ listening.text = function () {
   return text;
 };
 
-/** The least that a balancer must do around `fetch`: be able to give up, know the time, and learn when the server is free again. */
+/**
+ * The minimum work for any balancer around `fetch`: allow cancellation, read the clock, and detect the end of the
+ * response.
+ */
 function watchedFetch(url: string): Promise<Response> {
   keep(performance.now());
   return new Promise((resolve, reject) => {
@@ -34,7 +37,7 @@ function watchedFetch(url: string): Promise<Response> {
   });
 }
 
-/** Processor time of a request, in nanoseconds. */
+/** Returns CPU nanoseconds per request. */
 async function measure({ by, url, requests }: Question): Promise<number> {
   if (!balanced.has(url)) balanced.set(url, balancedFetch({ servers: [url], fetch: fetch as never }).fetch);
   const ours = balanced.get(url)!;

@@ -1,11 +1,11 @@
 import { connect, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-/** What browsers and clients of APIs send, shortened. */
+/** A shortened set of typical request headers. */
 const FIELDS = ['Host: example.com', 'User-Agent: bench', 'Accept: */*', 'Accept-Encoding: gzip', 'Cookie: theme=dark'];
 const REQUEST = Buffer.from(`GET /users/1 HTTP/1.1\r\n${FIELDS.join('\r\n')}\r\n\r\n`);
 
-/** Connections that each send the next request when the answer to the last one is there. */
+/** A closed-loop HTTP load: each connection sends its next request when the previous response is complete. */
 export class Load {
   answers = 0;
   readonly #sockets: Socket[];
@@ -14,14 +14,14 @@ export class Load {
     this.#sockets = Array.from({ length: connections }, () => this.#connect(port));
   }
 
-  /** The answers of so many seconds. */
+  /** Waits for `seconds`, and returns the number of responses received meanwhile. */
   async during(seconds: number): Promise<number> {
     const before = this.answers;
     await sleep(1000 * seconds);
     return this.answers - before;
   }
 
-  /** Resolves after so many answers. */
+  /** Resolves after `count` more responses. */
   async answered(count: number): Promise<void> {
     const until = this.answers + count;
     while (this.answers < until) await sleep(10);

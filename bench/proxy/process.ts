@@ -11,7 +11,7 @@ import { cpuSecondsOf } from '../cpu-time.js';
 
 const PROGRAM = fileURLToPath(new URL('./program.js', import.meta.url));
 
-/** A process that listens, and what it has cost. For Linux. */
+/** A listening child process and its resource usage. Linux only. */
 export class Listening {
   readonly port: number;
   readonly #child: ChildProcess;
@@ -23,12 +23,12 @@ export class Listening {
     this.#cleanUp = cleanUp;
   }
 
-  /** Processor time of all threads so far, in seconds. */
+  /** The CPU time of all threads so far, in seconds. */
   get cpuSeconds(): number {
     return cpuSecondsOf(this.#child.pid!);
   }
 
-  /** The most memory that it has had. */
+  /** The peak resident memory. */
   get peakBytes(): number {
     return Number(/VmHWM:\s+(\d+)/.exec(readFileSync(`/proc/${this.#child.pid}/status`, 'latin1'))?.[1]) * 1024;
   }
@@ -41,14 +41,14 @@ export class Listening {
   }
 }
 
-/** A program of Node.js: see `program.js`. */
+/** Starts one of the servers or proxies in `program.js`. */
 export async function startNode(kind: string, server = '', execArgv: string[] = []): Promise<Listening> {
   const child = fork(PROGRAM, [kind, server], { execArgv });
   const [port] = (await once(child, 'message')) as [number];
   return new Listening(port, child);
 }
 
-/** The version of nginx; undefined where there is none. */
+/** The nginx version; `undefined` if nginx is not installed. */
 export function nginxVersion(): string | undefined {
   try {
     execFileSync('nginx', ['-v'], { stdio: 'ignore' });
@@ -58,7 +58,7 @@ export function nginxVersion(): string | undefined {
   return /nginx\/([\d.]+)/.exec(execFileSync('sh', ['-c', 'nginx -v 2>&1'], { encoding: 'utf8' }))?.[1];
 }
 
-/** nginx as one process, with connections to the server that are kept as by the others. */
+/** Starts nginx as a single process, with upstream keep-alive like the other proxies. */
 export async function startNginx(server: string): Promise<Listening> {
   const port = await freePort();
   const temporary = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map((name) => `${name}_temp_path ${name};`);
@@ -83,7 +83,7 @@ http {
 /** Where Debian's `libnginx-mod-stream` puts the module. */
 export const NGINX_STREAM = '/usr/lib/nginx/modules/ngx_stream_module.so';
 
-/** nginx as a TCP proxy, which reads as much at a time as Node.js does. */
+/** Starts nginx as a TCP proxy, with the same read buffer size as Node.js. */
 export async function startNginxStream(server: string): Promise<Listening> {
   const port = await freePort();
   const site = `listen 127.0.0.1:${port}; proxy_pass ${server}; proxy_half_close on; proxy_buffer_size 64k;`;

@@ -1,28 +1,29 @@
-// A server or a proxy of one kind, in plain JavaScript, so that no loader is in its memory: `node program.js KIND SERVER`. Says its port.
+// `node program.js KIND SERVER` starts a server or proxy, and sends its port to the parent. Written in plain JavaScript
+// so that a TypeScript loader does not add to its memory.
 import { Agent, createServer, request } from 'node:http';
 import { connect, createServer as createTcpServer } from 'node:net';
 
 const [kind = '', server = ''] = process.argv.slice(2);
 
-/** What all of them pass on: an answer as an API gives it. */
+/** A typical small API response, which every proxy forwards. */
 const BODY = '{"id":1,"name":"a small answer"}';
 const HEAD = `HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nDate: Thu, 01 Jan 2026 00:00:00 GMT\r\nContent-Length: ${BODY.length}`;
 const ANSWER = Buffer.from(`${HEAD}\r\n\r\n${BODY}`);
 
 /** @type {Record<string, () => import('node:net').Server | Promise<import('node:net').Server>>} */
 const kinds = {
-  /** As little as possible, so that there is time for the proxies. */
+  /** A minimal upstream, to leave CPU time for the proxies. */
   server: () =>
     createTcpServer({ noDelay: true }, (socket) => {
       socket.on('error', () => {});
-      socket.on('data', () => socket.write(ANSWER)); // one request at a time, in one piece
+      socket.on('data', () => socket.write(ANSWER)); // assumes one whole request per chunk
     }),
-  /** No proxy: what `node:http` costs each of them. */
+  /** Not a proxy: measures the overhead of `node:http` itself. */
   'node:http': () =>
     createServer((request, response) => {
       response.writeHead(200, { 'Content-Type': 'application/json', 'Content-Length': BODY.length }).end(BODY);
     }),
-  /** Copies heads and short answers, and checks nothing: the least that a proxy on the client of `node:http` can do. */
+  /** The minimal proxy on the `node:http` client: copies headers and short bodies without validation. */
   copying: () => {
     const { hostname: host, port } = new URL(server);
     const agent = new Agent({ keepAlive: true });
@@ -37,7 +38,7 @@ const kinds = {
     return createServer(reverseProxy({ servers: [server] }));
   },
   echo: () => createTcpServer({ noDelay: true }, (socket) => socket.on('error', () => {}).pipe(socket)),
-  /** The least that a TCP proxy can do. */
+  /** The minimal TCP proxy. */
   pipe: () => {
     const [host, port] = server.split(':');
     const options = { noDelay: true, allowHalfOpen: true };
@@ -51,7 +52,7 @@ const kinds = {
   },
   'http-proxy': async () => {
     const { default: httpProxy } = await import('http-proxy');
-    // Without an agent it opens a connection for each request.
+    // Without an agent, http-proxy opens a connection for each request.
     const proxy = httpProxy.createProxyServer({ target: server, xfwd: true, agent: new Agent({ keepAlive: true }) });
     return createServer((request, response) => proxy.web(request, response));
   },

@@ -4,11 +4,11 @@ import { Cluster, type LoadOptions } from '../cluster/cluster.js';
 import type { ServerOptions } from '../cluster/server.js';
 
 const LOAD = { clients: 64, connections: 8, valueBytes: 128 };
-/** More clients at once, only to get the entries written. */
+/** A heavier load, used only to write the entries quickly. */
 const BULK = { ...LOAD, clients: 512 };
-/** For a load that ends in another way. */
+/** The duration in seconds of loads that are ended by a put count or by `endLoad`. */
 const LONG = 3600;
-/** When a follower that did not catch up is given up. */
+/** How long to wait for the follower to catch up. */
 const PATIENCE_MS = 300_000;
 
 interface Way {
@@ -18,9 +18,9 @@ interface Way {
 }
 
 const WAYS: readonly Way[] = [
-  // The log goes back further than the follower was away.
+  // The leader retains more log entries than the follower misses.
   { name: 'from the log', options: (entries) => ({ trailingEntries: 4 * entries }), snapshot: false },
-  // Less than is usual where a short run is asked for, so that the log is gone then, too.
+  // Short runs take snapshots more often than the default, so that the log is still compacted.
   {
     name: 'by snapshot',
     options: (entries) => ({ snapshotEveryEntries: Math.min(entries / 10, 100_000) }),
@@ -28,13 +28,13 @@ const WAYS: readonly Way[] = [
   },
 ];
 
-/** What the clients had, and how long the follower took. */
+/** Client performance in each phase, and the follower's catch-up time. */
 interface Absence {
   readonly before: Load;
   readonly away: Load;
   readonly during: Load;
   readonly after: Load;
-  /** From its start to its end, the start of its process included; endless when it was given up. */
+  /** The catch-up time, including process startup; `Infinity` on timeout. */
   readonly catchUpMs: number;
 }
 
@@ -42,14 +42,14 @@ async function measure({ options, snapshot }: Way, entries: number, seconds: num
   const cluster = await Cluster.start(3, options(entries));
   try {
     const load = (more: Partial<LoadOptions> = {}): Promise<Load> => cluster.load({ ...LOAD, seconds, ...more });
-    await load(); // the first compiles
+    await load(); // JIT warm-up
     const before = await load();
     const follower = await cluster.stopFollower();
     const away = await load();
     await load({ ...BULK, seconds: LONG, puts: entries });
     const started = performance.now();
     const loading = load({ seconds: LONG });
-    loading.catch(() => {}); // it is awaited below
+    loading.catch(() => {}); // awaited below
     await cluster.restart(follower);
     const caughtUp = await within(PATIENCE_MS, cluster.caughtUp(follower));
     const catchUpMs = caughtUp === null ? Infinity : performance.now() - started;
@@ -62,14 +62,14 @@ async function measure({ options, snapshot }: Way, entries: number, seconds: num
   }
 }
 
-/** `null` when it takes longer. */
+/** Resolves with `null` on timeout. */
 async function within<T>(milliseconds: number, what: Promise<T>): Promise<T | null> {
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise<null>((resolve) => (timer = setTimeout(resolve, milliseconds, null)));
   return Promise.race([what, late]).finally(() => clearTimeout(timer));
 }
 
-/** A follower is away while its cluster gets `entries`, and comes back while clients are at work. */
+/** Cases in which a follower misses `entries` entries, then restarts and catches up under load. */
 export function awayCases(entries: number): MeasuredCase[] {
   return WAYS.flatMap((way) => {
     let last: Absence | null = null;

@@ -1,6 +1,6 @@
 /**
- * Three nodes in one process, with file journals and default options, that get as many entries as they are asked for; the
- * memory of the process, between one part of the entries and the next.
+ * Runs three nodes in one process, with file journals and default options. Proposes the requested number of entries,
+ * and samples memory at regular intervals.
  */
 import { statSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
@@ -11,37 +11,37 @@ import { openFileJournal } from 'quorate/storage/file';
 import { MemoryNetwork } from 'quorate/transport/memory';
 import { answer } from '../child.js';
 
-/** What {@link MemorySubject} asks. */
+/** The parameters of a run. */
 export interface MemoryQuestion {
   readonly directory: string;
   readonly entries: number;
-  /** How many entries there are from one sample to the next. */
+  /** The number of entries between samples. */
   readonly every: number;
   readonly valueBytes: number;
 }
 
-/** What there is after some of the entries, all of which are applied everywhere. */
+/** Resource usage once all nodes have applied `entries` entries. */
 export interface MemorySample {
   readonly entries: number;
-  /** After a collection: what JavaScript and its array buffers hold. */
+  /** The JavaScript heap plus array buffers, after garbage collection. */
   readonly heapBytes: number;
   readonly rssBytes: number;
-  /** Of all three journals. */
+  /** The total size of the three journals. */
   readonly diskBytes: number;
 }
 
-/** What came of a {@link MemoryQuestion}. */
+/** The result of a {@link MemoryQuestion}. */
 export interface MemoryAnswer {
   readonly entriesPerSecond: number;
   readonly samples: readonly MemorySample[];
 }
 
 const IDS = ['a', 'b', 'c'];
-/** Proposals that wait for an answer. */
+/** The number of proposals in flight. */
 const WINDOW = 4096;
 const LOOK_MS = 10;
 
-/** A state that does not grow: how many there were. Entries come in order, each once. */
+/** A constant-size state machine that counts entries, and checks that each is applied once and in order. */
 class Counter implements StateMachine<null> {
   count = 0;
 
@@ -109,7 +109,7 @@ async function measure({ directory, entries, every, valueBytes }: MemoryQuestion
   return { entriesPerSecond: (entries / milliseconds) * 1000, samples };
 }
 
-/** Proposes the entries with these numbers, and waits for them. */
+/** Proposes the entries numbered `from` to `to` (exclusive), and waits for their results. */
 async function propose(node: RaftNode<null>, from: number, to: number, valueBytes: number): Promise<void> {
   let next = from;
   const client = async (): Promise<void> => {
@@ -125,7 +125,7 @@ async function propose(node: RaftNode<null>, from: number, to: number, valueByte
 async function sample(entries: number, directory: string): Promise<MemorySample> {
   for (let i = 0; i < 3; i++) {
     gc!();
-    await setTimeout(LOOK_MS); // array buffers are freed beside the program
+    await setTimeout(LOOK_MS); // array buffers are freed in the background
   }
   const { heapUsed, external, rss } = process.memoryUsage();
   return { entries, heapBytes: heapUsed + external, rssBytes: rss, diskBytes: sizeOf(directory) };

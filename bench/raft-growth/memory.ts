@@ -6,7 +6,7 @@ import type { MemoryAnswer, MemoryQuestion, MemorySample } from './memory-subjec
 const SAMPLES = 10;
 const VALUE_BYTES = 128;
 
-/** Asked once, whatever the rounds: it takes minutes. */
+/** Runs once regardless of the number of rounds, because it takes minutes. */
 async function ask(entries: number): Promise<MemoryAnswer> {
   const scratch = new Scratch('growth');
   const child = new Child<MemoryQuestion, MemoryAnswer>(new URL('./memory-subject.ts', import.meta.url));
@@ -19,7 +19,7 @@ async function ask(entries: number): Promise<MemoryAnswer> {
   }
 }
 
-/** What a process with three nodes holds after a tenth, two tenths ... of the entries. */
+/** Cases for the memory and disk usage of three nodes after each tenth of the entries. */
 export function memoryCases(entries: number): MeasuredCase[] {
   let asked: Promise<MemoryAnswer> | null = null;
   const answered = (): Promise<MemoryAnswer> => (asked ??= ask(entries));

@@ -10,10 +10,10 @@ const VALUES = [
 ];
 const CLIENTS = 64;
 const CONNECTIONS = 8;
-/** Few for each client, so that the states of nine servers fit into memory whatever the values. */
+/** Few keys per client, so that the states of nine servers fit in memory even with the largest values. */
 const KEYS = 10;
 
-/** Clusters of each size, one after the other, each with values of each size. */
+/** Cases for every combination of cluster size and value size. One cluster runs at a time. */
 export function nodeCases(): Case[] {
   return SIZES.flatMap((size) => {
     let cluster: Cluster | null = null;
@@ -21,7 +21,7 @@ export function nodeCases(): Case[] {
       const options = { clients: CLIENTS, connections: CONNECTIONS, valueBytes, seconds, keys: KEYS };
       if (cluster === null) {
         cluster = await Cluster.start(size);
-        await cluster.load(options); // the first compiles
+        await cluster.load(options); // JIT warm-up
       }
       return cluster.load(options);
     };

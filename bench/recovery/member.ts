@@ -1,4 +1,4 @@
-/** One member of a store. It tells its parent whom it takes for the leader. */
+/** One member of a store. It periodically reports the current leader to its parent process. */
 import { openStoreReplicaOn } from 'quorate/coordination/embedded';
 import { MultiPaxosNode } from 'quorate/paxos';
 import { RaftNode } from 'quorate/raft';
@@ -6,7 +6,7 @@ import { openFileJournal } from 'quorate/storage/file';
 import { openTcpTransport } from 'quorate/transport/tcp';
 import { ZabNode } from 'quorate/zab';
 
-/** Its one argument, as JSON. */
+/** The options, passed as JSON in the only command-line argument. */
 export interface MemberOptions {
   readonly protocol: 'Raft' | 'Multi-Paxos' | 'Zab';
   readonly id: string;

@@ -1,6 +1,9 @@
 import { Relay } from '../../test/support/relay.js';
 
-/** A network on the loopback address that can be cut. A cut closes nothing: bytes wait for its end, as they do in TCP. */
+/**
+ * A loopback network that can be partitioned. Connections stay open, and data waits until the partition heals, as in
+ * TCP.
+ */
 export class Network {
   readonly #relays: Relay[] = [];
 
@@ -11,12 +14,12 @@ export class Network {
     return relay.address;
   }
 
-  /** Nobody hears anybody from now on. */
+  /** Stalls all traffic. */
   cut(): void {
     for (const relay of this.#relays) relay.stall();
   }
 
-  /** Ends the cut. */
+  /** Resumes all traffic. */
   heal(): void {
     for (const relay of this.#relays) relay.resume();
   }

@@ -10,7 +10,7 @@ import { ELECTION_MS, WHOLE_MS, type Ground, type Subject } from './trial.js';
 const IDS = ['a', 'b', 'c'];
 const MEMBER = fileURLToPath(new URL('./member.ts', import.meta.url));
 
-/** The embedded store, with clients that have default options and repeat no call themselves. */
+/** Starts the embedded store. Its clients use default options, and the benchmark adds no retries. */
 export async function startStore(protocol: MemberOptions['protocol'], { network, scratch }: Ground): Promise<Subject> {
   const ports = await freePorts(IDS.length);
   const addresses = await Promise.all(ports.map((port) => network.relay(port)));

@@ -4,23 +4,23 @@ import { setTimeout } from 'node:timers/promises';
 import type { Scratch } from '../cluster/scratch.js';
 import type { Network } from './network.js';
 
-/** Of all stores. Heartbeats are a tenth of it. */
+/** The election timeout of all stores. The heartbeat interval is a tenth of this. */
 export const ELECTION_MS = 500;
 
-/** After so many election timeouts, an answer counts as one that never came. */
+/** A response counts as lost after this many election timeouts. */
 const LIMIT = 10;
 
-/** How long a cut lasts, and how long a cluster rests before a fault, in election timeouts. */
+/** The duration of a partition, and the idle time before a fault, in election timeouts. */
 const CUT = 3;
 const REST = 2;
 
-/** How long a cluster may take to become whole. */
+/** How long all members may take to start and agree on a leader. */
 export const WHOLE_MS = 30_000;
 
 export const FAULTS = ['kill', 'freeze', 'cut'] as const;
 export type Fault = (typeof FAULTS)[number];
 
-/** What all clusters of a run share. */
+/** Resources shared by all clusters of a run. */
 export interface Ground {
   readonly network: Network;
   readonly scratch: Scratch;
@@ -28,29 +28,31 @@ export interface Ground {
 
 /** Three members, a client that writes, and another that only watches. */
 export interface Subject {
-  /** What the cases call it. */
+  /** The protocol's name in the results. */
   readonly protocol: string;
   readonly peer?: string;
   readonly members: ChildProcess[];
-  /** Starts a member, on what it has stored. */
+  /** Starts a member from its stored data. */
   start(member: number): ChildProcess;
-  /** Who leads, if all members are up and agree on it. */
+  /** The leader's index, or `null` unless all members are up and agree on it. */
   leader(): Promise<number | null>;
   /** Writes a value. The promises resolve when the writer has its answer, and when the watch has the value. */
   write(value: string): { readonly write: Promise<unknown>; readonly watch: Promise<unknown> };
   close(): void | Promise<void>;
 }
 
-/** In election timeouts. */
+/** Recovery times, in election timeouts. */
 export type Times = Record<'write' | 'watch', number>;
 
 let writes = 0;
 
-/** One fault in all clusters at once, so that none is measured while another starts a process. */
+/**
+ * Injects a fault into all clusters simultaneously, so that no cluster is measured while another is starting a process.
+ */
 export async function trial(fault: Fault, subjects: readonly Subject[], network: Network): Promise<Times[]> {
   await Promise.all(subjects.map(leaderOf));
   await Promise.all(subjects.map((subject) => timesOf(subject.write(String(++writes)))));
-  await setTimeout((REST + Math.random() / 10) * ELECTION_MS); // anywhere between two heartbeats
+  await setTimeout((REST + Math.random() / 10) * ELECTION_MS); // a random point between two heartbeats
   if (fault === 'cut') {
     network.cut();
     const waiting = subjects.map((subject) => subject.write(String(++writes)));

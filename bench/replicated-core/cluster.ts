@@ -8,13 +8,13 @@ type Command =
   | { readonly type: 'applied'; readonly index: number };
 type Output = { readonly type: string; readonly entries?: readonly Entry[] };
 
-/** What the machines have in common that replicate a log. */
+/** The common type of log replication machines. */
 export type LogMachine<Message> = Machine<Message, Command, Output, unknown, { readonly role: string }>;
 
-/** Makes the machine of one of these voters, which has never run. */
+/** Creates the machine for one initial voter of a new cluster. */
 export type Founding<Message> = (id: NodeId, voters: readonly NodeId[]) => LogMachine<Message>;
 
-/** Three machines that found a cluster, and have a leader. */
+/** Three machines that bootstrap a cluster and elect a leader. */
 export class Cluster<Message> {
   readonly #nodes: readonly Node<Message>[];
   #leader: Node<Message>;
@@ -97,7 +97,7 @@ class Node<Message> {
   }
 }
 
-/** Payloads begin with their number. */
+/** A payload starts with its sequence number. */
 function readSequence(data: Uint8Array): number {
   return data[0]! | (data[1]! << 8) | (data[2]! << 16) | (data[3]! << 24);
 }

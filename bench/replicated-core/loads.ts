@@ -2,35 +2,35 @@ import { getHeapStatistics } from 'node:v8';
 import { Cluster, type Founding } from './cluster.js';
 
 /*
- * What a protocol costs that replicates a log: three machines with default options in one process, messages handed over in
- * memory, every write durable at once, no codec, no disk, no timers while measuring. Distinct payloads of 128 bytes; an
- * entry counts when all three have applied it, in order.
+ * Measures the pure cost of log replication: three machines with default options in one process, with in-memory
+ * messages, instantly durable writes, and no codec, disk or timers. Payloads are distinct and 128 bytes long. An entry
+ * counts once all three machines have applied it, in order.
  */
 export const ENTRIES = 200_000;
 const PAYLOAD_BYTES = 128;
 
-/** Gives zeroed memory for a payload. */
+/** Allocates zeroed memory for a payload. */
 type Memory = (bytes: number) => Uint8Array;
 
-/** Where the memory of payloads comes from. */
+/** The payload allocators. */
 export const MEMORY = {
-  /** Small pieces of a larger one, as Node's programs get them: by `Buffer.from`, say. */
+  /** Slices of Node's shared buffer pool, as returned by `Buffer.from`. */
   pooled: (bytes: number): Uint8Array => Buffer.allocUnsafe(bytes).fill(0),
-  /** Memory that the platform allocates for this payload, and frees when it is gone. */
+  /** A separate allocation for each payload. */
   own: (bytes: number): Uint8Array => new Uint8Array(bytes),
 } as const;
 
-/** Makes the proposals of one round from the number of entries proposed before. */
+/** Creates one round of proposals, starting at sequence number `first`. */
 type Batch = (first: number, memory: Memory) => readonly (readonly Uint8Array[])[];
 
-/** Payloads of their own memory a second, when they are made and nothing else is done. */
+/** Returns the rate of separate payload allocations alone, per second. */
 export function measureOwnMemoryAlone(): number {
   const start = performance.now();
   for (let sequence = 0; sequence < ENTRIES; sequence++) payload(sequence, MEMORY.own);
   return ENTRIES / ((performance.now() - start) / 1000);
 }
 
-/** Entries a second. */
+/** Returns entries per second. */
 export function measureSpeed<Message>(found: Founding<Message>, { entriesEach, batch }: Load, memory: Memory): number {
   const cluster = new Cluster(found);
   const start = performance.now();
@@ -41,8 +41,8 @@ export function measureSpeed<Message>(found: Founding<Message>, { entriesEach, b
 }
 
 /**
- * Bytes allocated for an entry, by all three machines and for the payload, in the heap and for array buffers. Rounds in
- * which a collection hides what was allocated do not count.
+ * Returns heap and array buffer bytes allocated per entry, across all three machines and the payload. Skips rounds in
+ * which garbage collection hides the allocations.
  */
 export function measureBytes<Message>(found: Founding<Message>, { entriesEach, batch }: Load, memory: Memory): number {
   const cluster = new Cluster(found);
@@ -53,7 +53,7 @@ export function measureBytes<Message>(found: Founding<Message>, { entriesEach, b
     const before = allocated();
     cluster.propose(batch(sequence, memory));
     const more = allocated() - before - (before - looking);
-    if (more <= 0 || sequence < ENTRIES / 2) continue; // compiled by then
+    if (more <= 0 || sequence < ENTRIES / 2) continue; // the first half is JIT warm-up
     counted += entriesEach;
     bytes += more;
   }
@@ -79,16 +79,16 @@ function payloads(first: number, memory: Memory): Uint8Array[] {
   return Array.from({ length: 64 }, (_, i) => payload(first + i, memory));
 }
 
-/** A way to propose entries. */
+/** A batching pattern for proposals. */
 export interface Load {
   readonly name: string;
   readonly entriesEach: number;
   readonly batch: Batch;
-  /** How etcd/raft does the same. */
+  /** The flags that select the same pattern in the etcd/raft program. */
   readonly flags: readonly string[];
 }
 
-/** The ways that are measured. */
+/** The batching patterns to measure. */
 export const LOADS: readonly Load[] = [
   {
     name: '(a) one proposal',

@@ -1,7 +1,7 @@
 import type { NodeId } from 'quorate/core';
 import { configurationOf, create, initialState, replay, type RaftMachine } from 'quorate/raft';
 
-/** One of the voters that found a cluster of Raft. */
+/** Creates one initial voter of a new Raft cluster. */
 export function foundRaft(id: NodeId, ids: readonly NodeId[]): RaftMachine {
   const options = { id, seed: 1 };
   const state = initialState(options);

@@ -3,12 +3,12 @@ import { answer } from '../child.js';
 import { LOADS, measureBytes, measureSpeed, MEMORY } from './loads.js';
 import { foundRaft } from './raft.js';
 
-/** What to measure. */
+/** The measurement to run. */
 export interface CoreQuestion {
   /** The name of one of {@link LOADS}. */
   readonly load: string;
   readonly unit: 'ops/s' | 'bytes';
-  /** Where payloads get theirs. Default: `pooled`. */
+  /** The payload allocator. Default: `pooled`. */
   readonly memory?: keyof typeof MEMORY;
 }
 

@@ -1,18 +1,18 @@
 /**
- * A process that measures one policy, ours or a peer's. Each has one of its own, as a program that uses one of them: what
- * several share would otherwise be compiled for all of them at once, and be slower for each.
+ * Measures one policy, ours or a peer's. Each policy runs in its own process, as in a real program: otherwise shared
+ * call sites would become polymorphic and slow every policy down.
  */
 import { answer } from '../child.js';
 import { keep } from '../harness.js';
 import { liveBytes } from '../memory.js';
 
-/** What to measure. */
+/** The measurement to run. */
 export interface Question {
   readonly subject: string;
   readonly seconds: number;
 }
 
-/** Does something so many times. */
+/** Performs the measured operation `count` times. */
 type Work = (count: number) => void | Promise<void>;
 
 const WARM_UP_SECONDS = 0.5;
@@ -21,7 +21,7 @@ const ENDLESS = 1e9;
 const task = (): Promise<number> => Promise.resolve(1);
 
 const makers: Readonly<Record<string, () => Promise<Work>>> = {
-  /** As on a hot path: the clock is asked once at the begin and once at the end. */
+  /** As on a hot path: reads the clock once before and once after the call. */
   async passes() {
     const { CircuitBreaker, RateLimiter } = await import('quorate/resilience');
     const [breaker, limiter] = [new CircuitBreaker(), new RateLimiter({ limit: ENDLESS, windowMs: 1000 })];
@@ -97,13 +97,13 @@ answer(async ({ subject, seconds }: Question): Promise<number> => {
   if (subject.startsWith('bytes ')) return await bytesOfKey(subject.slice('bytes '.length));
   if (work === undefined) {
     work = await makers[subject]!();
-    await time(work, WARM_UP_SECONDS); // until the code is compiled
+    await time(work, WARM_UP_SECONDS); // JIT warm-up
   }
-  await time(work, seconds / 4); // the process was idle meanwhile, and others had the caches
+  await time(work, seconds / 4); // warm the CPU caches, which other processes have used since the last round
   return await time(work, seconds);
 });
 
-/** Nanoseconds of each: of the processor, as others want it, too, that of the collector of garbage included. */
+/** Returns CPU nanoseconds per operation, including garbage collection. Wall time would depend on other processes. */
 async function time(one: Work, seconds: number): Promise<number> {
   const end = performance.now() + seconds * 1000;
   const before = process.cpuUsage();
@@ -113,10 +113,10 @@ async function time(one: Work, seconds: number): Promise<number> {
   return ((user + system) * 1000) / count;
 }
 
-/** What a limiter keeps for each of a million keys, without their texts. */
+/** Returns a limiter's memory per key with a million keys, excluding the key strings. */
 async function bytesOfKey(subject: string): Promise<number> {
   const million = Array.from({ length: 1_000_000 }, (_, i) => `user:${100_000_000 + i * 97}`);
-  for (const key of million) keep(Reflect.has({}, key)); // each text is hashed, and flat
+  for (const key of million) keep(Reflect.has({}, key)); // make V8 flatten and hash each string beforehand
   const before = liveBytes();
   let limiter: unknown;
   if (subject === 'limiter') {

@@ -1,20 +1,20 @@
-/** A way to call another process: a server and a client, each in a process of its own. */
+/** An RPC implementation under test. Its server and client run in separate processes. */
 export interface Contender {
-  /** Starts a server that answers a text with the same one, and returns where it listens. */
+  /** Starts an echo server, and returns its address. */
   serve(): Promise<string>;
-  /** Connects a client with it. */
+  /** Connects a client to the server. */
   connect(address: string): Promise<Connection>;
 }
 
-/** A client that is connected. */
+/** A connected client. */
 export interface Connection {
   /** Makes one call. */
   readonly call?: (text: string) => Promise<unknown>;
-  /** How long the calls that warm it up may take, in milliseconds. @defaultValue 5000 */
+  /** The maximum duration of the warm-up, in milliseconds. @defaultValue 5000 */
   readonly warmUpMs?: number;
-  /** Reads so many pieces of 64 kB from the server. */
+  /** Reads a number of 64 kB chunks from the server. */
   readonly read?: (pieces: number) => Promise<void>;
 }
 
-/** The size of the pieces of streams. */
+/** The size of a stream chunk. */
 export const PIECE_BYTES = 65_536;

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { connect, createServer, type AddressInfo } from 'node:net';
 import type { Contender } from './contender.js';
 
-/** The least that a call takes: a socket whose server sends back what it gets. Answers are counted, not read. */
+/** The lower bound for a call: a plain TCP echo. Response bytes are counted but not parsed. */
 export const echo: Contender = {
   async serve() {
     const server = createServer({ noDelay: true }, (socket) => socket.on('data', (bytes) => socket.write(bytes)));

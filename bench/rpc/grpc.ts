@@ -25,7 +25,7 @@ const echo: ServiceDefinition = {
 
 type Answer = (error: Error | null, text?: string) => void;
 
-/** `@grpc/grpc-js`, without the cost of Protobuf: the texts are sent as they are. */
+/** `@grpc/grpc-js`, without the cost of Protobuf: strings are sent as they are. */
 export const grpc: Contender = {
   async serve() {
     const server = new Server();

@@ -2,7 +2,7 @@ import { ServiceBroker } from 'moleculer';
 import { freePort } from '../ports.js';
 import type { Contender } from './contender.js';
 
-/** Moleculer over its TCP transporter, without looking for others on the network. */
+/** Moleculer over its TCP transporter, with UDP discovery disabled. */
 function broker(nodeID: string, options: object): ServiceBroker {
   const transporter = { type: 'TCP', options: { udpDiscovery: false, ...options } };
   return new ServiceBroker({ nodeID, transporter, logger: false });

@@ -3,15 +3,15 @@ import type { Load, Name, Question } from './subject.js';
 
 const program = new URL('./subject.ts', import.meta.url);
 
-/** What a client is measured against: one process, or several. */
+/** The server side of a measurement: one or more processes. */
 export interface Server {
   address(): Promise<string>;
-  /** Its processor time so far, in nanoseconds. */
+  /** The server's CPU time so far, in nanoseconds. */
   cpuNs(): Promise<number>;
   close(): void | Promise<void>;
 }
 
-/** The server of a contender, in a process of its own. It starts when it is first asked. */
+/** Runs a contender's server in a child process, which starts on first use. */
 export function serverOf(name: Name): Server {
   const child = new Child<Question, string | number>(program);
   let address: Promise<string> | undefined;
@@ -22,17 +22,17 @@ export function serverOf(name: Name): Server {
   };
 }
 
-/** A client in a process of its own, and its server. */
+/** A client process and its server. */
 export class Pair {
   readonly #name: Name;
   readonly #server: Server;
   readonly #client = new Child<Question, Load | number>(program);
   #isWarm = false;
-  /** Processor time for one call of the last load, in nanoseconds. */
+  /** CPU nanoseconds per call during the last load. */
   costNs = { client: 0, server: 0 };
   p99Ms = 0;
 
-  /** @param name - of the client */
+  /** @param name - the contender that provides the client */
   constructor(name: Name, server = serverOf(name)) {
     this.#name = name;
     this.#server = server;

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { connect, createServer, type AddressInfo } from 'node:net';
 import { PIECE_BYTES, type Contender } from './contender.js';
 
-/** A plain socket: the client writes how many pieces it wants. */
+/** A plain socket: the client sends the number of chunks to stream. */
 export const socket: Contender = {
   async serve() {
     const piece = new Uint8Array(PIECE_BYTES);

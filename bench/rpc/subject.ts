@@ -1,7 +1,7 @@
 import { answer } from '../child.js';
 import type { Connection, Contender } from './contender.js';
 
-/** A process loads its own contender only: the code of the others would make each collection of garbage longer. */
+/** Each process loads only its own contender, because unused code would slow down garbage collection. */
 const contenders = {
   typed: async () => (await import('./typed.js')).typed,
   bare: async () => (await import('./bare.js')).bare,
@@ -20,35 +20,35 @@ const contenders = {
 /** The name of a {@link Contender}. */
 export type Name = keyof typeof contenders;
 
-/** What a process is asked: to be a server, how much processor time it took so far, or to put a server under load. */
+/** A request to the process: start a server, report its CPU time, or put a server under load. */
 export type Question =
   | { readonly serve: Name }
   | { readonly cpu: true }
   | { readonly load: Name; readonly address: string; readonly calls: number | 'stream'; readonly seconds: number };
 
-/** What came of a load: calls, or pieces of a stream. */
+/** The result of a load, in calls or stream chunks. */
 export interface Load {
   readonly perSecond: number;
   readonly count: number;
-  /** Of calls. */
+  /** The p99 latency. Meaningless for streams. */
   readonly p99Ms: number;
 }
 
 const text = 'x'.repeat(128);
 const PIECES = 1000;
-/** Whichever comes first. */
+/** The warm-up ends at whichever limit is reached first. */
 const WARM_UP = { calls: 50_000, ms: 5000 };
 
-/** Of the last calls, in milliseconds. */
+/** A ring buffer of recent call latencies, in milliseconds. */
 const latencies = new Float64Array(1 << 19);
 
 let connection: Promise<Connection> | undefined;
 
-/** Connects, and calls until the code of both processes is compiled. */
+/** Connects, and warms up the JIT in both processes. */
 async function connect(name: Name, address: string): Promise<Connection> {
   const connected = await (await contenders[name]()).connect(address);
   const { call, warmUpMs = WARM_UP.ms } = connected;
-  // After its first full collection V8 collects more often, as it does in each program that has run for a while.
+  // V8 collects more often after its first full collection. Force that, to behave like a long-running program.
   globalThis.gc!();
   await connected.read?.(PIECES);
   if (call === undefined) return connected;

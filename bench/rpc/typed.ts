@@ -19,7 +19,7 @@ const echo = defineService('echo', {
 
 const passing: CommonMiddleware = (next) => (input, call) => next(input, call);
 
-/** Calls of a contract, with checked input, a deadline, metadata and three middlewares. */
+/** Typed RPC with input validation, a deadline, metadata and three middlewares. */
 export const typed: Contender = {
   async serve() {
     const { transport, address } = await openServer();

@@ -1,4 +1,4 @@
-// The process of one rate limiter.
+// The child process that runs one rate limiter under load.
 import { Redis } from 'ioredis';
 import { RedisRateLimiter, SqlRateLimiter } from 'quorate/resilience';
 import { postgresDatabase } from 'quorate/sql';

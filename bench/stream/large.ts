@@ -1,4 +1,4 @@
-// A member that is alone, and gets a large stream or opens one.
+// A single-member cluster that writes a large stream, or restarts with one.
 import { openStreams, type OpenStreamsOptions } from 'quorate/stream/node';
 import { answer } from '../child.js';
 
@@ -8,9 +8,9 @@ export interface Question {
 }
 
 export interface Answer {
-  /** Until it has read its first record. */
+  /** The time from opening until the first read returns. */
   readonly startMs: number;
-  /** The most resident memory that the process has had. */
+  /** The peak resident memory of the process. */
   readonly peakBytes: number;
 }
 

@@ -24,7 +24,7 @@ async function forCommand(streams: Streams, count: Count): Promise<number> {
   return (count() - before) / COMMANDS;
 }
 
-/** Counts until all groups have stored their positions, with the statements that wait for that. */
+/** Counts statements until all groups have committed their offsets, including the statements that poll for this. */
 async function forAppend(streams: Streams, count: Count): Promise<number> {
   const orders = streams.stream('orders', { partitions: PARTITIONS });
   const consumers = Array.from({ length: GROUPS }, (_, at) => orders.consume(`g${at}`, () => {}, { ttlMs: 60_000 }));

@@ -23,19 +23,19 @@ const CALLERS = 64;
 const PAGE = 1000;
 
 let ids = 0;
-/** As long as the ids that quorate gives its records. */
+/** Creates an id of the same length as quorate's record ids. */
 const newId = (): string => `0123456789abcdef0123-${(ids++).toString(36)}`;
 
-/** A new log with one partition. Each writes JSON, and parses what it reads. */
+/** A single-partition log. Every implementation writes JSON and parses the records it reads. */
 interface Log {
   append(): Promise<unknown>;
-  /** Reads so many records from the start. */
+  /** Reads `count` records from the start. */
   read(count: number): Promise<void>;
 }
 
 type Contender = (name: string) => Promise<Log>;
 
-/** The cluster of the tests has its routes through this process, which would slow it down. */
+/** Does not reuse the tests' NATS cluster, which relays its routes through this process and would be slower. */
 async function startNatsCluster(): Promise<string[]> {
   const ports = await freePorts(3);
   const routes = ports.map((port) => `"nats://127.0.0.1:${port}"`).join();

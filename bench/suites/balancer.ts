@@ -4,17 +4,18 @@ import type { Case, Suite } from '../harness.js';
 import { peer } from '../peers.js';
 
 /*
- * What a request costs a balancer, its pick and its end, with two requests a node in flight, which end in an order that is
- * drawn by lot; of some strategies that learn from the end also the pick alone, for peers have nothing else. Weights are 1
- * to 4 for the strategies that are about weights, and equal for others. Peers are told nothing of the end, and moleculer is
- * given its endpoints each time; undici's is the choice of a `BalancedPool` and all that is on the way to it, with upstreams
- * that do nothing. Of the time, that of the processor counts.
+ * Measures a balancer's CPU time per request (`pick` plus `done`), with two requests per node in flight that complete
+ * in random order. Some load-aware strategies are also measured for `pick` alone, because peers do not track
+ * completion.
+ *
+ * Weighted strategies get weights of 1 to 4, and the others equal weights. Moleculer receives its endpoint list on
+ * every call. For undici, the time covers `BalancedPool.dispatch` with upstreams that do nothing.
  */
 const COUNTS = [10, 100, 1000];
 
 const program = new URL('../balancer/subject.ts', import.meta.url);
 
-/** By name: what measures it, and the peer whose it is. */
+/** Each entry has the case name, the subject in `balancer/subject.ts`, and the peer package if any. */
 const SUBJECTS: readonly (readonly [name: string, subject: string, peer?: string])[] = [
   ['round robin', 'RoundRobin'],
   ['round robin', 'moleculer RoundRobin', 'moleculer'],
@@ -39,7 +40,7 @@ const SUBJECTS: readonly (readonly [name: string, subject: string, peer?: string
   ["nginx's IP hash", 'NginxIpHash'],
 ];
 
-/** Of these also the pick alone. */
+/** The strategies that are also measured for `pick` alone. */
 const PICKED: readonly string[] = ['LeastConnections', 'PowerOfTwoChoices', 'PeakEwma'];
 
 function casesOf([name, subject, by]: (typeof SUBJECTS)[number], part: Question['part'] = 'request'): Case[] {

@@ -4,13 +4,13 @@ import type { Case, Suite } from '../harness.js';
 import { peer } from '../peers.js';
 
 /*
- * What a hit costs, and a write that evicts, in caches of 10,000 entries with keys of 16 characters. All of them look keys up in a `Map`, so
- * that alone is the least that a hit can cost.
+ * Measures a hit and an evicting write, with 10,000 entries and 16-character keys. Every cache uses a `Map`, so a plain
+ * `Map` is the lower bound for a hit.
  */
 
 const program = new URL('../cache/subject.ts', import.meta.url);
 
-/** The first is the default, with which the peer is compared. */
+/** The first entry is the default policy, which is compared with the peer. */
 const SUBJECTS: readonly (readonly [suffix: string, subject: string, peer?: string])[] = [
   ['', 'Sieve'],
   ['', 'lru-cache', 'lru-cache'],

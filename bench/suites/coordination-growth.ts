@@ -6,8 +6,8 @@ import type { Case, Suite } from '../harness.js';
 import { liveMemory } from '../memory.js';
 
 /*
- * What many watches and many sessions cost on a member and its client together, which share this process: memory of each, and processor time of
- * what happens to each. Growth is linear when the figures of few and of many are alike.
+ * Measures memory and CPU time per watch and per session, for a member and its client in one process. Growth is linear
+ * if small and large counts give similar results.
  */
 
 const PUTS = 20;
@@ -67,7 +67,7 @@ async function measureSessions(count: number): Promise<{ readonly bytes: number;
   return { bytes, ns };
 }
 
-/** Two cases of one measurement: it runs for the first. */
+/** Two cases that share one measurement, which the first case runs. */
 function casesOf(name: string, measure: () => Promise<{ readonly bytes: number; readonly ns: number }>): Case[] {
   let last: Awaited<ReturnType<typeof measure>>;
   return [

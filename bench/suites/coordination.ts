@@ -3,7 +3,10 @@ import type { Setup } from '../coordination/subject.js';
 import type { Suite } from '../harness.js';
 import { Etcd } from '../peers/etcd-load/run.js';
 
-/* Puts of 128 bytes, and uncontended locks: on three embedded members beside etcd, and in both stores on PostgreSQL. */
+/*
+ * Puts of 128 bytes, and uncontended locks: on three embedded members compared with etcd, and in both stores on
+ * PostgreSQL.
+ */
 
 export { SHORT_ROUNDS as defaults } from '../compare/contender.js';
 

@@ -10,13 +10,15 @@ import { AREAS, Comparison, TARGETS, type Play, type Pooled } from '../detector/
 import { DEFAULTS, type Case, type Report, type Suite } from '../harness.js';
 
 /*
- * How often, how long and how soon detectors suspect, by the same traces: over two wide areas with their mean detection time
- * made equal, and over the link of Chen's simulation within bounds. Nothing is timed: a round is a seed, all rounds count
- * together, and traces are longer when rounds may take more seconds, by default 400,000 heartbeats and 4 million. What is
- * printed is the same each time. `null`: it cannot be there, or it made no mistake that another could follow.
+ * Compares the frequency and duration of false positives, and the detection time, on identical traces: two WAN traces
+ * with equalized mean detection times, and the link from Chen's simulation with bounded detection times.
+ *
+ * Nothing is timed, so the output is deterministic. Each round uses a new seed, and all rounds are pooled. Trace length
+ * scales with `--seconds`: by default 400,000 heartbeats for a WAN and 4 million for Chen's link. `null` means that the
+ * detector cannot reach the target, or had no false positives.
  */
 const comparison = new Comparison();
-/** Of the detection times those that fit into a table. */
+/** The indexes of the detection times shown in the tables. */
 const COLUMNS = [200, 250, 300, 350, 400, 500, 1000, 2000].map((target) => TARGETS.indexOf(target));
 const names = [...contenders.map(({ name }) => name), bertier.name];
 const chenNames = Object.keys(methods) as Method[];
@@ -28,7 +30,7 @@ const figures = {
   'detection time': ['ms', ({ detectionTimeMs }: Pooled) => detectionTimeMs],
 } as const;
 
-/** What is reported of a detector at one place. */
+/** The cases for one detector at one target or bound. */
 function casesOf(what: string, play: Play, index: number): Case[] {
   return Object.entries(figures).map(([figure, [unit, of]]) => {
     const value = (): number => {
@@ -44,7 +46,7 @@ function casesOf(what: string, play: Play, index: number): Case[] {
   });
 }
 
-/** What the formulas say, for comparison. */
+/** The values predicted by the paper's formulas, for comparison. */
 function analysis(bound: number): Case[] {
   const { mistakeRecurrenceMs, mistakeDurationMs } = analytic(bound);
   const what = `Chen's link, analysis of NFD-S, within ${bound} ms`;
@@ -76,7 +78,10 @@ export default suite;
 
 const AREA_NAMES = { stationary: 'stationary', bursts: 'losses in bursts, slow messages in spells' };
 
-/** Tables for people, and a picture: the one in the documents for the default options, elsewhere for others. */
+/**
+ * Formats tables and draws a chart. With default options the chart goes to `docs/pictures`, otherwise to the temporary
+ * folder.
+ */
 export const report: Report = (_results, { seconds, rounds }) => {
   const panels = AREAS.map((area) => ({
     title: `Wide area, ${AREA_NAMES[area]}`,

@@ -4,8 +4,9 @@ import type { Case, Suite } from '../harness.js';
 import { peer } from '../peers.js';
 
 /*
- * What failure detectors cost: a heartbeat, and each question that can be asked of one, with their default windows full; and
- * the bytes of one besides its samples, of 100,000 in a process of its own. Heartbeats come every second, up to 30 ms late.
+ * Measures the cost of a heartbeat and of each query method, with full default windows. Also measures a detector's size
+ * without its samples, averaged over 100,000 instances in a fresh process. Heartbeats arrive every second, up to 30 ms
+ * late.
  */
 const NAMES = [
   'FixedTimeout',
@@ -18,7 +19,7 @@ const NAMES = [
   'NormalPhi',
   'ExponentialPhi',
 ];
-/** What is on npm, and what it is compared with: the one is from Cassandra, the other counts a histogram. */
+/** The npm package that each detector is compared with. `afd` follows Cassandra, and the other uses a histogram. */
 const PEERS = { ExponentialPhi: 'afd', LogisticPhi: 'adaptive-accrual-failure-detector' } as const;
 const CALLS = ['heartbeat', 'isSuspect', 'suspicion', 'deadline'] as const;
 
@@ -33,7 +34,7 @@ function casesOf(name: string, peerName?: string): Case[] {
     return { name: `${name}, ${what}`, unit: 'ns/op', ...by, measure };
   });
   const measure = async (seconds: number): Promise<number> => {
-    const child = new Child<Question, number>(program); // memory has no history
+    const child = new Child<Question, number>(program); // measure memory in a fresh process
     const bytes = await child.ask({ subject, what: 'bytes', seconds });
     child.close();
     return bytes;
@@ -41,7 +42,7 @@ function casesOf(name: string, peerName?: string): Case[] {
   return [...calls, { name: `${name}, besides samples`, unit: 'bytes', ...by, measure, close: () => timing.close() }];
 }
 
-/** All kinds in one process, whose code is then compiled for all of them: what one costs there on average. */
+/** The mean cost per detector when all kinds share a process, which makes their common code polymorphic. */
 function together(): Case[] {
   const child = new Child<Question, number>(program);
   return CALLS.map((what) => ({

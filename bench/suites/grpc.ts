@@ -7,8 +7,9 @@ import { Pair, serverOf } from '../rpc/pair.js';
 const AT_A_TIME = 64;
 
 /**
- * Calls of gRPC 64 at a time, with 128 bytes each way unless the name says otherwise. Each comparison changes one side only.
- * The other side may bound the rate, so each also gives the processor time of the side that it changes.
+ * Measures 64 concurrent gRPC calls, with 128 bytes each way unless the case name says otherwise. Each comparison
+ * varies only the client or only the server. The other side may be the bottleneck, so it also reports the CPU time of
+ * the varied side.
  */
 const suite: Suite = async () => {
   const grpcJs = peer('@grpc/grpc-js');
@@ -30,7 +31,7 @@ const suite: Suite = async () => {
   ];
 };
 
-/** Three cases of one load: it runs for the first, and the others tell what it took. */
+/** Three cases that share one load, which the first case runs. */
 function casesOf(name: string, side: 'server' | 'client', pair: Pair, by?: string): Case[] {
   const common = by === undefined ? {} : { peer: by };
   return [

@@ -5,13 +5,10 @@ import type { Case, Suite } from '../harness.js';
 import type { Answer, Question } from '../hashing/subject.js';
 import { peer } from '../peers.js';
 
-/*
- * Which node a key belongs to, for 65,536 different keys of 16 characters, and what it takes to begin, with 160 points a
- * node where there are points.
- */
+/* Measures lookups of 65,536 distinct 16-character keys, and the build time. Rings have 160 virtual nodes per node. */
 const COUNTS = [10, 100, 1000];
 
-/** One way to place keys, in a process of its own, which starts when it is first asked. */
+/** One placement algorithm in a child process, which starts on first use. */
 class Subject {
   readonly #name: string;
   #process: ChildProcess | null = null;

@@ -3,8 +3,8 @@ import type { Case, Suite, Unit } from '../harness.js';
 import type { Question } from '../heartbeats/subject.js';
 
 /*
- * Heartbeats with 100,000 peers: what one costs that arrives, with all timers of its monitor, and one that is sent; what a
- * monitor holds for each peer.
+ * With 100,000 peers, measures the cost of receiving a heartbeat (including the monitor's timers), the cost of sending
+ * one, and the monitor's memory per peer.
  */
 
 const program = new URL('../heartbeats/subject.ts', import.meta.url);
@@ -17,7 +17,7 @@ function measured(name: string, unit: Unit, question: Omit<Question, 'seconds'>)
     unit,
     async measure(seconds) {
       const value = await child.ask({ ...question, seconds });
-      if (unit === 'bytes') close(); // what was measured before would count
+      if (unit === 'bytes') close(); // leftovers from this round would distort the next
       return value;
     },
     close,

@@ -23,7 +23,7 @@ const suite: Suite = () => {
     each('message id', () => v4(), `${peer('uuid')} v4`),
     each('message id', () => v7(), `${peer('uuid')} v7`),
     each('message id', () => nanoid(), peer('nanoid')),
-    // A text put together is joined when it is first read; peers' texts are made in one piece.
+    // V8 flattens a concatenated string on first read. The peers' ids are already flat.
     each('message id, and read', () => ids.next().charCodeAt(0)),
     each('message id, parsed', () => parseMessageId(`${text}/17`)),
     each('gpid, formatted', () => formatGpid(gpid)),

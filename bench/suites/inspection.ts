@@ -7,19 +7,19 @@ import { TOKEN } from '../cluster/inspected.js';
 import { keep, type Case, type Suite } from '../harness.js';
 
 /*
- * What inspection and metrics cost the leader of `raft-cluster`, as a share of its processor time. Throughput varies too much from run to run to
- * show 1 %, so each part is measured alone, in processor time, and multiplied by how often it happens under load:
+ * Measures the share of the leader's CPU time that inspection and metrics use in `raft-cluster`. Throughput is too
+ * noisy to show 1 %, so the CPU time of each part is measured separately and multiplied by its frequency under load:
  *
- * - Counting, which is done whether or not anybody looks, in a loop of this process. Each write of the journal and each message of a follower
- *   is taken for a timed event, though only some messages are timed.
- * - A scrape and a look of the page, on the real leader while it has no load, less what it uses in the same time without them.
+ * - Metric updates, which happen even without scrapes, are timed in a loop in this process. Every journal write and
+ *   follower message counts as a timed event, although only some messages are timed.
+ * - Scrapes and page refreshes are measured on the real leader while idle, minus its idle CPU time.
  */
 
 const SCRAPE_EVERY_S = 15;
-/** Of a page that stays open while all is well. */
+/** The refresh interval of an open inspection page while the cluster is healthy. */
 const LOOK_EVERY_S = 5;
 
-/** Between two requests, so that they do not find all in the caches of the processor. */
+/** The delay between requests, so that the CPU caches are not unrealistically warm. */
 const PAUSE_MS = 50;
 
 const ITERATIONS = 2_000_000;
@@ -27,14 +27,14 @@ const ITERATIONS = 2_000_000;
 const histogram = new Histogram(doubling(0.0001, 16));
 const channel = tracingChannel('quorate:propose') as { readonly hasSubscribers?: boolean };
 
-/** A proposal is served and proposed, each of which asks a tracing channel, and its time of some milliseconds is counted. */
+/** The instrumentation per proposal: two tracing channel checks (serve and propose), and one histogram update. */
 function countProposal(i: number): void {
   keep(channel.hasSubscribers);
   keep(channel.hasSubscribers);
   histogram.add((i % 16) / 1000);
 }
 
-/** An event is timed, and the proposals that it commits read the clock once more. */
+/** The instrumentation per event: timing it, plus one clock read for the proposals that it commits. */
 function countEvent(i: number): void {
   const begunAt = systemClock.now();
   histogram.add((systemClock.now() - begunAt + (i % 16)) / 1000);
@@ -48,7 +48,7 @@ function nsOf(count: (i: number) => void): number {
   return ((user + system) * 1000) / ITERATIONS;
 }
 
-/** The inspection of the leader. */
+/** A client for the leader's inspection endpoint. */
 class Inspected {
   readonly #cluster: Cluster;
   readonly #url: () => string;
@@ -64,7 +64,7 @@ class Inspected {
     return response.text();
   }
 
-  /** What it costs the leader to be asked for a path, in milliseconds of processor time. */
+  /** Returns the leader's CPU milliseconds per request for `path`. */
   async msOf(path: string, seconds: number): Promise<number> {
     const count = Math.ceil((seconds * 1000) / PAUSE_MS);
     const start = performance.now();
@@ -75,7 +75,7 @@ class Inspected {
     return (asked - (await this.#usedUs(() => setTimeout(tookMs)))) / 1000 / count;
   }
 
-  /** Writes of the journal and messages of followers so far. */
+  /** Returns the total number of journal writes and follower messages so far. */
   async events(): Promise<number> {
     const counters = /^quorate_raft_(?:wal_fsync_duration_seconds_count|peer_received_total\{from="[abc]"\}) (\d+)$/gm;
     const counts = Array.from((await this.read('metrics')).matchAll(counters), ([, count]) => Number(count));

@@ -4,7 +4,7 @@ import { Child } from '../child.js';
 import type { MeasuredCase, Suite, Unit } from '../harness.js';
 import type { Question } from '../jobs/backlog.js';
 
-/* The cost of a claim with a thousand waiting jobs, and with a million (or JOBS). Measured once, without fsync. */
+/* The cost of a claim with a thousand waiting jobs, and with a million (or `$JOBS`). Measured once, without fsync. */
 
 const JOBS = Number(process.env['JOBS'] ?? 1_000_000);
 const ENGINES = ['embedded', 'PostgreSQL', 'Redis'] as const;

@@ -3,7 +3,7 @@ import { openFileJournal, type FileJournal } from 'quorate/storage/file';
 import { Scratch } from '../cluster/scratch.js';
 import type { Case, Suite } from '../harness.js';
 
-/* A file journal with records of 128 bytes: callers that each await one append before the next, and a start with 500,000 records. */
+/* Measures a file journal with 128-byte records: closed-loop appends, and startup with 500,000 records. */
 
 const DATA = new Uint8Array(128).fill(118);
 const CALLERS = [1, 64, 256];
@@ -12,7 +12,7 @@ const STORED_RECORDS = 500_000;
 const open = (directory: string): Promise<FileJournal> => openFileJournal({ directory, cluster: 'bench', node: 'a' });
 const perSecond = (count: number, start: number): number => (1000 * count) / (performance.now() - start);
 
-/** Appends while `goesOn` says so, and returns how many records it has appended. */
+/** Appends while `shouldContinue` returns true, and returns the number of records appended. */
 async function append(journal: Journal, callers: number, goesOn: (appended: number) => boolean): Promise<number> {
   let index = 0;
   const call = async (): Promise<void> => {

@@ -4,7 +4,7 @@ import type { MeasuredCase, Suite } from '../harness.js';
 import type { LargeStateAnswer, LargeStateQuestion } from '../large-state/subject.js';
 
 /*
- * What a snapshot of a large state costs: to write while commands go on, and to start with. `KEYS` and `VALUE_BYTES` set the size of the
+ * Measures writing a large snapshot under load, and starting from it. `KEYS` and `VALUE_BYTES` set the size of the
  * state; with `VALUE_BYTES=2000` it is 2 GB, and a round takes a minute.
  */
 const keys = sizeOf('KEYS', 1_000_000);
@@ -20,7 +20,7 @@ type Kind = LargeStateQuestion['of'];
 
 const suite: Suite = () => [...casesOf('map'), ...casesOf('store')];
 
-/** What a replicated state with a `map` takes, or the store of `quorate/coordination`. */
+/** The cases for a replicated `map`, or for the store from `quorate/coordination`. */
 function casesOf(of: Kind): MeasuredCase[] {
   let scratch: Scratch | undefined;
   const ask = async (what: LargeStateQuestion['do']): Promise<LargeStateAnswer> => {

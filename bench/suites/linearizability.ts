@@ -13,7 +13,7 @@ import { casRegister, keyValue, lock, queue, type Kind } from '../subjects.js';
 
 const HISTORIES = 100;
 const OPERATIONS = 100;
-/** How likely a call's outcome is unknown. */
+/** The probability that a call's outcome is unknown. */
 const UNKNOWN = 0.02;
 
 /** Histories of one object, linearizable by construction. */
@@ -23,7 +23,9 @@ function histories<Input, Output>(kind: Kind<Input, Output>, callers: number): H
   );
 }
 
-/** Late in the history, one observation gets the output of an early one of its kind: often a violation. */
+/**
+ * Replaces a late operation's output with that of an early operation of the same kind, which often causes a violation.
+ */
 function withWrongAnswer<Input, Output>(history: History<Input, Output>, seed: number): History<Input, Output> {
   const observations = history.flatMap((one) => (one.outcome === 'ok' && one.output !== undefined ? [one] : []));
   const target = observations[Math.max(0, observations.length - 1 - (seed % 20))];
@@ -34,7 +36,7 @@ function withWrongAnswer<Input, Output>(history: History<Input, Output>, seed: n
   return history.map((one) => (one === target ? { ...target, output } : one));
 }
 
-/** The time to check so many histories one after the other, and which answers there were. */
+/** A case that times checking all the histories. Its name includes the verdict counts. */
 function time<State, Input, Output>(
   name: string,
   checked: readonly History<Input, Output>[],
@@ -51,7 +53,7 @@ function time<State, Input, Output>(
   return { name: `${name} (${answers})`, unit: 'ms', measure };
 }
 
-/** A hundred histories that are right and a hundred with a wrong answer, of five callers and of ten. */
+/** Cases for 100 valid and 100 corrupted histories, with five and with ten callers. */
 function all<State, Input, Output>(
   name: string,
   kind: Kind<Input, Output>,

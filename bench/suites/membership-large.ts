@@ -3,8 +3,8 @@ import type { Case, Suite } from '../harness.js';
 import type { LargeCrash } from '../membership/large.js';
 
 /*
- * One member of a large group crashes, on virtual time. Who knows whom takes 60 bytes a pair, so 10,000 members need 8 GB, and some minutes.
- * Each group is simulated once, whatever the number of rounds.
+ * One member of a large group crashes, on virtual time. Member lists take 60 bytes per pair of members, so 10,000
+ * members need 8 GB, and some minutes. Each group is simulated once, whatever the number of rounds.
  */
 
 const program = new URL('../membership/large.ts', import.meta.url);

@@ -14,11 +14,14 @@ import {
 } from '../membership/lifeguard.js';
 
 /*
- * Tables IV to VII of the paper on Lifeguard. A round has each pair of durations once, each with another number of slow members, and takes
- * about a quarter of an hour. Nine rounds have each combination once; the paper has each ten times.
+ * Reproduces tables IV to VII of the Lifeguard paper. A round runs each pair of durations once, with varying numbers of
+ * slow members, and takes about 15 minutes. Nine rounds cover every combination once; the paper runs each ten times.
  */
 
-/** By configuration: false alarms of all and of healthy members, messages and bytes, in % of SWIM; median, 99 % and 99.9 % in ms. */
+/**
+ * The paper's results. `load`: FP, FP-, messages and bytes, in % of SWIM. `first` and `all`: p50, p99 and p99.9
+ * detection latency in ms.
+ */
 const published = {
   SWIM: { load: [100, 100, 100, 100], first: [12_440, 16_960, 19_400], all: [12_900, 16_930, 20_170] },
   'LHA-Probe': { load: [67.72, 32.88, 98.46, 90.03], first: [12_420, 17_750, 20_100], all: [12_900, 17_980, 20_560] },
@@ -31,7 +34,7 @@ const published = {
   Lifeguard: { load: [1.53, 1.89, 110.59, 97.97], first: [12_450, 17_900, 21_200], all: [12_910, 18_050, 21_680] },
 } as const;
 
-/** α, β, and in % of SWIM: the median and 99 % until the first knows, false alarms of all and of healthy members. */
+/** Each row has α, β, and then in % of SWIM: p50 and p99 latency of the first detection, FP and FP-. */
 const sweep = [
   [2, 2, 53.14, 69.81, 98.37, 31.15],
   [2, 4, 54.1, 72.88, 43.64, 22.47],
@@ -43,7 +46,7 @@ const sweep = [
   [5, 4, 99.52, 102.71, 5.43, 5.05],
 ] as const;
 
-/** Shorter blocks end before any suspicion does, and cause hardly any false alarm. */
+/** Shorter blocks end before any suspicion times out, and cause almost no false positives. */
 const LONG_MS = BLOCKED_MS.filter((ms) => ms >= 8192);
 
 interface Round {

@@ -3,13 +3,13 @@ import { measureLoopback, type LoopbackGroup } from '../membership/loopback.js';
 import { memberlist } from '../peers/memberlist/run.js';
 
 /*
- * Groups of real sockets in one process, beside memberlist with its defaults for a data centre, which are also ours. A round takes
- * two minutes each.
+ * Compares a group on real sockets in one process with memberlist. Both use memberlist's LAN defaults. A round takes
+ * two minutes per implementation.
  */
 
 const SIZE = 30;
 
-/** Cases whose figures come from one group a round. */
+/** Cases that share one group per round. */
 function casesOf(measure: (size: number) => Promise<LoopbackGroup>, peer?: string): Case[] {
   let group: LoopbackGroup | undefined;
   const all = [

@@ -10,7 +10,7 @@ import {
   type Setting,
 } from '../membership/serf.js';
 
-/* Simulated groups with the defaults, beside what serf's convergence simulator says for the same size and loss. */
+/* Compares simulated groups with default options against Serf's convergence simulator, at the same size and loss. */
 
 const SIZES = [30, 100, 1000];
 
@@ -29,7 +29,7 @@ function runs(setting: Setting, round: number, run: typeof spreadMs): number[][]
   return Array.from({ length: Math.ceil(2000 / setting.size) }, (_, i) => run(setting, 1000 * round + i));
 }
 
-/** Serf's curve is the share that is expected to know at a time, so the members of all runs count together. */
+/** Serf's curve gives the expected share of informed members over time, so the members of all runs are pooled. */
 const spread = (setting: Setting, share: number): Figure<number[][]> => ({
   unit: 'ms',
   of: (rounds) => quantile(rounds.flat(2), share),

@@ -3,7 +3,10 @@ import { casesOf, mean, quantile, sum } from '../membership/figures.js';
 import { SimulatedGroup } from '../membership/group.js';
 import { detectionLaw, lossy, mistakeLaw, periodsToDetect, periodsToInfect, quiet } from '../membership/swim.js';
 
-/* Groups on virtual time: the experiments of the paper on SWIM beside its laws, and a thousand members that join at once. */
+/*
+ * Simulations in virtual time: the SWIM paper's experiments compared with its formulas, and 1,000 members joining at
+ * once.
+ */
 
 const SOURCE = 'the law of SWIM';
 
@@ -47,7 +50,7 @@ function byLoss(loss: number, helpers: number): Case[] {
   });
 }
 
-/** A thousand members join at once by the same two seeds. */
+/** A thousand members join at once through the same two seeds. */
 function joinAtOnce(seed: number) {
   const size = 1000;
   const group = new SimulatedGroup(size, {}, seed, 0);

@@ -5,8 +5,9 @@ import { ByHand } from '../transaction/by-hand.js';
 import { takeTurns, withFloor, type Ratios } from '../transaction/turns.js';
 
 /*
- * What a message costs: transactions that take from an account and add an order, beside the same with a message in an outbox, and with a row
- * inserted by hand. Each commit waits for the disk. Then how many messages a relay sends to a receiver that answers at once.
+ * Measures the overhead of an outbox message. A transaction that debits an account and inserts an order is compared
+ * with the same transaction plus an outbox message, or plus a hand-written insert. Every commit waits for fsync. Also
+ * measures relay throughput to a receiver that responds instantly.
  */
 
 const ACCOUNTS = 64;
@@ -52,7 +53,7 @@ class Shop {
     });
   }
 
-  /** @returns how many times as long transactions with a message take */
+  /** @returns the duration of a transaction with a message, relative to one without */
   async compare(seconds: number, atOnce: number, isSent: boolean): Promise<Ratios> {
     const contenders = {
       local: () => this.#byHand.local(this.#nextOrder().statements),

@@ -10,10 +10,10 @@ import { MemoryNetwork } from 'quorate/transport/memory';
 import type { Case, Suite } from '../harness.js';
 
 /*
- * What the protocol costs, as `raft-core` measures it for Raft: three machines with default options in one process, messages
- * handed over in memory, every write durable at once, no codec, no disk. Values of 128 bytes in 1,000 registers, changed in
- * turn; a change counts when the machine that was asked says that it is done. The last cases are whole nodes in one process,
- * with journals on the disk and encoded messages.
+ * Measures the pure protocol cost, like `raft-core`: three machines with default options in one process, with in-memory
+ * messages, instantly durable writes, and no codec or disk. It writes 128-byte values to 1,000 registers in turn, and a
+ * change counts when its proposer reports it done. The last cases use complete nodes in one process, with file journals
+ * and encoded messages.
  */
 const REGISTERS = 1000;
 const VALUE_BYTES = 128;
@@ -38,7 +38,7 @@ class Cluster {
   readonly #nodes = IDS.map((id) => new Node(id));
   #asked = 0;
 
-  /** Asks for so many changes of as many registers at the first few nodes, and runs everything to quiescence. */
+  /** Submits `count` changes to distinct registers through the first `proposers` nodes, and runs to quiescence. */
   change(count: number, askedNodes: number): void {
     for (let i = 0; i < count; i++) {
       const place = this.#asked++ % REGISTERS;
@@ -83,7 +83,7 @@ class Cluster {
   }
 }
 
-/** Changes a second, once each node has changed its registers before. */
+/** Returns changes per second, after a warm-up that changes every register once. */
 function measure(seconds: number, count: number, askedNodes: number): number {
   const cluster = new Cluster();
   cluster.change(REGISTERS, askedNodes);
@@ -95,9 +95,9 @@ function measure(seconds: number, count: number, askedNodes: number): number {
   return changed / elapsed;
 }
 
-/** The same for nodes with file journals, so many changes at a time. */
+/** Returns changes per second for complete nodes with file journals, with `count` concurrent changes. */
 async function measureNodes(seconds: number, count: number): Promise<number> {
-  const awake = setInterval(() => {}, 1000); // timers of nodes do not keep a process alive
+  const awake = setInterval(() => {}, 1000); // the nodes' timers do not keep the process alive
   const directory = await mkdtemp(join(tmpdir(), 'quorate-registers-'));
   const network = new MemoryNetwork({ codec: messagePackCodec() });
   const members = Object.fromEntries(IDS.map((id) => [id, null]));

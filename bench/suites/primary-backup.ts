@@ -7,8 +7,8 @@ import type { Suite } from '../harness.js';
 import { freePort } from '../ports.js';
 
 /*
- * What `raft-cluster` measures, for a primary with one synchronous backup. Beside it the other modes, and our Raft with three members.
- * The records are in an embedded store in this process: no put waits for it.
+ * Runs the `raft-cluster` load on a primary with one synchronous backup, compared with the other modes and with our
+ * three-member Raft. The configuration records live in an embedded store in this process, which is off the write path.
  */
 
 const CLIENTS = [1, 64];

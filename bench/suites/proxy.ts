@@ -7,17 +7,18 @@ import { nginxVersion, startNginx, startNode, type Listening } from '../proxy/pr
 import { median } from '../statistics.js';
 
 /*
- * Reverse proxies in front of one server with small answers: 64 connections, each with one request at a time. Each proxy is one process,
- * and what counts is the requests that it passes on in a second of processor time, so that what else the machine does matters little. The
- * memory is the most that a proxy has had; one of ours has a young generation of 1 MB. What bounds them: a proxy on `node:http` that copies
- * heads and checks nothing, and a server of `node:http` that answers by itself. Then `fetch` by undici, alone, with the least that a balancer must do, and balanced over one server,
- * in turns of 48 requests, each of which is compared with the turn of undici next to it. Of the times of a proxy the quarter that was disturbed least counts.
- * Linux only.
+ * Compares single-process reverse proxies in front of one server with small responses, using 64 closed-loop
+ * connections. The rate is requests per second of the proxy's CPU time, so other load on the machine matters little,
+ * and the best quartile is reported. Memory is the peak RSS; one variant of ours has a 1 MB young generation. The
+ * baselines are a `node:http` proxy that copies headers without validation, and a plain `node:http` server.
+ *
+ * Also compares undici's `fetch` alone, with the minimum that any balancer must add, and balanced over one server.
+ * These alternate in batches of 48 requests, and each batch is compared with the adjacent undici batch. Linux only.
  */
 const CONNECTIONS = 64;
 const REQUESTS = 48;
 
-/** Before a proxy is measured, so that its code is compiled on busy machines, too. */
+/** JIT warm-up requests per proxy. A count, unlike a duration, also suffices on a busy machine. */
 const WARM_UP = 20_000;
 
 const SMALL_HEAP = '--max-semi-space-size=1';
@@ -58,13 +59,13 @@ function proxyCases(proxy: Listening, by: string | undefined, what = 'proxy'): C
 function fetchCases(url: string): Case[] {
   const child = new Child<Question, number>(new URL('../proxy/fetching.ts', import.meta.url));
   const times = { quorate: [] as number[], undici: [] as number[], floor: [] as number[] };
-  // The speed of a shared machine changes within a second by more than these differ.
+  // Uses paired ratios: within a second, a shared machine's speed varies by more than the contenders differ.
   const typical = (by: Question['by']): number =>
     median(times.undici) * median(times[by].map((time, turn) => time / times.undici[turn]!));
   const measure = (by: Question['by']) => async (seconds: number) => {
     const until = performance.now() + 1000 * seconds;
     do {
-      // All in turns, whichever is asked for.
+      // Always run all contenders in turn, whichever case is being measured.
       const all = ['quorate', 'undici', 'floor'] as const;
       for (const one of times.undici.length % 2 === 0 ? all : all.toReversed())
         times[one].push(await child.ask({ by: one, url, requests: REQUESTS }));
@@ -85,7 +86,7 @@ function fetchCases(url: string): Case[] {
   ];
 }
 
-/** Of several times the one below which a quarter is: other work on the machine only makes them longer. */
+/** Returns the lower quartile, because other load on the machine can only increase a time. */
 function leastDisturbed(times: readonly number[]): number {
   return [...times].sort((a, b) => a - b)[times.length >> 2]!;
 }

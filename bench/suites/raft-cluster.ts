@@ -5,8 +5,8 @@ import { Cluster } from '../cluster/cluster.js';
 
 /*
  * A cluster as users run it: three processes with default options, TCP, journals with fsync on a real disk. A fourth
- * process has the clients, which share eight connections to the leader; each puts a value of 128 bytes when its previous
- * put was acknowledged. etcd gets the same, from a Go program, where it is installed.
+ * process has the clients, which share eight connections to the leader; each puts a value of 128 bytes when its
+ * previous put was acknowledged. If etcd is installed, a Go program puts it under the same load.
  */
 
 const suite: Suite = async () => {

@@ -24,7 +24,7 @@ const suite: Suite = async () => {
 /** See docs/performance.md, "Small buffers". */
 const OWN_MEMORY = 'quorate, new Uint8Array';
 
-/** Raft in a process of its own, so that no code is compiled for two kinds of payloads. */
+/** Runs Raft in one process per allocator, so that the JIT never sees two payload types. */
 class Subject {
   readonly #child = new Child<CoreQuestion, number>(new URL('../replicated-core/subject.ts', import.meta.url));
 

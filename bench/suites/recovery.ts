@@ -7,11 +7,11 @@ import { FAULTS, trial, type Fault, type Subject, type Times } from '../recovery
 import { median } from '../statistics.js';
 
 /*
- * From a kill or a freeze of the leader, or from the end of a cut, to the first answer to a write and to the first event of a watch, in
- * election timeouts. `docs/performance.md` has the method.
+ * Measures the time from killing or freezing the leader, or from healing a partition, to the first acknowledged write
+ * and the first watch event, in election timeouts. `docs/performance.md` describes the method.
  */
 
-/** How often each fault happens in a round, for each of its `--seconds`. */
+/** The trials per fault and round, multiplied by `--seconds`. */
 const TRIALS_PER_SECOND = 8;
 
 const p99 = (values: readonly number[]): number =>
@@ -36,7 +36,7 @@ const suite: Suite = async () => {
   const series = FAULTS.map((fault) => ({ fault, times: subjects.map((): Times[] => []) }));
   const cases = series.flatMap(({ fault, times }) => subjects.flatMap((one, i) => casesOf(fault, one, times[i]!)));
   const first = cases[0]!;
-  // The first case makes the trials of a round, and all cases read them.
+  // The first case runs a round's trials, and all cases read their results.
   const measure: MeasuredCase['measure'] = async (seconds) => {
     for (let made = 0; made < seconds * TRIALS_PER_SECOND; made++) {
       for (const { fault, times } of series) {

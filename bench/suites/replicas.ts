@@ -4,7 +4,7 @@ import { Database } from 'quorate/sql';
 import { keep, type MeasuredCase, type Suite, type TimedCase } from '../harness.js';
 
 /*
- * What the router adds to a read: a primary and two replicas that answer at once, so that only the router's own time is left. Subtract
+ * Measures the router's overhead per read, with a fake primary and two fake replicas that respond instantly. Subtract
  * the first case from the others.
  */
 

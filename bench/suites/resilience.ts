@@ -4,14 +4,18 @@ import { peer } from '../peers.js';
 import type { Question } from '../resilience/subject.js';
 
 /*
- * What policies add to a call that does nothing and succeeds: first a limiter and a breaker without promises, as on a hot path. Then a breaker
- * around an asynchronous call, beside that call alone, and with the least that a breaker needs: to hear of its end, and the time. Then a
- * limiter with 8192 keys, which peers have only as an asynchronous one. Of the time, that of the processor counts. Last, the bytes that a
- * limiter keeps for each of a million keys, without the texts of the keys.
+ * Measures the CPU time that policies add to a successful empty call:
+ *
+ * - A limiter and a breaker without promises, as on a hot path.
+ * - A breaker around an async call. The baselines are the call alone, and the call plus a completion handler and a
+ *   clock read.
+ * - A limiter with 8,192 keys. The peer has only an async API.
+ *
+ * Also measures a limiter's memory per key with a million keys, excluding the key strings.
  */
 const program = new URL('../resilience/subject.ts', import.meta.url);
 
-/** By name: what measures it, and the peer whose it is. */
+/** Each entry has the case name, the subject in `resilience/subject.ts`, and the peer package if any. */
 const SUBJECTS: readonly (readonly [name: string, subject: string, peer?: string])[] = [
   ['limiter and breaker, without promises', 'passes'],
   ['breaker, without promises', 'breaker passes'],
@@ -37,7 +41,7 @@ const suite: Suite = () =>
         try {
           return await child.ask({ subject, seconds });
         } finally {
-          if (subject.startsWith('bytes ')) child.close(); // the next round begins with an empty process
+          if (subject.startsWith('bytes ')) child.close(); // start the next round in a fresh process
         }
       },
       close: () => child.close(),

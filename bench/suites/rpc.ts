@@ -3,12 +3,12 @@ import { peer } from '../peers.js';
 import { Pair } from '../rpc/pair.js';
 import type { Name } from '../rpc/subject.js';
 
-/** Processor time of both processes for one call of the last load, in nanoseconds. */
+/** CPU nanoseconds per call in both processes during the last load. */
 const costOf = ({ costNs }: Pair): number => costNs.client + costNs.server;
 
 /**
- * Calls with 128 bytes each way between two processes over TCP, 1, 64 and 1000 at a time, and a stream of pieces of 64 kB. Processor time
- * tells on a busy machine, too, what a call costs.
+ * Measures calls between two processes over TCP, with 128 bytes each way at concurrency 1, 64 and 1,000, and a stream
+ * of 64 kB chunks. CPU time is also reported, since it stays meaningful on a busy machine.
  */
 const suite: Suite = () => {
   const peers = {

@@ -9,8 +9,8 @@ import type { Case, Suite } from '../harness.js';
 import { Steps } from '../large-state/steps.js';
 
 /*
- * What a state costs as it gets more watches and more entries with a time. A member and its client share this process. The watches read keys
- * and ranges that no write touches, so a write should cost the same with any number of them.
+ * Measures how a replicated state scales with watches and expiring entries. A member and its client share this process.
+ * The watches read keys and ranges that no write touches, so a write should cost the same with any number of them.
  */
 
 const EXPIRING_KEYS = 1_000_000;
@@ -36,7 +36,7 @@ const state = defineState(
   },
 );
 
-/** Has several callers do something until it returns `false`. */
+/** Runs `work` from several concurrent callers until it returns `false`. */
 async function together(work: () => Promise<unknown> | false): Promise<void> {
   const caller = async (): Promise<void> => {
     for (let call = work(); call !== false; call = work()) await call;
@@ -44,7 +44,7 @@ async function together(work: () => Promise<unknown> | false): Promise<void> {
   await Promise.all(Array.from({ length: CALLERS }, caller));
 }
 
-/** Nanoseconds of processor time for each write. */
+/** Returns CPU nanoseconds per write. */
 async function measureWrites(watches: number, seconds: number): Promise<number> {
   const network = new MemoryNetwork({ maxQueuedMessages: 1_000_000 });
   const parts = { transport: network.transport('a'), journal: new MemoryJournal() };
@@ -63,7 +63,7 @@ async function measureWrites(watches: number, seconds: number): Promise<number> 
   return ((user + system) * 1000) / writes;
 }
 
-/** All keys expire in one millisecond: the clock of the member leaps there once they are stored. */
+/** All keys expire in the same millisecond. The member's clock jumps to that time once they are stored. */
 async function measureExpiry(): Promise<{ readonly ms: number; readonly longestStepMs: number }> {
   const scratch = new Scratch('state-growth');
   const journal = await openFileJournal({ directory: scratch.directory, cluster: 'bench', node: 'a' });

@@ -6,7 +6,7 @@ import { freePorts } from '../ports.js';
 import type { Answer, Question } from '../stream/large.js';
 import { statementCases } from '../stream/statements.js';
 
-/* Measured once: a member with 1 GB (or GB) of records, and the statements of consumer groups on PostgreSQL. */
+/* Measured once: a member with 1 GB (or `$GB`) of records, and the statements of consumer groups on PostgreSQL. */
 
 const GB = Number(process.env['GB'] ?? 1);
 

@@ -4,8 +4,8 @@ import { peer } from '../peers.js';
 import type { Setup } from '../stream/subject.js';
 
 /*
- * Records of 128 bytes in one partition, beside plain clients that store and read the same fields. Every write waits
- * for an fsync, except on NATS, which cannot.
+ * Records of 128 bytes in one partition, compared with plain clients that store and read the same fields. Every write
+ * waits for an fsync, except on NATS, which cannot.
  */
 
 export const defaults = { seconds: 0.15, rounds: 36 };

@@ -5,13 +5,13 @@ import type { Case, Suite } from '../harness.js';
 import { NGINX_STREAM, nginxVersion, startNginxStream, startNode, type Listening } from '../proxy/process.js';
 
 /*
- * TCP proxies in front of one echo server. Each proxy is one process, and the figure is its work in a second of its own
- * processor time. Linux only.
+ * Compares single-process TCP proxies in front of one echo server. Rates are per second of the proxy's CPU time. Linux
+ * only.
  */
 const SMALL = Buffer.alloc(64);
 const LARGE = Buffer.alloc(1 << 20);
 const WARM_UP_SECONDS = 1.5;
-/** Code that runs once for each connection is optimized only after thousands of them, whatever time they take. */
+/** Per-connection code is optimized only after thousands of connections, however long they take. */
 const WARM_UP_CONNECTIONS = 15_000;
 
 interface Workload {
@@ -58,7 +58,7 @@ async function run(port: number, { clients, message, reconnects }: Workload, sec
   return echoes;
 }
 
-/** @param share - the part of a full warm-up, below 1 in short runs */
+/** @param share - the fraction of a full warm-up, below 1 in short runs */
 async function warmUp(port: number, workload: Workload, share: number): Promise<void> {
   let left = workload.reconnects ? share * WARM_UP_CONNECTIONS : 1;
   while (left > 0) left -= await run(port, workload, share * WARM_UP_SECONDS);

@@ -20,28 +20,29 @@ import { takeTurns, withFloor, type Ratios, type Work } from '../transaction/tur
 import { waitingCases } from '../transaction/waiting.js';
 
 /*
- * What a transfer of two steps costs, beside the same two statements in one local transaction, and beside the protocol written by hand: as a saga,
- * by two-phase commit (XA), and by transactions that are held open. Each commit waits for the disk. Then how long a new process takes to go on with
- * all transactions that another one left, and how much memory those take that wait for their next attempt.
+ * Measures a two-step transfer as a saga, with two-phase commit (XA), and with held transactions. The baselines are the
+ * same two statements in one local transaction, and hand-written versions of the protocols. Every commit waits for
+ * fsync. Also measures how long a new coordinator takes to resume abandoned transactions, and the memory of
+ * transactions that wait for a retry.
  */
 
-/** Each coordinator knows its own transactions only, and would say so of the others. */
+/** Each coordinator defines only its own transaction type, and would report the other types as problems. */
 const onProblem = (): void => {};
 
 const ACCOUNTS = 64;
 const CALLERS = 32;
 const OPEN = 10_000;
 
-/** Transactions that are left open have a table of their own: coordinators of transfers would read past them. */
+/** Abandoned transactions get their own table, so that the transfer coordinators need not scan past them. */
 const LEFT_OPEN = 'left_open';
 
 const add = (id: number, amount: number): string =>
   `UPDATE accounts SET balance = balance + ${amount} WHERE id = ${id}`;
 
-/** Transfers that run at the same time share no account, so that none waits for another one. */
+/** Concurrent transfers use distinct accounts, so that they never wait for each other's locks. */
 const accountOf = (slot: number): number => (2 * slot) % ACCOUNTS;
 
-/** How the steps of a transfer take part in it. */
+/** The protocol that commits a transfer's steps. */
 type Mode = 'saga' | 'XA' | 'held';
 
 class Bank {
@@ -93,7 +94,7 @@ class Bank {
     });
   }
 
-  /** Gives `use` a function that makes a transfer. */
+  /** Opens a coordinator, and calls `use` with a function that runs one transfer. */
   async #withTransfers<Result>(
     mode: Mode,
     use: (transfer: Work, rest: () => Promise<void>) => Promise<Result>,
@@ -106,7 +107,7 @@ class Bank {
     return await use((slot) => coordinator.run(kind, `transfer-${++this.#transfers}`, accountOf(slot)), rest);
   }
 
-  /** @returns how many times as long transfers take as local transactions, that many at a time */
+  /** @returns the duration of a transfer relative to a local transaction, at the given concurrency */
   compare(mode: Mode, seconds: number, atOnce: number): Promise<Ratios> {
     const byHand = (protocol: 'local' | 'saga' | 'sagaInFull' | 'xa' | 'xaInFull') => (slot: number) =>
       this.#byHand[protocol]([add(accountOf(slot), -1), add(accountOf(slot) + 1, 1)]);
@@ -118,7 +119,7 @@ class Bank {
     );
   }
 
-  /** @returns transfers a second, of so many callers who each begin the next one when theirs has ended */
+  /** @returns transfers per second with `callers` closed-loop callers */
   throughput(mode: Mode, seconds: number, callers: number): Promise<number> {
     return this.#withTransfers(mode, async (transfer) => {
       const [before, began] = [this.#transfers, performance.now()];
@@ -140,7 +141,7 @@ class Bank {
     });
   }
 
-  /** @returns how much memory each transaction takes that waits for a service that is down */
+  /** @returns the memory per transaction that is waiting to retry an unavailable service */
   async memory(): Promise<number> {
     const name = `waiting ${++this.#transfers}`;
     let [left, finish] = [0, (): void => {}];
@@ -165,7 +166,7 @@ class Bank {
     return (many - few) / OPEN;
   }
 
-  /** @returns how long a new coordinator takes until it has gone on with all that is open, in milliseconds */
+  /** @returns the milliseconds that a new coordinator takes to resume all open transactions */
   async resume(): Promise<number> {
     const name = `open ${++this.#transfers}`;
     await this.#leaveOpen(name, OPEN);

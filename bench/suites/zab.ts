@@ -3,7 +3,10 @@ import { Cluster } from '../cluster/cluster.js';
 import type { Case, Suite } from '../harness.js';
 import { ZooKeeper } from '../peers/zookeeper/run.js';
 
-/* What `raft-cluster` measures, for Zab. Beside it our Raft, and ZooKeeper where that is installed. `docs/performance.md` has the method. */
+/*
+ * Runs the `raft-cluster` load on Zab, compared with our Raft and, if installed, ZooKeeper. `docs/performance.md`
+ * describes the method.
+ */
 
 const CLIENTS = [1, 64];
 
@@ -15,7 +18,8 @@ const suite: Suite = async () => {
     ['our Raft', await Cluster.start()],
   ] as const;
   if (zooKeeper === null) return sideBySide(ours, CLIENTS);
-  // Last in each round, so it tells of the load with the most clients. Near 1, the client would be the limit.
+  // Runs last in each round, so it describes the load with the most clients. A value near 1 means that the client is
+  // the bottleneck.
   const busy: Case = {
     name: `${CLIENTS.at(-1)} clients, share of a core that they use`,
     peer: zooKeeper.name,

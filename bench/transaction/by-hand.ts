@@ -12,8 +12,9 @@ import {
 import type { DatabaseHost } from '../../test/services/transaction/databases.js';
 
 /*
- * Each protocol given to the driver without the library. The floor writes the least from which a crash could be repaired. The other way writes all
- * that the library does, in tables like its own. Nothing here reads these rows again.
+ * Hand-written baselines that send each protocol's statements straight to the driver. The minimal variants (the floor)
+ * write just enough for crash recovery. The `InFull` variants write everything that the library does, to equivalent
+ * tables. The rows are never read back.
  */
 
 interface Connection {
@@ -49,7 +50,7 @@ const byMysql = (pool: MysqlPool) => async () => {
   );
 };
 
-/** A handle has one user at a time: `database` keeps the queue. */
+/** A SQLite handle allows one user at a time, so callers queue through `database`. */
 function bySqlite(handle: SqliteHandle, database: Database): Connect {
   const query = (text: string) => (handle as SqliteHandle & { exec(text: string): unknown }).exec(text);
   return () =>
@@ -69,7 +70,7 @@ const fence = (id: string, step: string): string =>
 
 /** Transactions written by hand. */
 export class ByHand {
-  /** The same pool, for the library. */
+  /** A `Database` on the same pool, for the library to use. */
   readonly database: Database;
   #connect!: Connect;
   #count = 0;
@@ -103,26 +104,29 @@ export class ByHand {
     return this.#run('BEGIN', ...statements, 'COMMIT');
   }
 
-  /** The same with a row for a message. */
+  /** Like `local`, plus one row for a message. */
   outbox(statements: readonly string[]): Promise<void> {
     return this.local([...statements, this.#record()]);
   }
 
-  /** Each statement in a local transaction. The first one adds a row by which an open saga is found, and the second one ends that. */
+  /**
+   * Runs each statement in its own transaction. The first also inserts the saga's row, and the second marks it
+   * committed.
+   */
   async saga([first, second]: Pair): Promise<void> {
     const id = this.#newId();
     await this.local([first, begin(id)]);
     await this.local([second, end(id)]);
   }
 
-  /** The same with a row in the fence for each step. */
+  /** Like `saga`, plus a fence row per step. */
   async sagaInFull([first, second]: Pair): Promise<void> {
     const id = this.#newId();
     await this.local([fence(id, 'debit'), first, begin(id)]);
     await this.local([fence(id, 'credit'), second, end(id)]);
   }
 
-  /** Each statement in a prepared branch, one after the other as steps are; a row for the decision; then all commit at once. */
+  /** Prepares one branch per statement in sequence, records the decision, then commits all branches concurrently. */
   async xa(statements: readonly string[]): Promise<void> {
     const commits: (() => Promise<void>)[] = [];
     for (const statement of statements) commits.push(await this.#prepare([statement]));
@@ -130,7 +134,10 @@ export class ByHand {
     await Promise.all(commits.map((commit) => commit()));
   }
 
-  /** The same with rows for the transaction, its results and the fence, and a limit on waits for locks. Its end is left out: no caller waits for that. */
+  /**
+   * Like `xa`, plus a lock timeout and rows for the transaction, its results and the fence. Omits the final status
+   * update, because no caller waits for it.
+   */
   async xaInFull([first, second]: Pair): Promise<void> {
     const id = this.#newId();
     const isPostgres = this.database.dialect === 'postgres';
@@ -147,14 +154,14 @@ export class ByHand {
     await Promise.all(commits.map((commit) => commit()));
   }
 
-  /** @returns what commits it */
+  /** @returns a function that commits the prepared branch */
   async #prepare(statements: readonly string[]): Promise<() => Promise<void>> {
     const name = this.#newId();
     if (this.database.dialect === 'postgres') {
       await this.#run('BEGIN', ...statements, `PREPARE TRANSACTION ${name}`);
       return () => this.#run(`COMMIT PREPARED ${name}`);
     }
-    const connection = await this.#connect(); // the branch stays with it
+    const connection = await this.#connect(); // an XA branch is bound to its connection
     await connection.run(`XA START ${name}`, ...statements, `XA END ${name}`, `XA PREPARE ${name}`);
     return () => connection.run(`XA COMMIT ${name}`).finally(() => connection.release());
   }

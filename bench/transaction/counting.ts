@@ -2,7 +2,7 @@ import type { Database } from 'quorate/transaction';
 import type { DatabaseHost } from '../../test/services/transaction/databases.js';
 import { intercept } from '../../test/services/transaction/intercept.js';
 
-/** Opens a database that counts the statements of a store, and its commits, including those of single writes. */
+/** Opens a database that counts statements and commits, including autocommitted writes. */
 export function counting(host: DatabaseHost): { database: Database; counts: Record<'statements' | 'commits', number> } {
   const counts = { statements: 0, commits: 0 };
   let open = 0;

@@ -16,7 +16,7 @@ export const threeSteps = saga('three steps', async (step) => {
 
 let runs = 0;
 
-/** Runs a second, of callers who each begin the next run when theirs has ended. */
+/** Returns runs per second with closed-loop callers. */
 export async function rateOf(run: (id: string) => Promise<unknown>, seconds: number): Promise<number> {
   const before = runs;
   const began = performance.now();
@@ -27,7 +27,7 @@ export async function rateOf(run: (id: string) => Promise<unknown>, seconds: num
   return ((runs - before) * 1000) / (performance.now() - began);
 }
 
-/** Sagas of three empty steps, beside workflows of DBOS on the same PostgreSQL. Each has a pool of 8 connections. */
+/** Compares sagas of three empty steps with DBOS workflows on the same PostgreSQL. Both use a pool of 8 connections. */
 export async function threeStepCases(host: DatabaseHost): Promise<MeasuredCase[]> {
   const { database, counts } = counting(host);
   const store = new TransactionTable(database, { table: 'three_steps' });
@@ -67,7 +67,7 @@ async function rateOfDbos(systemDatabaseUrl: string, seconds: number): Promise<n
   await DBOS.launch();
   try {
     const run = (id: string): Promise<void> => DBOS.withNextWorkflowID(id, workflow);
-    await rateOf(run, 0.1); // opens its connections
+    await rateOf(run, 0.1); // warm up the connection pool
     return await rateOf(run, seconds);
   } finally {
     await DBOS.shutdown();

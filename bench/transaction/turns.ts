@@ -1,28 +1,31 @@
 import type { MeasuredCase } from '../harness.js';
 import { median } from '../statistics.js';
 
-/** Does one transaction. @param slot - tells apart those that run at the same time */
+/** Runs one transaction. @param slot - the index of the concurrent caller */
 export type Work = (slot: number) => Promise<unknown>;
 
-/** The same statements in a local transaction, by the library, and by the protocol written by hand. */
+/**
+ * Ways to run the same statements: in a local transaction, through the library, and with a minimal hand-written
+ * protocol (`floor`).
+ */
 export interface Contenders {
   readonly local: Work;
   readonly ours: Work;
   readonly floor?: Work | undefined;
-  /** By hand too, with all the rows that the library writes. */
+  /** A hand-written protocol that writes all the rows that the library writes. */
   readonly inFull?: Work | undefined;
-  /** Waits for what the library does after its answer, so that it slows no other contender. */
+  /** Waits for the library's background work, so that it does not slow down the next contender. */
   readonly rest?: () => Promise<unknown>;
 }
 
-/** How many times as long as the local transaction each takes. */
+/** Each contender's duration relative to the local transaction. */
 export interface Ratios {
   readonly ours: number;
   readonly floor: number;
   readonly inFull: number;
 }
 
-/** Transactions of each contender that are not counted: they open connections, and have the code compiled. */
+/** Uncounted transactions per contender, which open connections and warm up the JIT. */
 const WARM_UP = 1500;
 
 /** A slow machine stops warming up after this time. */
@@ -31,9 +34,9 @@ const MAX_WARM_UP_MS = 10_000;
 const warm = new Set<string>();
 
 /**
- * Lets the contenders take turns, so that what disturbs the machine disturbs all.
+ * Interleaves the contenders, so that machine noise affects them equally.
  *
- * @param name - the first call with a name warms up
+ * @param name - identifies the comparison; only the first call for each name warms up
  */
 export async function takeTurns(
   name: string,
@@ -49,7 +52,7 @@ export async function takeTurns(
     for (const work of works) await all(work);
   warm.add(name);
   const times = works.map((): number[] => []);
-  const orders = ordersOf([...works.entries()]); // each follows each other one as often: it may pay for what that left to do
+  const orders = ordersOf([...works.entries()]); // vary the order, since a contender may pay for its predecessor's leftover work
   for (let turn = 0, end = performance.now() + seconds * 1000; performance.now() < end; turn++) {
     for (const [i, work] of orders[turn % orders.length]!) {
       const began = performance.now();
@@ -62,14 +65,17 @@ export async function takeTurns(
   return { ours: oursMs / localMs, floor: floorMs / localMs, inFull: inFullMs / localMs };
 }
 
-/** All orders of some items that begin with the first one. */
+/** Returns all permutations that keep the first item first. */
 function ordersOf<Item>([first, ...others]: readonly Item[]): Item[][] {
   if (others.length === 0) return [[first!]];
   const tails = others.flatMap((next) => ordersOf([next, ...others.filter((other) => other !== next)]));
   return tails.map((tail) => [first!, ...tail]);
 }
 
-/** Ours and the floor as two cases, both from the same turns; with `hasInFull` that as a third one. */
+/**
+ * Creates cases for the library and the floor from the same runs. `hasInFull` adds a case for the full hand-written
+ * protocol.
+ */
 export function withFloor(
   name: string,
   compare: (seconds: number) => Promise<Ratios>,

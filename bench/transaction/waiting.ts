@@ -9,7 +9,7 @@ import { rateOf, threeSteps } from './three-steps.js';
 const DAY_MS = 86_400_000;
 const SAMPLES = 21;
 
-/** A table with sagas that wait. */
+/** A transaction table full of waiting sagas. */
 class Orders {
   readonly store: TransactionTable;
   #count = 0;
@@ -23,7 +23,7 @@ class Orders {
     this.store = new TransactionTable(database, { table });
   }
 
-  /** Adds rows that are due tomorrow, as those of waiting sagas are. */
+  /** Adds rows that are due tomorrow, like the rows of waiting sagas. */
   async fill(length: number): Promise<void> {
     await this.store.createTables();
     const create = () =>
@@ -40,7 +40,7 @@ class Orders {
     return await rateOf((id) => coordinator.run(threeSteps, id), seconds);
   }
 
-  /** How much a figure grows in the first half second of a coordinator. */
+  /** Returns the increase of a metric during a coordinator's first half second. */
   async growthWhileIdle(read: () => number): Promise<number> {
     const before = read();
     await using _coordinator = this.#open();
@@ -48,7 +48,7 @@ class Orders {
     return read() - before;
   }
 
-  /** The time for all that an idle coordinator asks of the store. */
+  /** Returns the duration of one cycle of an idle coordinator's store calls. */
   idleMs(): Promise<number> {
     return medianOf(async () => {
       const began = performance.now();
@@ -79,7 +79,7 @@ async function medianOf(measure: () => Promise<number>): Promise<number> {
   return samples.sort((a, b) => a - b)[SAMPLES >> 1]!;
 }
 
-/** What a coordinator costs, and how fast it is, while so many sagas wait. */
+/** Cases for a coordinator's idle cost and speed while `waiting` sagas are suspended. */
 export async function waitingCases(host: DatabaseHost, waiting: number): Promise<MeasuredCase[]> {
   const { database, counts } = counting(host);
   const orders = new Orders(database, `waiting_${waiting}`);

@@ -1,7 +1,7 @@
 /**
- * A cluster that is replaced under load: three servers, each with a journal on disk, count commands while all of them are
- * exchanged for others, the leader too, one at a time and several at once. A client that knows the first three only follows
- * them, and loses nothing, since it has a session: at the end each member has counted each command once.
+ * Replaces every member of a cluster under load. Three servers with file journals count commands while they are all
+ * replaced, including the leader, first one at a time and then several at once. The client knows only the initial
+ * members, and discovers the others. Its session ensures that every member counts each command exactly once.
  */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -15,13 +15,15 @@ import { parseArguments, strict } from '../helpers/command-line.js';
 import { interrupted, runProgram } from '../helpers/program.js';
 import { listen, Server } from './server.js';
 
-/** How many commands of the client are under way at a time. */
+/** The number of client commands in flight. */
 const OUTSTANDING = 16;
 
 const servers = new Map<NodeId, Server>();
 const addresses: Record<NodeId, string> = {};
 
-/** All starts and stops of servers so far: an interrupted program waits for them before it removes what they store. */
+/**
+ * All server starts and stops so far. After an interrupt, the program awaits them before deleting the servers' data.
+ */
 const changes: Promise<void>[] = [];
 let over = false;
 
@@ -32,7 +34,7 @@ function change(doIt: () => Promise<void>): Promise<void> {
   return done;
 }
 
-/** Starts servers; the first ones found the cluster, the others wait to be added. */
+/** Starts servers. With `bootstrap` they form a new cluster; otherwise they wait to be added. */
 const start = (directory: string, founding: boolean, ...ids: NodeId[]): Promise<void> =>
   change(() => startAll(directory, founding, ids));
 
@@ -49,14 +51,14 @@ function stop(id: NodeId): Promise<void> {
   return change(() => server.stop());
 }
 
-/** Ends what is left, also when a signal came in the middle of something. */
+/** Stops all remaining servers, even if a signal interrupted a start or stop. */
 async function stopAll(): Promise<void> {
   over = true;
   await Promise.allSettled(changes);
   await Promise.all([...servers.values()].map((server) => server.stop()));
 }
 
-/** The server that leads; waits for one. */
+/** Waits for a leader and returns it. */
 async function leader(): Promise<Server> {
   for (;;) {
     const all = [...servers.values()];
@@ -66,7 +68,7 @@ async function leader(): Promise<Server> {
   }
 }
 
-/** Changes the members on the leader, again on the next one if it is deposed meanwhile: a change may be made twice. */
+/** Runs a membership change on the leader, and retries if leadership changes. The change may run twice. */
 async function onLeader<T>(action: (server: Server) => Promise<T>): Promise<T> {
   for (;;) {
     try {
@@ -80,7 +82,7 @@ async function onLeader<T>(action: (server: Server) => Promise<T>): Promise<T> {
 
 const member = (id: NodeId): Member => ({ id, address: addresses[id]! });
 
-/** Proposes commands until it is stopped; resolves with how many were acknowledged. */
+/** Proposes commands until `signal` aborts. Resolves with the number acknowledged. */
 async function load(session: Session<number>, signal: AbortSignal): Promise<number> {
   let acknowledged = 0;
   const client = async (): Promise<void> => {
@@ -93,7 +95,7 @@ async function load(session: Session<number>, signal: AbortSignal): Promise<numb
   return acknowledged;
 }
 
-/** What is done to the cluster while clients use it. */
+/** The membership changes to apply while the client is running. */
 function steps(directory: string, client: LeaderRoute<number>): readonly (readonly [string, () => Promise<unknown>])[] {
   return [
     [
@@ -121,7 +123,7 @@ function steps(directory: string, client: LeaderRoute<number>): readonly (readon
         await start(directory, false, 'e', 'f');
         const voters = ['d', 'e', 'f'].map(member);
         await onLeader(({ node }) => node.changeMembers({ type: 'set', voters, learners: [] }));
-        await client.learnMembers(); // as it does now and then; only after that may all that it knows stop
+        await client.learnMembers(); // normally periodic; must happen before all members known to the client stop
         for (const id of ['a', 'b', 'c']) if (servers.has(id)) await stop(id);
       },
     ],
@@ -138,7 +140,7 @@ async function run(directory: string, say: (text: string, event: object) => void
   const session = await openSession(client);
   const stopping = new AbortController();
   const working = load(session, stopping.signal);
-  working.catch(() => {}); // until it is awaited below
+  working.catch(() => {}); // awaited below
   for (const [what, step] of steps(directory, client)) {
     await step();
     const { node } = await leader();
@@ -191,7 +193,7 @@ async function main(): Promise<number> {
   const say = (text: string, event: object): void => console.log(json ? JSON.stringify(event) : text);
   try {
     const work = run(directory, say);
-    work.catch(() => {}); // it ends with the servers when a signal has come
+    work.catch(() => {}); // after a signal, `work` fails when the servers stop
     return await Promise.race([work, interrupted]);
   } finally {
     await stopAll();

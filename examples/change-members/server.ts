@@ -47,14 +47,14 @@ export class Server {
     this.#journal = journal;
   }
 
-  /** Starts a server on a transport that listens already; without `members` it waits until a leader has it as one. */
+  /** Starts a server on a listening transport. If `members` is empty, it waits for a leader to add it. */
   static async start(
     transport: TcpTransport,
     directory: string,
     members: Readonly<Record<NodeId, string>>,
   ): Promise<Server> {
     const { id } = transport;
-    // Whoever asks before the node runs is turned away at once.
+    // Opened first, so that requests arriving before the node runs are rejected immediately.
     const requests = openRequests(transport.channel('clients'), { clock: systemClock });
     const journal = await openFileJournal({ directory: join(directory, id), cluster: 'example', node: id });
     const counter = new Counter();
@@ -72,7 +72,7 @@ export class Server {
     return new Server(id, node, counter, transport, journal);
   }
 
-  /** Hands leadership over, if it has it, and stops. */
+  /** Transfers leadership if this server is the leader, then stops. */
   async stop(): Promise<void> {
     await this.node.stop();
     await this.#transport.close();

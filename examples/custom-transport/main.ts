@@ -1,6 +1,6 @@
 /**
- * A replicated store over a transport of one's own: three Raft nodes in three worker threads, and a client in the main
- * thread that stores values and reads them back.
+ * A replicated store over a custom transport: three Raft nodes in worker threads, and a client in the main thread that
+ * writes values and reads them back.
  */
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -15,7 +15,7 @@ const SERVERS = ['a', 'b', 'c'];
 const CLIENT = 'client';
 const GIVE_UP_AFTER_MS = 10_000;
 
-/** A port for each node to each other one. */
+/** Creates a message channel for every pair of nodes. */
 function connectAll(ids: readonly string[]): Map<string, Record<string, MessagePort>> {
   const ports = new Map(ids.map((id): [string, Record<string, MessagePort>] => [id, {}]));
   for (const [at, id] of ids.entries()) {
@@ -28,7 +28,7 @@ function connectAll(ids: readonly string[]): Map<string, Record<string, MessageP
   return ports;
 }
 
-/** Asks one server after the other until one answers that it leads. */
+/** Tries each server in turn until the leader answers. */
 async function ask(requests: Requests, request: KvRequest): Promise<unknown> {
   const giveUpAt = performance.now() + GIVE_UP_AFTER_MS;
   for (let turn = 0; ; turn++) {
@@ -36,7 +36,7 @@ async function ask(requests: Requests, request: KvRequest): Promise<unknown> {
       return await requests.request(SERVERS[turn % SERVERS.length]!, request, { timeoutMs: 1000 });
     } catch (error) {
       if (!isQuorateError(error) || performance.now() > giveUpAt) throw error;
-      await sleep(20); // no leader yet, or another one
+      await sleep(20); // this server is not the leader, or none is elected yet
     }
   }
 }

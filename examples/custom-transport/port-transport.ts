@@ -1,16 +1,15 @@
 /**
- * A transport of one's own: nodes in worker threads that talk through message ports, one pair of ports for each pair of
- * nodes. Written against `quorate/core` alone, and held against the conformance kit in
- * test/e2e/examples/custom-transport.system.test.ts.
+ * A custom transport that connects worker threads through message ports, with one port pair per pair of nodes. It
+ * depends only on `quorate/core`. test/e2e/examples/custom-transport.system.test.ts checks it with the conformance kit.
  */
 import type { MessagePort } from 'node:worker_threads';
 import { checkNodeId, QuorateError } from 'quorate/core';
 import type { Channel, ChannelListener, NodeId, Transport, TransportStatus } from 'quorate/core';
 
-/** What travels through a port: a message for a channel, or how many messages were taken out at the other end. */
+/** Either a message for a channel, or an acknowledgement of `taken` messages. */
 type Parcel = { readonly channel: string; readonly message: unknown } | { readonly taken: number };
 
-/** Ports queue without a limit, so the sender counts what the receiver has not taken out yet. */
+/** Ports have unbounded queues, so the sender limits its unacknowledged messages. */
 const MAX_QUEUED_MESSAGES = 1024;
 
 interface Peer {
@@ -31,7 +30,7 @@ export class PortTransport implements Transport {
     this.id = checkNodeId('id', id);
   }
 
-  /** Reaches a node through a port from now on; the other end belongs to that node. */
+  /** Connects to node `id`, which holds the other end of `port`. */
   connect(id: NodeId, port: MessagePort): void {
     this.#drop(id);
     const peer: Peer = { port, counts: { sent: 0, received: 0, dropped: 0 }, queued: 0 };
@@ -66,12 +65,12 @@ export class PortTransport implements Transport {
     return this.close();
   }
 
-  /** For the channels. */
+  /** The connected peers. Used by `PortChannel`. */
   get connected(): Iterable<NodeId> {
     return this.#peers.keys();
   }
 
-  /** For the channels. */
+  /** Sends a message, or returns `false` if it is dropped. Used by `PortChannel`. */
   send(to: NodeId, channel: string, message: unknown): boolean {
     const peer = this.#peers.get(to);
     if (peer === undefined || this.#closed) return false;
@@ -86,7 +85,7 @@ export class PortTransport implements Transport {
   }
 
   #receive(from: NodeId, peer: Peer, parcel: Parcel): void {
-    if (this.#peers.get(from) !== peer) return; // a port that was given up
+    if (this.#peers.get(from) !== peer) return; // the port was closed or replaced
     if ('taken' in parcel) {
       peer.queued -= parcel.taken;
       return;
@@ -115,7 +114,7 @@ class PortChannel implements Channel {
   readonly supports = { ordered: true, maxBytes: Infinity };
   readonly #transport: PortTransport;
   #listener: ChannelListener | null = null;
-  /** Whether the listener was told of the peers that were there before it. */
+  /** Whether the listener has been notified of the peers that were already connected. */
   #introduced = false;
 
   constructor(name: string, transport: PortTransport) {
@@ -131,7 +130,7 @@ class PortChannel implements Channel {
     if (this.#listener !== null) throw new QuorateError('channel-in-use', `somebody listens to ${this.name} already`);
     this.#listener = listener;
     this.#introduced = false;
-    queueMicrotask(() => this.#introduce(listener)); // never within this call
+    queueMicrotask(() => this.#introduce(listener)); // never call the listener synchronously
     return () => {
       if (this.#listener === listener) this.#listener = null;
     };
@@ -153,7 +152,7 @@ class PortChannel implements Channel {
   }
 }
 
-/** Ports copy what they carry, and refuse functions and the like. */
+/** Ports use structured cloning, which throws for values such as functions. */
 function post(port: MessagePort, parcel: Parcel): void {
   try {
     port.postMessage(parcel);

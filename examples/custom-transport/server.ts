@@ -1,4 +1,4 @@
-/** One server of the store, in a worker thread: the transport above, a journal in memory, and a Raft node. */
+/** One server of the store, in a worker thread: a `PortTransport`, an in-memory journal, and a Raft node. */
 import { parentPort, workerData, type MessagePort } from 'node:worker_threads';
 import { systemClock, type NodeId } from 'quorate/core';
 import { openRequests } from 'quorate/host';
@@ -8,7 +8,7 @@ import { encodePut, KvStateMachine, type PutResult } from '../replicated-kv/kv-s
 import { KV_CHANNEL, parseRequest } from '../replicated-kv/protocol.js';
 import { PortTransport } from './port-transport.js';
 
-/** What the main thread gives a server: who it is, who the servers are, and a port to everybody else. */
+/** The worker data of a server: its id, all server ids, and a port to every other node. */
 export interface ServerData {
   readonly id: NodeId;
   readonly servers: readonly NodeId[];
@@ -36,4 +36,4 @@ async function answer(request: ReturnType<typeof parseRequest>): Promise<unknown
   return { id, value: map.get(request.key) ?? null };
 }
 
-parentPort!.once('message', () => void node.close().then(() => transport.close())); // nothing is left: the thread ends
+parentPort!.once('message', () => void node.close().then(() => transport.close())); // the thread exits once both are closed

@@ -1,4 +1,4 @@
-// Worker threads do not inherit what lets the main thread run TypeScript.
+// Worker threads do not inherit the main thread's TypeScript loader.
 import { register } from 'tsx/esm/api';
 
 register();

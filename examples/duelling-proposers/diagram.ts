@@ -1,13 +1,13 @@
-/** A message, or with `from` equal to `to` something that a node says of itself. */
+/** A message, or a local event if `from` equals `to`. */
 export interface Line {
-  /** Milliseconds. */
+  /** The time in milliseconds. */
   readonly at: number;
   readonly from: string;
   readonly to: string;
   readonly text: string;
 }
 
-/** How far apart two nodes stand. */
+/** The distance between two nodes' columns, in characters. */
 const GAP = 30;
 const LEFT = 8;
 

@@ -1,6 +1,6 @@
 /**
- * Two nodes propose at the same time, and each outbids the other. The nodes are the real ones, on a network in which a
- * message takes a millisecond; what they send is recorded, and printed as a sequence diagram.
+ * Two Paxos nodes propose at the same time and outbid each other. Real nodes run on an in-memory network with 1 ms
+ * latency, and their messages are printed as a sequence diagram.
  */
 import { PaxosNode, type Ballot, type PaxosMessage } from 'quorate/paxos';
 import { MemoryJournal } from 'quorate/storage/memory';
@@ -41,7 +41,7 @@ function describe(message: PaxosMessage): string | null {
     case 'chosen':
       return `chosen: ${text(message.value)}`;
     default:
-      return null; // nodes that get to know each other
+      return null; // omit handshake messages
   }
 }
 

@@ -1,9 +1,9 @@
 import type { Channel, ChannelOptions, NodeId, Transport } from 'quorate/core';
 
-/** A transport whose network can be cut: it then carries nothing to some others, or from them. */
+/** Wraps a transport to simulate a network partition: drops all messages to and from selected peers. */
 export class CutTransport implements Transport {
   readonly id: NodeId;
-  /** Those that cannot be reached. */
+  /** The unreachable peers. */
   cutOff: ReadonlySet<NodeId> = new Set();
   readonly #inner: Transport;
 

@@ -4,10 +4,10 @@ import type { Step } from './script.js';
 
 const REDRAW_MS = 200;
 const LINE_MS = 2000;
-/** How many of the last things that were said stand below the picture. */
+/** The number of recent log lines shown below the grid. */
 const KEPT = 6;
 
-/** A picture that is drawn again and again where somebody watches; else lines, or JSON lines. */
+/** Shows a live grid on a terminal. Otherwise prints plain or JSON lines. */
 export class Display {
   readonly #ships: readonly Ship[];
   readonly #json: boolean;
@@ -17,7 +17,7 @@ export class Display {
   readonly #said: string[] = [];
   #height = 0;
 
-  /** @param help - what stands below the picture all the time */
+  /** @param help - the help text shown below the grid */
   constructor(ships: readonly Ship[], json: boolean, help: string) {
     this.#ships = ships;
     this.#json = json;
@@ -39,7 +39,7 @@ export class Display {
     this.say(ms === null ? `not noticed in time: ${what}` : `${what}, ${(ms / 1000).toFixed(1)} s later`);
   }
 
-  /** Shows the last state, and leaves the terminal as it was. */
+  /** Draws the final state and restores the cursor. */
   stop(): void {
     clearInterval(this.#timer);
     if (!this.#isLive) return;

@@ -3,23 +3,24 @@ import { ChildProgram } from '../helpers/child-program.js';
 import { freeAddresses } from '../helpers/free-addresses.js';
 import type { Opinion, Order, Start, View } from './protocol.js';
 
-/** How many processes start at the same time: each keeps a core busy for a moment. */
+/** The number of processes started concurrently. Each briefly saturates a core. */
 const STARTING = 4;
 
-/** What is done to a process. */
+/** The actual state of a process. */
 export type Condition = 'starting' | 'running' | 'paused' | 'dead';
 
-/** A process, and what it told last. */
+/** A member process and its latest reported view of the group. */
 export interface Ship {
   readonly name: string;
   condition: Condition;
-  /** Which half of the network it is in. */
+  /** The member's side of the network during a partition. */
   side: 0 | 1;
   opinions: string;
 }
 
-/** Many processes that form a group, and what they think of each other. */
+/** Manages the member processes, and collects their views of each other. */
 export class Fleet implements AsyncDisposable {
+  /** All member processes. */
   readonly ships: readonly Ship[];
   readonly #programs = new Map<string, ChildProgram>();
   #isOver = false;
@@ -34,7 +35,7 @@ export class Fleet implements AsyncDisposable {
     }));
   }
 
-  /** Starts all, some at a time. */
+  /** Starts all processes, a few at a time. */
   async start(): Promise<void> {
     const names = this.ships.map(({ name }) => name);
     const addresses = await freeAddresses(names.length);
@@ -55,7 +56,7 @@ export class Fleet implements AsyncDisposable {
     await Promise.all(Array.from({ length: STARTING }, startSome));
   }
 
-  /** Some processes that run, drawn at random. */
+  /** Picks `count` running processes at random. */
   some(count: number): readonly Ship[] {
     const running = this.ships.filter(({ condition }) => condition === 'running');
     return running
@@ -70,7 +71,7 @@ export class Fleet implements AsyncDisposable {
     await this.#programs.get(ship.name)?.stop('SIGKILL');
   }
 
-  /** Has a process stand still. Resolves when it goes on. */
+  /** Pauses a process, and resolves when it resumes. */
   async pause(ship: Ship, ms: number): Promise<void> {
     ship.condition = 'paused';
     this.#order(ship, { type: 'pause', ms });
@@ -78,7 +79,7 @@ export class Fleet implements AsyncDisposable {
     if (ship.condition === 'paused') ship.condition = 'running';
   }
 
-  /** Cuts the network in two halves, or joins it again. */
+  /** Partitions the network into two halves, or heals it. */
   cut(isCut: boolean): void {
     for (const ship of this.ships) {
       const others = this.ships.filter(({ side }) => isCut && side !== ship.side).map(({ name }) => name);
@@ -86,13 +87,13 @@ export class Fleet implements AsyncDisposable {
     }
   }
 
-  /** Whether all that run, of which `by` holds, think so of all of which `of` holds. */
+  /** Whether every running member reports `opinion` for each member selected by `filter`. */
   agree(opinion: Opinion, of: (ship: Ship, by: Ship) => boolean): boolean {
     const judges = this.ships.filter(({ condition }) => condition === 'running');
     return judges.every((by) => this.ships.every((ship, i) => !of(ship, by) || by.opinions[i] === opinion));
   }
 
-  /** Kills all that are left. */
+  /** Kills all remaining processes. */
   async [Symbol.asyncDispose](): Promise<void> {
     this.#isOver = true;
     await Promise.all(Array.from(this.#programs.values(), (program) => program.stop('SIGKILL')));

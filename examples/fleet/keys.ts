@@ -1,12 +1,12 @@
 import type { Script } from './script.js';
 
-/** What keys do, for people. */
+/** The help text for keyboard commands. */
 export const KEYS = 'k kills one, p has one stand still for 20 s, c cuts the network, j joins it again, q ends';
 
 /**
- * Carries out what keys say, until q. Leaves the terminal as it was.
+ * Handles key presses until `q`, then restores the terminal.
  *
- * @param started - until it resolves, keys do nothing but end
+ * @param started - until it resolves, only the quit keys work
  */
 export async function readKeys(script: Script, started: Promise<void>): Promise<void> {
   const { stdin } = process;

@@ -1,6 +1,6 @@
 /**
- * Fifty processes form a group without a server. A picture shows who thinks what of whom, while some are killed, stand still, or are cut
- * off from the others.
+ * Fifty processes form a gossip group without a central server. A grid shows each member's view of the others while
+ * some are killed, paused or partitioned.
  */
 import { interrupted, runProgram } from '../helpers/program.js';
 import { Display } from './display.js';
@@ -9,7 +9,7 @@ import { KEYS, readKeys } from './keys.js';
 import { parseOptions } from './options.js';
 import { Script } from './script.js';
 
-/** Does what was asked for and returns the exit code. */
+/** Runs the example and returns the exit code. */
 async function main(): Promise<number> {
   const options = parseOptions(process.argv.slice(2));
   const { processes, kill, pause, cut, json } = options;

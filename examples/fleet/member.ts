@@ -1,4 +1,4 @@
-/** One process of the fleet: a member of the group, which tells its parent what it thinks of all. */
+/** One member process. It reports its view of the group to the parent process. */
 import { parseAddress } from 'quorate/core';
 import { localGpid } from 'quorate/id/node';
 import { Membership, type Member, type MemberState } from 'quorate/membership';
@@ -25,7 +25,7 @@ serveParent<Start>(async ({ name, address, names, seeds }) => {
     if (order.type === 'pause') standStill(order.ms);
     else transport.cutOff = new Set(order.names);
   });
-  membership.join(seeds).catch(() => {}); // they are tried further
+  membership.join(seeds).catch(() => {}); // the seeds are retried in the background
   return async () => {
     clearInterval(report);
     await membership.leave();
@@ -38,7 +38,9 @@ function opinionOf(member: Member | undefined): Opinion {
   return member === undefined ? '.' : LETTERS[member.state];
 }
 
-/** Does nothing at all, as a stopped process. It ends with its parent all the same, which one stopped by a signal would not. */
+/**
+ * Blocks the event loop to simulate a frozen process. Unlike SIGSTOP, this lets the process exit when its parent does.
+ */
 function standStill(ms: number): void {
   const until = performance.now() + ms;
   const parent = process.ppid;

@@ -2,20 +2,20 @@ import { Command, InvalidArgumentError } from 'commander';
 import { parseArguments, strict } from '../helpers/command-line.js';
 import { UsageError } from '../helpers/errors.js';
 
-/** What was asked for. */
+/** The command-line options. */
 export interface Options {
   readonly processes: number;
-  /** How many to kill, and how many to have stand still. */
+  /** The number of processes to kill; `pause` is the number to pause. */
   readonly kill: number;
   readonly pause: number;
-  /** Whether to cut the network in two, and to join it again. */
+  /** Whether to partition the network and then heal it. */
   readonly cut: boolean;
   /** Whether to print JSON lines. */
   readonly json: boolean;
 }
 
 /**
- * Reads the arguments behind the name of the program. `--help` prints and ends the process.
+ * Parses the command-line arguments. `--help` prints the usage and exits.
  *
  * @throws UsageError
  */

@@ -1,12 +1,12 @@
 import type { Condition, Ship } from './fleet.js';
 
-/** Colours of the 256 that terminals have. */
+/** Colours from the 256-colour terminal palette. */
 const OPINIONS: Readonly<Record<string, number>> = { '.': 236, a: 34, s: 220, f: 196, l: 27 };
 const CONDITIONS: Readonly<Record<Exclude<Condition, 'running'>, number>> = { starting: 236, paused: 243, dead: 16 };
 
 const RESET = '\u001b[0m';
 
-/** Who thinks what of whom: a row for each that thinks, a column for each that it thinks of. Two rows to a line. */
+/** Draws a grid with a row per observer and a column per observed member. Each text line holds two rows. */
 export function picture(ships: readonly Ship[]): string[] {
   const lines: string[] = [];
   for (let row = 0; row < ships.length; row += 2) {
@@ -19,7 +19,7 @@ export function picture(ships: readonly Ship[]): string[] {
   return [...lines, '', `  ${key.join('  ')}`];
 }
 
-/** The same in one line. */
+/** Summarizes the grid in one line. */
 export function brief(ships: readonly Ship[]): string {
   const judges = ships.filter(({ condition }) => condition === 'running');
   const count = (letter: string): number =>

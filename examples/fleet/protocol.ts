@@ -1,24 +1,24 @@
-/** What a process of the fleet is told when it starts. */
+/** The startup message for a member process. */
 export interface Start {
   readonly name: string;
   readonly address: string;
-  /** The names of all, in the order of what they tell. */
+  /** All member names, in the order used by `View.opinions`. */
   readonly names: readonly string[];
-  /** Where some of them are. */
+  /** The addresses of the seed members, by name. */
   readonly seeds: Readonly<Record<string, string>>;
 }
 
-/** What it is told later. */
+/** A command from the parent to a running member. */
 export type Order =
-  /** Stand still for so long. */
+  /** Block the event loop for `ms`. */
   | { readonly type: 'pause'; readonly ms: number }
-  /** Hear nothing of these, and say nothing to them. */
+  /** Drop all messages to and from these members. */
   | { readonly type: 'cutOff'; readonly names: readonly string[] };
 
-/** What one thinks of another: nothing yet, alive, suspect, failed, left. */
+/** One member's view of another: unknown, alive, suspect, failed or left. */
 export type Opinion = '.' | 'a' | 's' | 'f' | 'l';
 
-/** What a process tells: its opinion of each, one letter for each name. */
+/** A member's report to the parent, with one `Opinion` letter per member. */
 export interface View {
   readonly name: string;
   readonly opinions: string;

@@ -2,16 +2,16 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Fleet, Ship } from './fleet.js';
 import type { Options } from './options.js';
 
-/** How long the group may take to notice something. */
+/** How long the group may take to detect a change. */
 const PATIENCE_MS = 90_000;
 
-/** How long processes stand still: long enough to be taken for failed. */
+/** The duration of a pause: long enough for the process to be declared failed. */
 const PAUSE_MS = 20_000;
 
-/** How often one looks whether all agree. */
+/** The interval between checks for agreement. */
 const LOOK_MS = 50;
 
-/** What was done, and how long it took until all thought so; `null` when they did not. */
+/** A change, and the time until all members detected it; `ms` is `null` on timeout. */
 export interface Step {
   readonly what: string;
   readonly ms: number | null;
@@ -19,19 +19,19 @@ export interface Step {
 
 const runs = ({ condition }: Ship): boolean => condition === 'running';
 
-/** What is done to the fleet, and how the group notices. */
+/** Injects faults into the fleet, and times how long the group takes to detect them. */
 export class Script {
   readonly #fleet: Fleet;
   readonly #tell: (step: Step) => void;
   readonly steps: Step[] = [];
 
-  /** @param tell - is told each step when it is over */
+  /** @param onStep - called after each step */
   constructor(fleet: Fleet, tell: (step: Step) => void) {
     this.#fleet = fleet;
     this.#tell = tell;
   }
 
-  /** Does what the options say, one after the other. */
+  /** Runs the steps that the options select, in sequence. */
   async play({ kill, pause, cut }: Options): Promise<void> {
     await this.together('all see each other');
     if (kill > 0) await this.kill(kill);

@@ -2,41 +2,41 @@ import { fork, type ChildProcess, type Serializable } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 
-/** A program of an example in a process of its own, which can be stopped and started again. */
+/** Runs a program in a child process that can be stopped and restarted. */
 export class ChildProgram {
   readonly #file: string;
   readonly #onMessage: (message: unknown) => void;
   #child: ChildProcess | undefined;
 
-  /** @param onMessage - gets all that the program says after its first message */
+  /** @param onMessage - receives every message from the child except the first */
   constructor(file: URL, onMessage: (message: unknown) => void = () => {}) {
     this.#file = fileURLToPath(file);
     this.#onMessage = onMessage;
   }
 
-  /** Starts it, sends it what it needs, and resolves with its first message. */
+  /** Starts the child, sends it `task`, and resolves with its first message. */
   async start(task: Serializable): Promise<unknown> {
-    // Standard output belongs to the example. `fork` passes on the loader that this process runs TypeScript with.
+    // Standard output is reserved for the parent. `fork` passes on this process's TypeScript loader.
     const child = (this.#child = fork(this.#file, { stdio: ['ignore', 'ignore', 'inherit', 'ipc'] }));
     child.send(task, () => {});
     const ended = once(child, 'exit').then(() => Promise.reject(new Error('a process ended as it started')));
     const [first] = (await Promise.race([once(child, 'message'), ended])) as [unknown];
-    ended.catch(() => {}); // from here on it may
+    ended.catch(() => {}); // an exit after startup is not an error
     child.on('message', this.#onMessage);
     return first;
   }
 
-  /** The id of its process; `undefined` while it does not run. */
+  /** The child's process id; `undefined` if it is not running. */
   get pid(): number | undefined {
     return this.#child?.exitCode === null && this.#child.signalCode === null ? this.#child.pid : undefined;
   }
 
-  /** Sends it one more message; none when it does not run. */
+  /** Sends a message to the child, if it is running. */
   tell(message: Serializable): void {
     this.#child?.send(message, () => {});
   }
 
-  /** SIGTERM lets it answer what it has, SIGKILL does not. */
+  /** Stops the child. SIGTERM lets it finish in-flight requests; SIGKILL does not. */
   async stop(signal: 'SIGTERM' | 'SIGKILL'): Promise<void> {
     const child = this.#child;
     this.#child = undefined;

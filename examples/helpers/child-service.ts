@@ -1,7 +1,8 @@
 /**
- * Opens what the parent of this process asks for in its first message, says `ready`, and ends with the parent. SIGTERM closes in good order.
+ * Runs in a child process: opens the service described by the parent's first message, replies `ready`, and exits when
+ * the parent does. SIGTERM triggers a graceful shutdown.
  *
- * @param open - resolves with what closes it
+ * @param open - resolves with a function that closes the service
  */
 export function serveParent<Start extends { readonly name: string }>(
   open: (start: Start) => Promise<() => Promise<void>>,
@@ -18,10 +19,10 @@ export function serveParent<Start extends { readonly name: string }>(
     process.once('SIGTERM', () => void opened.then((close) => close()).finally(() => process.exit(0)));
   });
   process.on('disconnect', () => process.exit(1)); // the parent is gone, perhaps killed: do not outlive it
-  process.on('SIGINT', () => {}); // Ctrl-C reaches every process of the terminal; the parent sees to the end of this one
+  process.on('SIGINT', () => {}); // Ctrl-C signals the whole process group; let the parent stop this process
 }
 
-/** Tells the parent something, which may be gone. */
+/** Sends a message to the parent. Does nothing if the parent has exited. */
 export function tellParent(message: unknown): void {
   process.send?.(message, undefined, {}, () => {});
 }

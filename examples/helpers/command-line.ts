@@ -1,7 +1,7 @@
 import { CommanderError, InvalidArgumentError, type Command } from 'commander';
 import { UsageError } from './errors.js';
 
-/** A command that takes nothing but what it names, and leaves it to {@link parseArguments} to complain. */
+/** Makes a command reject unknown arguments, and leaves error reporting to {@link parseArguments}. */
 export function strict(command: Command): Command {
   return command
     .helpOption('--help', 'print this')
@@ -13,7 +13,7 @@ export function strict(command: Command): Command {
 }
 
 /**
- * Parses the arguments behind the name of the program. `--help` prints and ends the process.
+ * Parses the command-line arguments. `--help` prints the usage and exits.
  *
  * @throws UsageError
  */
@@ -22,12 +22,12 @@ export function parseArguments(program: Command, args: readonly string[]): Comma
     return program.parse(args, { from: 'user' });
   } catch (error) {
     if (!(error instanceof CommanderError)) throw error;
-    if (error.exitCode === 0) process.exit(0); // the help was asked for, and is printed
+    if (error.exitCode === 0) process.exit(0); // `--help` has printed the usage
     throw new UsageError(`${error.message.replace(/^error: /, '').replaceAll('\n', ' ')} (--help lists the options)`);
   }
 }
 
-/** Parses an option that is a whole number. */
+/** Returns a parser for an integer option from `min` to `max`. */
 export function wholeNumber(min: number, max: number): (text: string) => number {
   return (text) => {
     const value = /^\d+$/.test(text) ? Number(text) : NaN;

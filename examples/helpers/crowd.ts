@@ -1,18 +1,20 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 
-/** The pause of each person between two orders, and before an order is repeated, in milliseconds. */
+/** The delay between a user's orders, and before a retry, in milliseconds. */
 const PAUSE_MS = 100;
 
-/** What a {@link Crowd} does. */
+/** The options of a {@link Crowd}. */
 export interface CrowdOptions<Order, Answer> {
   readonly people: number;
-  /** The next order of a person. */
+  /** Creates a user's next order. */
   readonly next: (person: number, count: number) => Order;
-  /** Carries out an order, once however often it is called. */
+  /** Submits an order. Must be idempotent, because failures are retried. */
   readonly ask: (order: Order) => Promise<Answer>;
 }
 
-/** People who each give one order after another. They repeat an order until it has an answer, and keep both. */
+/**
+ * Simulated users who each submit one order at a time. They retry until an order is answered, and record the answer.
+ */
 export class Crowd<Order, Answer> {
   readonly #options: CrowdOptions<Order, Answer>;
   readonly #answered: { readonly order: Order; readonly answer: Answer }[] = [];
@@ -30,14 +32,14 @@ export class Crowd<Order, Answer> {
     return this.#answered;
   }
 
-  /** The answers since the last call. */
+  /** Returns the answers received since the previous call. */
   take(): readonly Answer[] {
     const answers = this.#answered.slice(this.#taken).map(({ answer }) => answer);
     this.#taken = this.#answered.length;
     return answers;
   }
 
-  /** Resolves once each of them has the answer to the last order. */
+  /** Stops submitting orders, and resolves once all pending orders are answered. */
   async stop(): Promise<void> {
     this.#isOver = true;
     await Promise.all(this.#work);
@@ -56,7 +58,7 @@ export class Crowd<Order, Answer> {
       try {
         return await this.#options.ask(order);
       } catch {
-        await sleep(PAUSE_MS); // the service is away
+        await sleep(PAUSE_MS); // the service is unavailable
       }
     }
   }

@@ -1,5 +1,5 @@
-/** The call or its input is wrong: one line says what and how to mend it, and the exit code is 2. */
+/** Invalid arguments or input: exit code 2. The message is one line that names the problem and the fix. */
 export class UsageError extends Error {}
 
-/** The run could not be brought to its end: exit code 1. */
+/** The example could not finish: exit code 1. */
 export class ExampleError extends Error {}

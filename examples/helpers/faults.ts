@@ -5,45 +5,45 @@ import { parseArguments, strict } from './command-line.js';
 import { killAtRandom } from './kills.js';
 import type { Processes } from './processes.js';
 
-/** Something that goes wrong in an example, until it is switched off. */
+/** A fault that can be switched on and off. */
 export interface Fault<Scene> {
   readonly what: string;
   on(scene: Scene): unknown;
   off(scene: Scene): unknown;
 }
 
-/** What the reader can switch on, by name. */
+/** The available faults, by name. */
 export type Faults<Scene> = Readonly<Record<string, Fault<Scene>>>;
 
-/** What is printed: a line for people, and the same as plain data. */
+/** Prints an event, either as JSON or as human-readable text. */
 export type Say = (event: object, text: string) => void;
 
-/** What an example with faults was asked for. */
+/** The command-line options of an example with fault injection. */
 export interface FaultOptions {
-  /** Faults to switch on one after the other; none to let the reader do it. */
+  /** Faults to inject in sequence. If empty, the user toggles faults interactively. */
   readonly faults: readonly string[];
-  /** How long each of them lasts. */
+  /** The duration of each fault. */
   readonly seconds: number;
-  /** How often to kill processes at random instead. */
+  /** The number of random process kills to perform instead of the faults. */
   readonly kills: number;
   /** Whether to print JSON lines. */
   readonly json: boolean;
 }
 
-/** An example whose reader switches faults on and off. */
+/** Describes an example with fault injection, for its command line. */
 export interface FaultyExample {
-  /** The name of its folder. */
+  /** The example's folder name. */
   readonly folder: string;
   readonly description: string;
   readonly faults: Faults<never>;
-  /** What the exit codes 0 and 1 say. */
+  /** The meaning of exit codes 0 and 1. */
   readonly exitCodes: string;
-  /** Whether it offers `--kills`: its scene must then name its processes. */
+  /** Whether to offer `--kills`. If so, the scenario must provide `processes`. */
   readonly canKill?: boolean;
 }
 
 /**
- * Reads the arguments behind the name of the program. `--help` prints and ends the process.
+ * Parses the command-line arguments. `--help` prints the usage and exits.
  *
  * @throws UsageError
  */
@@ -66,7 +66,7 @@ export function parseFaultOptions(example: FaultyExample, args: readonly string[
   return { kills: 0, ...parseArguments(strict(program), args).opts<Omit<FaultOptions, 'kills'>>() };
 }
 
-/** Parses an option that is a number from 1. */
+/** Returns a parser for a numeric option from 1 to `max`. */
 export function upTo(max: number): (text: string) => number {
   return (text) => {
     const value = Number(text);
@@ -75,7 +75,7 @@ export function upTo(max: number): (text: string) => number {
   };
 }
 
-/** Prints lines for people, or JSON. */
+/** Returns a function that prints either text or JSON lines. */
 export function sayTo({ json }: Pick<FaultOptions, 'json'>): Say {
   return (event, text) => {
     if (json) process.stdout.write(`${JSON.stringify(event)}\n`);
@@ -83,24 +83,24 @@ export function sayTo({ json }: Pick<FaultOptions, 'json'>): Say {
   };
 }
 
-/** A scene in which things happen while faults are on. */
+/** A running system (`scene`), its faults, and the callbacks that report their effects. */
 export interface FaultyScene<Scene> {
   readonly scene: Scene;
   readonly faults: Faults<Scene>;
   readonly say: Say;
   /** The names of the columns that `count` prints. */
   readonly header: string;
-  /** Says what happened in the last second. */
+  /** Prints the counts for the last second. */
   readonly count: () => void;
-  /** Lines about what was most remarkable since the last call. */
+  /** Returns a log of the most notable operation since the previous call. */
   readonly takeStory: () => readonly string[];
-  /** Whether enough has happened since then for a story. On a busy machine that takes longer. */
+  /** Whether `takeStory` has something to report yet. This takes longer on a busy machine. */
   readonly hasStory?: () => boolean;
-  /** What `--kills` kills. */
+  /** The processes that `--kills` targets. */
   readonly processes?: Processes;
 }
 
-/** Switches faults on and off, as the options say or as the reader types their names, and counts each second what happens. */
+/** Toggles faults as directed by the options or by typed commands, and prints counts every second. */
 export async function playFaults<Scene>(options: FaultOptions, play: FaultyScene<Scene>): Promise<void> {
   const { faults, say, header, count, processes } = play;
   const isAlone = options.faults.length > 0 || options.kills > 0;
@@ -115,7 +115,9 @@ export async function playFaults<Scene>(options: FaultOptions, play: FaultyScene
   clearInterval(timer);
 }
 
-/** Switches a fault on, or off if it is on, and then tells a story of what happened meanwhile. */
+/**
+ * Returns a function that toggles a fault. Switching a fault off prints the most notable operation during the fault.
+ */
 function toggleOf<Scene>({ scene, faults, say, header, takeStory }: FaultyScene<Scene>) {
   const on = new Set<string>();
   return async (name: string): Promise<void> => {
@@ -133,7 +135,7 @@ function toggleOf<Scene>({ scene, faults, say, header, takeStory }: FaultyScene<
   };
 }
 
-/** How long a fault lasts at most while there is no story, in tenths of a second. */
+/** The maximum number of 100 ms polls by which a fault is extended until `hasStory` returns true. */
 const MOST_TENTHS = 300;
 
 async function tour(
@@ -151,7 +153,7 @@ async function tour(
   }
 }
 
-/** Until the input ends, or the reader types quit. */
+/** Toggles the faults that the user types, until `quit` or the end of input. */
 async function readNames(
   faults: object,
   toggle: (name: string) => Promise<void>,

@@ -2,18 +2,18 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Say } from './faults.js';
 import type { Processes } from './processes.js';
 
-/** How much processes tell at most between two kills: most kills are to hit work that is under way. */
+/** The maximum number of child messages to wait for between kills, so that most kills interrupt work in progress. */
 const MAX_MESSAGES = 20;
 
-/** How long a kill waits for that, in milliseconds. Where one is still down, the next kill hits those that wait for it. */
+/** The timeout for those messages. If a process is still down, the next kill hits the processes waiting for it. */
 const MAX_QUIET_MS = 2000;
 
-/** How long it waits after the last message at most, in milliseconds: so it hits any moment of the work. */
+/** The maximum random delay after the last message, so that a kill can land at any point in the work. */
 const MAX_DELAY_MS = 20;
 
 /**
- * Kills processes one after the other at random moments, some while they start. Each starts again with the data that is on its disk, and at the end all
- * run.
+ * Kills random processes at random times, sometimes during startup. Each restarts from its data on disk, and all are
+ * running at the end.
  */
 export async function killAtRandom(processes: Processes, kills: number, say: Say): Promise<void> {
   const counts = new Map(processes.names.map((name) => [name, 0]));

@@ -8,7 +8,7 @@ import { ChildProgram } from './child-program.js';
 import { freeAddresses } from './free-addresses.js';
 import { CLUSTER, type ServiceStart } from './service-process.js';
 
-/** Services of an example, each in a process of its own that can be killed and started again. */
+/** Runs each service of an example in a child process that can be killed and restarted. */
 export class Processes implements AsyncDisposable {
   readonly #programs: ReadonlyMap<string, ChildProgram>;
   readonly #start: Omit<ServiceStart, 'name'>;
@@ -30,11 +30,11 @@ export class Processes implements AsyncDisposable {
   }
 
   /**
-   * Starts all of them.
+   * Starts all processes.
    *
-   * @param file - the program that each of them runs: it calls `serveProcess`
-   * @param onMessage - gets what they tell
-   * @param settings - what each gets beside its `ServiceStart`, as it is at that time
+   * @param file - the program that each process runs; it must call `serveProcess`
+   * @param onMessage - receives their messages
+   * @param settings - passed as `ServiceStart.settings`; a restarted process sees later changes
    */
   static async open(
     file: URL,
@@ -60,27 +60,27 @@ export class Processes implements AsyncDisposable {
     return [...this.#programs.keys()];
   }
 
-  /** Starts a process, with the data that it had. */
+  /** Starts a process with its existing data. */
   async start(name: string): Promise<void> {
     await this.#programs.get(name)!.start({ ...this.#start, name });
   }
 
-  /** The id of a process; `undefined` while it does not run. */
+  /** The id of a process; `undefined` if it is not running. */
   pidOf(name: string): number | undefined {
     return this.#programs.get(name)!.pid;
   }
 
-  /** Kills a process, without a warning. */
+  /** Kills a process with SIGKILL. */
   async kill(name: string): Promise<void> {
     await this.#programs.get(name)!.stop('SIGKILL');
   }
 
-  /** Resolves when one of them tells something. */
+  /** Resolves on the next message from any process. */
   async nextMessage(signal: AbortSignal): Promise<void> {
     await once(this.#messages, 'message', { signal });
   }
 
-  /** The functions of a service in one of the processes. */
+  /** Returns an RPC client for a service in the named process. */
   client<M extends Methods>(name: string, definition: ServiceDefinition<M>): ServiceClient<M> {
     return rpcClient({ transport: this.#transport, servers: [name] }).service(definition);
   }

@@ -1,11 +1,11 @@
 import { UsageError } from './errors.js';
 
-/** Signals that end an example, with the exit codes that shells give them. */
+/** Signals that stop an example, with their conventional exit codes. */
 const SIGNALS = { SIGINT: 130, SIGTERM: 143, SIGHUP: 129 } as const;
 
 let code: number | null = null;
 
-/** Rejects when a signal comes. From then on further ones change nothing: everything is being ended already. */
+/** Rejects on the first signal. Later signals are ignored, because shutdown has already begun. */
 export const interrupted = new Promise<never>((_, reject) => {
   for (const [signal, exitCode] of Object.entries(SIGNALS)) {
     process.on(signal, () => {
@@ -15,15 +15,15 @@ export const interrupted = new Promise<never>((_, reject) => {
   }
 });
 
-interrupted.catch(() => {}); // it may come when nobody waits for it
+interrupted.catch(() => {}); // avoid an unhandled rejection
 
 /**
- * Runs a program and ends the process: with the exit code that it returns, with that of a signal, with 2 for a wrong call,
- * with 1 for whatever else it throws, of which the first line is printed.
+ * Runs `main` and exits with the code that it returns. If `main` throws, exits with the signal's code after an
+ * interrupt; otherwise prints the error's first line, and exits with 2 for a `UsageError` or 1 for any other error.
  */
 export async function runProgram(main: () => Promise<number>): Promise<never> {
   for (const stream of [process.stdout, process.stderr]) {
-    stream.on('error', () => {}); // whoever read it has left; the exit code still tells
+    stream.on('error', () => {}); // ignore a closed pipe; the exit code still reports the result
   }
   process.exit(await main().catch(exitCodeOf));
 }

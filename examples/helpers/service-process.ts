@@ -3,21 +3,21 @@ import { rpcServer, type Implementation } from 'quorate/rpc';
 import { openTcpTransport } from 'quorate/transport/tcp';
 import { serveParent } from './child-service.js';
 
-/** What the transports of an example are called. */
+/** The cluster name of the examples' transports. */
 export const CLUSTER = 'example';
 
-/** What a process of `Processes` is told when it starts. */
+/** The startup message that `Processes` sends to each child. */
 export interface ServiceStart {
   readonly name: string;
-  /** Where all processes listen, by name. */
+  /** The addresses of all processes, by name. */
   readonly addresses: Readonly<Record<string, string>>;
-  /** Where databases are. */
+  /** The folder for database files. */
   readonly directory: string;
-  /** What else the example tells its processes. */
+  /** Example-specific settings. */
   readonly settings?: unknown;
 }
 
-/** Serves what `implement` returns, as a process that `Processes` started. */
+/** Runs in a child of `Processes`: serves the RPC implementation that `implement` returns. */
 export function serveProcess(implement: (start: ServiceStart, transport: Transport) => Promise<Implementation>): void {
   serveParent<ServiceStart>(async (start) => {
     const { name, addresses } = start;
@@ -25,7 +25,7 @@ export function serveProcess(implement: (start: ServiceStart, transport: Transpo
     const transport = await openTcpTransport({ id: name, cluster: CLUSTER, listen, addresses });
     const server = rpcServer({
       services: [await implement(start, transport)],
-      onError: () => {}, // calls fail on purpose, and the example checks what comes of it
+      onError: () => {}, // failures are deliberate, and the example checks the outcome
     });
     server.listen(transport);
     return async () => {

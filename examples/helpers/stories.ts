@@ -1,20 +1,20 @@
 import { tellParent } from './child-service.js';
 
-/** Something that happened in a transaction. */
+/** One log line about a transaction. */
 interface Note {
   readonly transaction: string;
   readonly text: string;
 }
 
-/** Tells the parent of this process what happened in a transaction. */
+/** Sends a log line about a transaction to the parent process. */
 export function note(transaction: string, text: string): void {
   tellParent({ transaction, text } satisfies Note);
 }
 
-/** How many transactions are remembered at once. */
+/** The maximum number of transactions tracked at once. */
 const MAX_STORIES = 1000;
 
-/** What happened in each transaction, to tell the longest story. */
+/** Collects the log lines of each transaction, so that the longest log can be printed. */
 export class Stories {
   readonly #notes = new Map<string, string[]>();
 
@@ -26,7 +26,7 @@ export class Stories {
     this.#notes.set(transaction, notes);
   };
 
-  /** The longest story since the last call, a line for each attempt. */
+  /** Returns the longest log since the previous call, with one line per attempt. */
   readonly takeLongest = (): readonly string[] => {
     const [longest] = [...this.#notes].sort(([, a], [, b]) => b.length - a.length);
     this.#notes.clear();

@@ -15,7 +15,7 @@ import { until } from './until.js';
 /** After this time, the outcome of a call is unknown. */
 const TIMEOUT_MS = 20_000;
 
-/** Such as `Kubernetes v1.34.3`. @throws UsageError if the program does not run */
+/** Returns the version, such as `Kubernetes v1.34.3`. @throws UsageError if the program does not run */
 export function versionOf(program: string): string {
   const { status, stdout } = spawnSync(program, ['--version'], { encoding: 'utf8' });
   if (status === 0 && stdout.startsWith('Kubernetes ')) return stdout.trim();
@@ -25,7 +25,7 @@ export function versionOf(program: string): string {
   );
 }
 
-/** A real kube-apiserver on loopback, and a client of it with all rights. */
+/** A real kube-apiserver on loopback, with an admin client. */
 export class ApiServer {
   readonly url: string;
   readonly #token: string;
@@ -37,7 +37,7 @@ export class ApiServer {
     this.#agent = new Agent({ keepAlive: true, ca });
   }
 
-  /** Starts it on a store, and resolves when it is ready. */
+  /** Starts the API server against the store's URLs, and resolves when it is ready. */
   static async open(servers: Servers, store: readonly string[], options: Options): Promise<ApiServer> {
     const { folder } = servers;
     const url = new URL(`https://${(await freeAddresses(1))[0]}`);
@@ -46,7 +46,7 @@ export class ApiServer {
     writeFileSync(tokens, `${token},admin,1,system:masters\n`);
     writeFileSync(key, privateKey.export({ type: 'pkcs1', format: 'pem' }));
     servers.start('kube-apiserver', options.apiServer, [
-      // Only these two are about the store.
+      // Only these two flags concern the store.
       ...[`--etcd-servers=${store.join()}`, `--etcd-compaction-interval=${options.compactEvery}s`],
       ...['--bind-address=127.0.0.1', '--advertise-address=127.0.0.1', '--endpoint-reconciler-type=none'],
       ...[`--secure-port=${url.port}`, `--cert-dir=${folder}`, `--token-auth-file=${tokens}`],
@@ -65,7 +65,7 @@ export class ApiServer {
     });
   }
 
-  /** Resolves with any status. */
+  /** Sends a request, and resolves with the response whatever its status. */
   async call(method: string, path: string, body?: object): Promise<{ status: number; text: string }> {
     const answer = await this.open(method, path, body, AbortSignal.timeout(TIMEOUT_MS));
     return { status: answer.statusCode!, text: await text(answer) };
@@ -75,19 +75,19 @@ export class ApiServer {
   async get(path: string): Promise<string> {
     const answer = await this.call('GET', path);
     if (answer.status === 200) return answer.text;
-    throw new Error(`${answer.status} ${answer.text.replaceAll(/^\[\+].*\n/gm, '')}`); // without the checks that passed
+    throw new Error(`${answer.status} ${answer.text.replaceAll(/^\[\+].*\n/gm, '')}`); // omit the health checks that passed
   }
 
-  /** Resolves when the answer begins. */
+  /** Sends a request, and resolves when the response headers arrive. */
   async open(method: string, path: string, body?: object, signal?: AbortSignal): Promise<IncomingMessage> {
     const content = Buffer.from(body === undefined ? '' : JSON.stringify(body));
     const headers = {
       authorization: `Bearer ${this.#token}`,
       'content-type': 'application/json',
-      'content-length': content.length, // Node.js adds none to a DELETE
+      'content-length': content.length, // Node.js does not set this header for DELETE
     };
     const sent = request(this.url + path, { method, headers, agent: this.#agent, signal });
-    sent.on('error', () => {}); // the wait below fails too, or the answer
+    sent.on('error', () => {}); // errors surface through `once` below, or through the response
     return ((await once(sent.end(content), 'response')) as [IncomingMessage])[0];
   }
 }

@@ -1,4 +1,4 @@
-/** The objects as clients of Kubernetes see them: through the watch cache of the API server. */
+/** Reads the objects as Kubernetes clients do: through the API server's watch cache. */
 import type { ApiServer } from './api-server.js';
 import { PATH, stepIn, type ConfigMap } from './objects.js';
 import type { Change } from './verdict.js';
@@ -10,18 +10,18 @@ type WatchEvent =
 
 const GONE = 410;
 
-/** The objects at a revision, or at a later one. */
+/** Lists the objects at `revision` or later. */
 export async function listCache(api: Pick<ApiServer, 'get'>, revision: number): Promise<Change[]> {
   const text = await api.get(`${PATH}?resourceVersion=${revision}&resourceVersionMatch=NotOlderThan`);
   return (JSON.parse(text) as { readonly items: readonly ConfigMap[] }).items.map(changeOf);
 }
 
-/** The revision of a new list. */
+/** Returns the resource version of a fresh list. */
 export async function currentRevision(api: Pick<ApiServer, 'get'>): Promise<number> {
   return Number((JSON.parse(await api.get(`${PATH}?limit=1`)) as ConfigMap).metadata.resourceVersion);
 }
 
-/** After a 410 it lists again, as client-go does. But it takes only the revision from that list, and no object. */
+/** Streams events from the watch cache. After a 410 it relists, like client-go, but uses only the list's revision. */
 export function cacheEvents(api: Pick<ApiServer, 'get' | 'open'>): Source {
   return async function* (after) {
     const answer = await api.open('GET', `${PATH}?watch=1&allowWatchBookmarks=true&resourceVersion=${after}`);

@@ -1,6 +1,7 @@
 /**
- * A real kube-apiserver keeps its objects in three quorate members, in place of etcd. While clients write and watch, the leader is killed
- * again and again. In the end each acknowledged write must be there, and each watch must have got each event, in order.
+ * Runs a real kube-apiserver on three quorate members instead of etcd. The leader is killed repeatedly while clients
+ * write and watch. At the end, every acknowledged write must be stored, and every watch must have received all events
+ * in order.
  */
 import { sayTo, type Say } from '../helpers/faults.js';
 import { interrupted, runProgram } from '../helpers/program.js';
@@ -16,7 +17,7 @@ import { judge, type Change, type Observations } from './verdict.js';
 import { Watch } from './watch.js';
 import { Writers } from './writers.js';
 
-/** How many writes are acknowledged before each kill, and again before the member returns. */
+/** How many writes are acknowledged before each kill, and again before the member restarts. */
 const WRITES_BETWEEN = 50;
 
 async function main(): Promise<number> {
@@ -46,7 +47,7 @@ async function run(servers: Servers, options: Options, version: string): Promise
 
   const end = await until('the objects of each member', () => readEnd(api, members, writers));
   const haveAll = (): boolean => [...watches.values()].every(({ revision }) => revision >= end.revision);
-  await until('the last events', haveAll).catch(() => {}); // those that never come count as missed
+  await until('the last events', haveAll).catch(() => {}); // events that never arrive count as missed
   const received = new Map([...watches].map(([where, watch]) => [where, watch.received]));
   const verdict = judge({ ...end, history: writers.history, watches: received });
   const findings = [...writers.findings, ...verdict.findings];
@@ -73,7 +74,7 @@ async function killLeaders(members: Members, writers: Writers, kills: number, sa
   }
 }
 
-/** Makes one more object, and reads all of them as of that write: from each member, and from the cache. */
+/** Creates one last object, then lists all objects as of that write from each member and from the cache. */
 async function readEnd(
   api: ApiServer,
   members: Members,

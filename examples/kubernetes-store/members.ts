@@ -6,19 +6,19 @@ import { freeAddresses } from '../helpers/free-addresses.js';
 import type { Servers } from './servers.js';
 import { until } from './until.js';
 
-/** The command `quorate`. */
+/** The path of the `quorate` CLI. */
 const QUORATE = fileURLToPath(new URL('../../dist/cli/main.js', import.meta.url));
 
 const IDS = ['a', 'b', 'c'];
 
 /** Three processes of `quorate cluster start --etcd-port`. */
 export class Members {
-  /** Where each serves etcd's API, by id. */
+  /** Each member's etcd API URL, by id. */
   readonly urls: ReadonlyMap<string, string>;
   readonly #servers: Servers;
-  /** `ID=HOST:PORT` of each. */
+  /** `ID=HOST:PORT` for each member. */
   readonly #members: readonly string[];
-  /** The leader that each running member named last. */
+  /** The leader most recently reported by each running member. */
   readonly #leaders = new Map<string, string | null>();
 
   private constructor(servers: Servers, addresses: readonly string[]) {
@@ -27,7 +27,7 @@ export class Members {
     this.urls = new Map(IDS.map((id, at) => [id, `http://${addresses[IDS.length + at]}`]));
   }
 
-  /** Starts them, and resolves when each knows a leader. */
+  /** Starts all members, and resolves when each knows a leader. */
   static async open(servers: Servers): Promise<Members> {
     if (!existsSync(QUORATE)) throw new UsageError(`${QUORATE} is missing; run npm run build:code`);
     const members = new Members(servers, await freeAddresses(2 * IDS.length));
@@ -35,7 +35,7 @@ export class Members {
     return members;
   }
 
-  /** Starts a member with what is on its disk, and resolves when it knows a leader. */
+  /** Starts a member from its data on disk, and resolves when it knows a leader. */
   async start(id: string): Promise<void> {
     const args = [
       ...[QUORATE, 'cluster', 'start', '--id', id, '--directory', join(this.#servers.folder, id)],
@@ -49,13 +49,13 @@ export class Members {
     await until(`member ${id} to find a leader`, () => this.#leaders.get(id) ?? false);
   }
 
-  /** The member that leads by its own word and that of another. */
+  /** Waits for a member that claims leadership and is confirmed by another member. */
   leader(): Promise<string> {
     const votesFor = (id: string): number => [...this.#leaders.values()].filter((leader) => leader === id).length;
     return until('a leader', () => IDS.find((id) => this.#leaders.get(id) === id && votesFor(id) > 1));
   }
 
-  /** Kills a member without a warning. */
+  /** Kills a member with SIGKILL. */
   kill(id: string): Promise<void> {
     this.#leaders.delete(id);
     return this.#servers.kill(`member ${id}`);

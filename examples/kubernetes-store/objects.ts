@@ -1,7 +1,7 @@
-/** Where the API server has the objects of a run. They are ConfigMaps. */
+/** The API path of the test objects, which are ConfigMaps. */
 export const PATH = '/api/v1/namespaces/default/configmaps';
 
-/** Where it keeps them in the store. */
+/** The key prefix of the test objects in the store. */
 export const PREFIX = '/registry/configmaps/default/';
 
 export interface ConfigMap {
@@ -9,13 +9,15 @@ export interface ConfigMap {
   readonly data?: { readonly text: string };
 }
 
-/** @param revision - of the write before it: the server refuses this one if the object has another */
+/**
+ * @param revision - the revision of the previous write; the server rejects this write if the object's revision differs
+ */
 export function configMap(name: string, step: number, revision?: number): ConfigMap {
   const metadata = revision === undefined ? { name } : { name, resourceVersion: String(revision) };
   return { metadata, data: { text: `this is write ${step}.` } };
 }
 
-/** Finds the step in the text of an object, also amid the bytes of Protobuf that the store has. */
+/** Extracts the step number from an object's text, or from its raw Protobuf bytes in the store. */
 export function stepIn(text = ''): number {
   return Number(/this is write (\d+)\./.exec(text)?.[1]);
 }

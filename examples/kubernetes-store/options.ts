@@ -1,9 +1,9 @@
 import { Command, InvalidArgumentError } from 'commander';
 import { parseArguments, strict, wholeNumber } from '../helpers/command-line.js';
 
-/** What was asked for. */
+/** The command-line options. */
 export interface Options {
-  /** How often the leader is killed. */
+  /** The number of times to kill the leader. */
   readonly kills: number;
   /** How often the API server compacts the store, in seconds. */
   readonly compactEvery: number;
@@ -16,7 +16,7 @@ export interface Options {
 }
 
 /**
- * Reads the arguments behind the name of the program. `--help` prints and ends the process.
+ * Parses the command-line arguments. `--help` prints the usage and exits.
  *
  * @throws UsageError
  */

@@ -5,7 +5,7 @@ import type { Watch } from './watch.js';
 /** How many findings of each kind are printed. */
 const SHOWN = 5;
 
-/** Prints the first findings, and the count. */
+/** Prints the first few findings of each kind, and a summary. */
 export function report(say: Say, kills: number, verdict: Verdict, watches: ReadonlyMap<string, Watch>): void {
   const { findings, ...counts } = verdict;
   const count = (kind: Finding['kind']): number => {

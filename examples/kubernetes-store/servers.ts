@@ -6,17 +6,17 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { ExampleError, UsageError } from '../helpers/errors.js';
 
-/** The processes of a run, and the folder with their files. Disposing ends and removes all. */
+/** The server processes and their temporary folder. Disposing kills the processes and removes the folder. */
 export class Servers implements AsyncDisposable {
   readonly folder: string;
-  /** Rejects when a process ends that was not killed. */
+  /** Rejects when a process exits unexpectedly. */
   readonly failed: Promise<never>;
   readonly #log: string | undefined;
   readonly #running = new Map<string, ChildProcess>();
   #fail!: (error: Error) => void;
   #isClosed = false;
 
-  /** @param log - the file for their output */
+  /** @param log - the file for the servers' output */
   constructor(log: string | undefined) {
     try {
       if (log !== undefined) writeFileSync(log, '');
@@ -26,10 +26,10 @@ export class Servers implements AsyncDisposable {
     this.#log = log;
     this.folder = mkdtempSync(join(tmpdir(), 'quorate-kubernetes-store-'));
     this.failed = new Promise((_, reject) => (this.#fail = reject));
-    this.failed.catch(() => {}); // Ctrl-C ends them, too
+    this.failed.catch(() => {}); // Ctrl-C also makes the servers exit
   }
 
-  /** @param onLine - gets each line of its standard output, until it is killed */
+  /** @param onLine - receives each line of the server's standard output, until it is killed */
   start(name: string, command: string, args: readonly string[], onLine?: (line: string) => void): void {
     if (this.#isClosed) throw new ExampleError('the run is over');
     const child = spawn(command, args, { stdio: ['ignore', 'pipe', 'pipe'] });

@@ -1,4 +1,4 @@
-/** The objects as the members have them, past the API server: through etcd's JSON gateway. */
+/** Reads the objects directly from the members through the etcd JSON gateway, bypassing the API server. */
 import type { Members } from './members.js';
 import { PREFIX, stepIn } from './objects.js';
 import type { Change } from './verdict.js';
@@ -23,7 +23,7 @@ const RANGE = { key: btoa(PREFIX), range_end: btoa(PREFIX.replace(/\/$/, '0')) }
 
 const TIMEOUT_MS = 20_000;
 
-/** The objects in one member's own copy, at exactly a revision. Rejects if it has not reached that yet, or has compacted it. */
+/** Lists a member's local copy at exactly `revision`. Rejects if that revision is not reached yet or is compacted. */
 export async function listMember(url: string, revision: number): Promise<Change[]> {
   const request = { ...RANGE, revision, serializable: true };
   const answer = await post(`${url}/v3/kv/range`, request, AbortSignal.timeout(TIMEOUT_MS));

@@ -6,7 +6,7 @@ const LIMIT_MS = 120_000;
 const POLL_MS = 50;
 
 /**
- * Asks until the answer is neither `false`, `undefined` nor an error.
+ * Polls until `poll` returns something other than `false` or `undefined`. Errors are retried.
  *
  * @throws ExampleError after two minutes
  */

@@ -1,51 +1,51 @@
 /** One write of an object. Its creation is step 1, and each later write is the next step. */
 export interface Write {
   readonly step: number | 'deleted';
-  /** `unknown`: there was no answer, or an error of the server. It may be stored or not. */
+  /** `unknown` means no response or a server error: the write may or may not be stored. */
   readonly outcome: 'acknowledged' | 'unknown';
-  /** The resource version in the answer. The answer to a delete has none. */
+  /** The resource version from the response. Absent for a delete. */
   readonly revision?: number | undefined;
 }
 
 /** The writes of each object, by its name. Only the last write of an object may be unknown. */
 export type History = ReadonlyMap<string, readonly Write[]>;
 
-/** An event of a watch, or an object of a list. */
+/** A watch event, or an object from a list. */
 export interface Change {
   readonly name: string;
   readonly step: Write['step'];
   readonly revision: number;
 }
 
-/** What a watch received: an event, or the promise that no event up to a revision follows. */
+/** A watch event, or a bookmark guaranteeing that all events up to a revision have been sent. */
 export type Received = Change | { readonly bookmark: number };
 
-/** All that a run has seen. */
+/** Everything recorded during a run. */
 export interface Observations {
   readonly history: History;
-  /** The objects at the end, by where they were read. */
+  /** The final list of objects from each source. */
   readonly lists: ReadonlyMap<string, readonly Change[]>;
-  /** The one of them that is of exactly `revision`. It decides the unknown writes. */
+  /** A list taken at exactly `revision`. It determines which unknown writes took effect. */
   readonly stored: readonly Change[];
-  /** Of the last acknowledged write. Later events do not count. */
+  /** The revision of the last acknowledged write. Later events are ignored. */
   readonly revision: number;
   readonly watches: ReadonlyMap<string, readonly Received[]>;
 }
 
-/** Something that must not happen. */
+/** A consistency violation. */
 export interface Finding {
   /** `unexpected`: an object, an event or a refusal that no write explains. */
   readonly kind: 'lost' | 'missed' | 'outOfOrder' | 'unexpected';
   readonly text: string;
 }
 
-/** What the observations come to. */
+/** The result of checking the observations. */
 export interface Verdict {
   readonly acknowledged: number;
   readonly unknown: number;
-  /** The unknown writes that took effect. The watches owe their events, too. */
+  /** The number of unknown writes that took effect. Watches must deliver their events too. */
   readonly unknownStored: number;
-  /** For each watch. */
+  /** The number of events expected per watch. */
   readonly eventsExpected: number;
   readonly findings: readonly Finding[];
 }
@@ -54,7 +54,7 @@ interface NamedWrite extends Write {
   readonly name: string;
 }
 
-/** Compares lists and watches with what the writers were told. */
+/** Checks the lists and watches against the responses that the writers received. */
 export function judge({ history, lists, stored, revision, watches }: Observations): Verdict {
   const writes = [...history].flatMap(([name, own]) => own.map((write) => ({ name, ...write })));
   const steps = new Map(stored.map(({ name, step }) => [name, step]));
@@ -74,7 +74,7 @@ export function judge({ history, lists, stored, revision, watches }: Observation
   };
 }
 
-/** A write is lost if any list has neither it nor a later one of its object. */
+/** A write is lost if some list contains neither that write nor a later write to the same object. */
 function* judgeLists(history: History, lists: Observations['lists']): Generator<Finding> {
   const lost = new Map<string, string[]>();
   for (const [where, list] of lists) {
@@ -95,7 +95,7 @@ function* judgeLists(history: History, lists: Observations['lists']): Generator<
   for (const [what, where] of lost) yield { kind: 'lost', text: `${what} is not in ${where.join(', ')}` };
 }
 
-/** Only its event counts for a write. So a watch that had to begin again has missed all events in between. */
+/** Every write needs its own event, so a watch that resumed after a gap has missed the events in that gap. */
 function* judgeWatch(
   where: string,
   received: readonly Received[],

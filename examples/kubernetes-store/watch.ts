@@ -11,14 +11,17 @@ export type Source = (after: number) => AsyncIterable<Received | Gap>;
 
 const PAUSE_MS = 50;
 
-/** Keeps all that a source sends. When a stream ends or breaks, it opens the next one where that one stopped, until the process ends. */
+/**
+ * Records everything from a source. When a stream ends or fails, resumes from the last revision, until the process
+ * exits.
+ */
 export class Watch {
   readonly received: Received[] = [];
   /** How many streams have ended. */
   resumed = 0;
-  /** How often it could not go on where it was. */
+  /** The number of times the watch had to skip revisions. */
   gaps = 0;
-  /** The revision up to which it has all that it will get. */
+  /** The revision up to which all events have been received or skipped. */
   revision: number;
 
   constructor(source: Source, after: number) {
@@ -31,7 +34,7 @@ export class Watch {
       try {
         for await (const item of source(this.revision)) this.#take(item);
       } catch {
-        // A kill breaks streams. One that never comes back shows as missed events.
+        // Kills break streams. A stream that never recovers shows up as missed events.
       }
     }
   }
@@ -47,7 +50,7 @@ export class Watch {
   }
 }
 
-/** The objects of a stream with one on each line. A last line that was cut off is left out. */
+/** Parses newline-delimited JSON. Ignores a truncated last line. */
 export async function* jsonLines<Value>(stream: AsyncIterable<Uint8Array>): AsyncGenerator<Value> {
   const decoder = new TextDecoder();
   let rest = '';

@@ -6,21 +6,24 @@ import type { Finding, Write } from './verdict.js';
 
 const WRITERS = 8;
 
-/** Between two writes of one writer, in milliseconds. Each request is sent once, so only a pause bounds those that fail. */
+/**
+ * The delay between a writer's requests. There is no retry backoff, so only this limits the rate of failing requests.
+ */
 const PAUSE_MS = 20;
 
-/** What happens to objects, in turn. Half of them stay. */
+/** The write sequences applied to new objects in turn. Half of them end with a delete. */
 const LIVES: readonly (readonly Write['step'][])[] = [[1, 2, 3, 'deleted'], [1, 2, 3, 4], [1, 'deleted'], [1]];
 
 /**
- * Creates, updates and deletes objects, and notes each answer.
+ * Creates, updates and deletes objects, and records each outcome.
  *
- * An object has one writer, and each write names the revision of the one before. So the server refuses it if that one was lost. After an
- * unknown outcome the object is left alone: its state at the end then tells what came of that write.
+ * Each object has one writer, and each write is conditional on the previous revision, so the server rejects it if the
+ * previous write was lost. After an unknown outcome the object is left alone, so its final state shows whether that
+ * write took effect.
  */
 export class Writers {
   readonly history = new Map<string, Write[]>();
-  /** Refusals for which the writes gave no reason. */
+  /** Unexpected rejections by the server. */
   readonly findings: Finding[] = [];
   readonly #api: Pick<ApiServer, 'call'>;
   #acknowledged = 0;
@@ -42,19 +45,19 @@ export class Writers {
     this.#running = Promise.all(Array.from({ length: WRITERS }, write));
   }
 
-  /** Resolves when so many more writes are acknowledged. */
+  /** Resolves after `writes` more writes are acknowledged. */
   async progress(writes: number): Promise<void> {
     const goal = this.#acknowledged + writes;
     await until(`${writes} more writes`, () => this.#acknowledged >= goal);
   }
 
-  /** Resolves when no request is under way. */
+  /** Stops the writers, and resolves when no request is in flight. */
   async stop(): Promise<void> {
     this.#isStopped = true;
     await this.#running;
   }
 
-  /** Takes a new object through these steps, as long as they are acknowledged. Resolves with its writes. */
+  /** Applies `steps` to a new object, stopping at the first unacknowledged write. Resolves with the writes. */
   async live(steps: readonly Write['step'][]): Promise<readonly Write[]> {
     const [name, writes] = [`object-${this.history.size + 1}`, [] as Write[]];
     this.history.set(name, writes);
@@ -68,7 +71,7 @@ export class Writers {
     return writes;
   }
 
-  /** `undefined` if the server refused it. */
+  /** Sends one write. Resolves with `undefined` if the server rejects it. */
   async #write(name: string, step: Write['step'], last: number | undefined): Promise<Write | undefined> {
     const [method, path, body] =
       step === 'deleted'

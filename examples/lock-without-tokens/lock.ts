@@ -1,13 +1,13 @@
 import type { CoordinationStore, Fenced } from 'quorate/coordination';
 import { isQuorateError, pause } from 'quorate/core';
 
-/** A lock that its owner has until it releases it, or until it expires. */
+/** An acquired lock, held until it is released or expires. */
 export interface Held extends Fenced {
   readonly token: bigint;
   release(): Promise<void>;
 }
 
-/** A lock as it is often written on Redis: a key that expires (`SET name id NX PX ttl`), and another attempt a moment later. */
+/** A typical Redis-style lock: an expiring key (`SET name id NX PX ttl`), retried after a short delay. */
 export class ExpiringLock {
   readonly #store: CoordinationStore;
   readonly #key: string;
@@ -41,7 +41,7 @@ export class ExpiringLock {
   }
 }
 
-/** What a write resolves with; `null` when another process was faster. */
+/** Returns the result of a conditional write, or `null` if another process wrote first. */
 async function unlessChanged<Result>(write: Promise<Result>): Promise<Result | null> {
   try {
     return await write;

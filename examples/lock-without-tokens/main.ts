@@ -1,6 +1,7 @@
 /**
- * Why a lock needs tokens: Ann is paused for longer than her lock lasts, does not know it, and writes over what Ben has sold. It cannot be
- * cured in the lock, since she may be paused after any check. It can be in what the lock protects, which refuses her by her token.
+ * Why a lock needs fencing tokens: Ann pauses until after her lock expires, does not notice, and overwrites Ben's sale.
+ * The lock cannot prevent this, because she may pause after any check. The protected resource can, by rejecting her
+ * stale token.
  */
 import { Fence, memoryStore } from 'quorate/coordination';
 import { pause } from 'quorate/core';

@@ -1,22 +1,22 @@
 import { defineService, method, type, type ServiceClient } from 'quorate/rpc';
 import type { OrderCommand } from './order.js';
 
-/** What each process is started with. */
+/** The startup settings of each process. */
 export interface Settings {
   readonly engine: string;
   /** Where the members of the embedded engine listen. */
   readonly members: Readonly<Record<string, string>>;
-  /** A name for this run alone. */
+  /** The stream name, unique to this run. */
   readonly stream: string;
-  /** Those of the projection that it runs. */
+  /** The projection versions that the process runs. */
   versions: readonly number[];
 }
 
-/** What the groups and the projection have made of all events. */
+/** The totals that the consumer groups and the projection have derived from the events. */
 export interface Books {
-  /** Of the group billing, in cents. */
+  /** The amount invoiced by the `billing` group, in cents. */
   readonly billed: number;
-  /** Of the group shipping. */
+  /** The number of parcels sent by the `shipping` group. */
   readonly parcels: number;
   /** The version of the projection that readers get. */
   readonly version: number | null;
@@ -28,13 +28,13 @@ const quick = { idempotent: true, timeoutMs: 2000 } as const;
 export const shop = defineService(
   'shop',
   {
-    /** Answers with the position of its event, or with `null` if it is refused. */
+    /** Executes a command. Returns the position of its event, or `null` if the command is rejected. */
     execute: method({
       input: type<{ readonly order: string; readonly id: string; readonly command: OrderCommand }>(),
       output: type<string | null>(),
       ...quick,
     }),
-    /** Whether the projection has an order as paid, once it has reached a position. */
+    /** Waits for the projection to reach `position`, then returns whether the order is paid. */
     isPaid: method({
       input: type<{ readonly order: string; readonly position: string }>(),
       output: type<boolean>(),
@@ -44,7 +44,7 @@ export const shop = defineService(
     /** Stops a version of the projection in this process. */
     retire: method({ input: type<number>(), ...quick }),
     drop: method({ input: type<number>(), ...quick }),
-    /** Answers when all have caught up. */
+    /** Returns the totals once all consumers have caught up. */
     books: method({ output: type<Books>(), idempotent: true, timeoutMs: 10_000 }),
     /** Stops all consumers of this process. */
     stop: method({ idempotent: true, timeoutMs: 10_000 }),

@@ -9,9 +9,11 @@ interface Purchase {
   readonly count: number;
 }
 
-/** People who buy, and keep their own books. Each repeats a purchase until it has an answer, with the same ids of commands. */
+/**
+ * Simulated customers who track their own purchases. They retry with the same command ids until they get a response.
+ */
 export class Customers {
-  /** How often one has looked for its order after paying, and how often that was not there. */
+  /** Read-your-writes checks after a payment: the total, and those that did not see the payment. */
   readonly looks = { all: 0, wrong: 0 };
   readonly #anyShop: () => Shop;
   readonly #crowd: Crowd<Purchase, { readonly isPaid: boolean }>;
@@ -33,7 +35,7 @@ export class Customers {
     return this.#crowd.stop();
   }
 
-  /** The purchases that were paid, of one customer or of all. */
+  /** Sums the paid purchases of one customer, or of all customers. */
   paid(customer?: string): { readonly cents: number; readonly orders: number } {
     const paid = this.#crowd.answered.filter(
       ({ order, answer }) => answer.isPaid && order.customer === (customer ?? order.customer),
@@ -41,7 +43,7 @@ export class Customers {
     return { cents: paid.reduce((sum, { order }) => sum + order.cents, 0), orders: paid.length };
   }
 
-  /** How many customers have another total in the projection. */
+  /** Counts the customers whose totals in the projection are wrong. */
   wrongIn({ totals }: Books): number {
     const all = new Set([...totals, ...this.#crowd.answered.map(({ order }) => order)].map(({ customer }) => customer));
     return [...all].filter((customer) => {
@@ -54,7 +56,7 @@ export class Customers {
     const send = (command: OrderCommand): Promise<string | null> =>
       this.#anyShop().execute({ order, command, id: command.type });
     await send({ type: 'place', customer, cents });
-    // Now and then a cancellation races the payment, as a rule in another process. Only one of them may win.
+    // Sometimes a cancellation races with the payment, usually in another process. Only one of them may succeed.
     const [position] = await Promise.all([send({ type: 'pay' }), count % 4 === 0 && send({ type: 'cancel' })]);
     if (position !== null && Math.random() < 0.1) {
       const isSeen = await this.#anyShop().isPaid({ order, position });

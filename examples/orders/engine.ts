@@ -16,7 +16,7 @@ interface Member {
 
 /** Opens the streams. Nothing else in the example knows the engine. */
 export function openEngine(url: string, member: Member): Promise<Streams> {
-  const options = { log: () => {} }; // things fail on purpose, and the example checks what comes of it
+  const options = { log: () => {} }; // failures are deliberate, and the example checks the outcome
   if (url.startsWith('postgres')) return connectPostgresStreams({ url, ...options });
   if (url.startsWith('nats')) return connectNatsStreams({ servers: url, ...options });
   if (url.startsWith('redis')) return connectRedisStreams({ url, ...options });

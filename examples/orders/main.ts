@@ -1,8 +1,10 @@
 /**
- * A shop of three processes keeps orders as events. Two groups bill and ship them, and a projection of totals is rebuilt while customers
- * buy. Each process is killed at least once. At the end the shop's books are compared with those of its customers.
+ * An event-sourced shop in three processes. Two consumer groups bill and ship orders, and a projection of totals is
+ * rebuilt while customers buy. Each process is killed at least once. At the end, the shop's totals are compared with
+ * the customers' own records.
  *
- * `order.ts` has the rules, `service.ts` the use of `quorate/stream`, and `engine.ts` the one line that names the engine.
+ * `order.ts` has the business rules, `service.ts` uses `quorate/stream`, and one line in `engine.ts` selects the
+ * engine.
  */
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -39,7 +41,7 @@ function parseOptions(args: readonly string[]): Options {
   return parseArguments(strict(program), args).opts<Options>();
 }
 
-/** Does what was asked for and returns the exit code. */
+/** Runs the example and returns the exit code. */
 async function main(): Promise<number> {
   const options = parseOptions(process.argv.slice(2));
   const say = sayTo(options);
@@ -50,7 +52,7 @@ async function main(): Promise<number> {
   await using processes = await Processes.open(new URL('./service.ts', import.meta.url), NAMES, () => {}, settings);
   using shops = new Shops(processes, say);
   const work = run(shops, settings, options.kills, say);
-  work.catch(() => {}); // it ends with the processes when a signal has come
+  work.catch(() => {}); // after a signal, `work` fails when the processes are killed
   return await Promise.race([work, interrupted]);
 }
 
@@ -75,7 +77,7 @@ async function run(shops: Shops, settings: Settings, kills: number, say: Say): P
   for (let kill = 0; kill < kills; kill++) await shops.kill(NAMES[Math.floor(Math.random() * NAMES.length)]!);
   await shops.within(customers.stop());
   const code = compare(await shops.insist((shop) => shop.books()), customers, say);
-  // The files of the embedded engine go with the folder.
+  // The embedded engine's files are deleted with the temporary folder.
   if (engine !== 'embedded')
     await shops.insist(async (shop) => (await shops.all((each) => each.stop()), shop.deleteStream()));
   return code;

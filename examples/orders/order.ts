@@ -1,4 +1,4 @@
-/** What an order is. Nothing here knows of streams, servers or retries. */
+/** The domain model of an order. It knows nothing about streams, servers or retries. */
 import { FinalError, upcasting } from 'quorate/stream';
 
 export type OrderCommand =
@@ -15,7 +15,7 @@ export type Order =
   | { readonly status: 'new' | 'paid' | 'cancelled' }
   | { readonly status: 'open'; readonly customer: string; readonly cents: number };
 
-/** No event has changed its shape yet. One of a newer release would be an error, and not be misread. */
+/** No event needs upcasting yet. An event from a newer release causes an error instead of being misread. */
 export const schema = upcasting<OrderEvent>({ placed: [], paid: [], cancelled: [] });
 
 export function initial(): Order {

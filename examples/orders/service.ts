@@ -1,4 +1,7 @@
-/** One process of the shop. It takes commands, has a share of both groups and of the projection, and answers readers. */
+/**
+ * One shop process. It executes commands, consumes some partitions for both groups and the projection, and serves
+ * reads.
+ */
 import { join } from 'node:path';
 import { implement } from 'quorate/rpc';
 import { Aggregate, FinalError, Projection, type Projector } from 'quorate/stream';
@@ -8,7 +11,7 @@ import { openEngine } from './engine.js';
 import { decide, evolve, initial, schema } from './order.js';
 import { bill, openTables, ship, TOTALS } from './tables.js';
 
-/** Partitions of a killed process move after this time. It is short, so that the example is. */
+/** A killed process's partitions are reassigned after this time. It is short to keep the example fast. */
 const ttlMs = 2000;
 
 serveProcess(async ({ name, directory, settings }) => {

@@ -6,12 +6,12 @@ import { shop, type Shop } from './contracts.js';
 /** How long a step may take before the example gives up, in milliseconds. */
 const PATIENCE_MS = 60_000;
 
-/** The processes of the shop. One that ends is started again, whoever has killed it. */
+/** Supervises the shop's processes, restarting any that exits for whatever reason. */
 export class Shops implements Disposable {
   readonly #processes: Processes;
   readonly #say: Say;
   readonly #clients: readonly Shop[];
-  /** The last start of each. */
+  /** The latest start of each process. */
   readonly #starts = new Map<string, Promise<void>>();
   readonly #watch: NodeJS.Timeout;
   #lastError: unknown;
@@ -33,7 +33,7 @@ export class Shops implements Disposable {
     return Promise.all(this.#clients.map(call));
   }
 
-  /** Repeats a call until some process answers. */
+  /** Retries a call on random processes until it succeeds. */
   insist<Result>(call: (shop: Shop) => Promise<Result>): Promise<Result> {
     const attempt = (): Promise<Result> =>
       call(this.any()).catch((error: unknown) => ((this.#lastError = error), sleep(100).then(attempt)));
@@ -48,7 +48,7 @@ export class Shops implements Disposable {
     return Promise.race([work, late]);
   }
 
-  /** Kills a process without a warning, and waits until it has worked again for a moment. */
+  /** Kills a process with SIGKILL, restarts it, and lets it run briefly. */
   async kill(name: string): Promise<void> {
     this.#say({ event: 'kill', name }, `SIGKILL for ${name}.`);
     await this.#processes.kill(name);
@@ -67,7 +67,7 @@ export class Shops implements Disposable {
     this.#starts.set(
       name,
       this.#processes.start(name).catch(() => {}),
-    ); // it may be killed as it starts
+    ); // it may be killed during startup
     this.#announce(name);
   }
 

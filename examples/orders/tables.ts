@@ -1,4 +1,4 @@
-/** What is made of the events, in one SQLite file that all processes share. */
+/** The read models derived from the events, in one SQLite file shared by all processes. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import Sqlite from 'libsql';
 import { sqliteDatabase, type Database } from 'quorate/sql';
@@ -11,7 +11,7 @@ export async function openTables(file: string, versions: readonly number[]): Pro
   const database = sqliteDatabase(new Sqlite(file), { maxRetries: 100 });
   const share = (): Promise<unknown> => database.connection((query) => query('PRAGMA journal_mode = WAL'));
   for (let left = 100; (await share().catch((error: unknown) => (left-- > 0 ? null : Promise.reject(error)))) === null;)
-    await sleep(50 * Math.random()); // another process has the file
+    await sleep(50 * Math.random()); // another process has locked the file
   await database.connection((query) => query('PRAGMA synchronous = NORMAL'));
   await database.transaction(async (query) => {
     await query('CREATE TABLE IF NOT EXISTS invoices (cents integer)');
@@ -24,12 +24,12 @@ export async function openTables(file: string, versions: readonly number[]): Pro
   return database;
 }
 
-/** A second run would bill twice, so it needs exactly once. */
+/** Not idempotent: a redelivery would bill twice, so this needs exactly-once processing. */
 export const bill: Handler = async ({ data }, { query }) => {
   if (data.type === 'paid') await query('INSERT INTO invoices VALUES (?)', [data.cents]);
 };
 
-/** A second run does no harm, so at least once is enough. */
+/** Idempotent, so at-least-once delivery is enough. */
 export const ship: Handler = async ({ key, data }, { query }) => {
   if (data.type === 'paid') await query('INSERT INTO parcels VALUES (?) ON CONFLICT DO NOTHING', [key]);
 };

@@ -14,7 +14,7 @@ const binary = `${folder}etcd-load`;
 /** How long three members may take to elect a leader. */
 const START_MS = 20_000;
 
-/** A cluster of etcd in three processes, and the Go program beside this file, which loads it. */
+/** A three-process etcd cluster, and its load generator (the Go program in this folder). */
 export class Etcd {
   /** `name@version`. */
   readonly name: string;
@@ -52,13 +52,13 @@ export class Etcd {
     return { opsPerSecond: Number(rate), p50Ms: milliseconds(p50!), p99Ms: milliseconds(p99!) };
   }
 
-  /** Ends all processes and removes what they stored. */
+  /** Kills all processes and deletes their data. */
   async stop(): Promise<void> {
     await this.#scratch.end();
   }
 }
 
-/** Starts three members, which end with the scratch folder. `addresses` are those for clients. */
+/** Starts three members, which are killed when `scratch` ends. `addresses` are their client addresses. */
 export async function startEtcdMembers(scratch: Scratch): Promise<{ members: ChildProcess[]; addresses: string[] }> {
   const ports = await freePorts(6);
   const urls = [0, 1, 2].map((i) => ({
@@ -84,7 +84,7 @@ export async function etcdName(): Promise<string> {
   return `etcd@${/Version: (\S+)/.exec(stdout)![1]}`;
 }
 
-/** Says on standard error why a suite runs without etcd. */
+/** Explains on standard error why a suite runs without etcd. */
 export function warnWithoutEtcd(error: unknown): null {
   const reason = (error as Error).message.split('\n')[0];
   const packages = 'etcd-server, golang-go and golang-etcd-server-dev';
@@ -92,7 +92,7 @@ export function warnWithoutEtcd(error: unknown): null {
   return null;
 }
 
-/** Compiles the `main.go` of a folder, with the client of etcd. */
+/** Compiles a folder's `main.go` against the etcd client. */
 export async function build(cwd: string, output: string): Promise<void> {
   const { stdout: files } = await run('dpkg', ['-L', 'golang-etcd-server-dev'], { maxBuffer: 1 << 26 });
   const sources = files.split('\n').find((line) => line.endsWith('/gocode'));
@@ -101,7 +101,7 @@ export async function build(cwd: string, output: string): Promise<void> {
   await run('go', ['build', '-o', output, 'main.go'], { cwd, env });
 }
 
-/** The client address of whoever leads: clients of a follower would pay for a detour. */
+/** Returns the leader's client address. Connecting to a follower would add a hop. */
 export async function leaderOf(addresses: readonly string[]): Promise<string> {
   for (const deadline = performance.now() + START_MS; performance.now() < deadline;) {
     for (const address of addresses) {
@@ -113,17 +113,17 @@ export async function leaderOf(addresses: readonly string[]): Promise<string> {
   throw new Error(`no leader within ${START_MS / 1000} s`);
 }
 
-/** What a member says of itself. `null` when it is not up. */
+/** Fetches a member's status; `null` if the member is not up. */
 export async function statusOf(address: string): Promise<{ leader?: string; header?: { member_id?: string } } | null> {
   try {
     const answer = await fetch(`http://${address}/v3/maintenance/status`, { method: 'POST', body: '{}' });
     return (await answer.json()) as { leader?: string; header?: { member_id?: string } };
   } catch {
-    return null; // it is not up yet
+    return null; // not up yet
   }
 }
 
-/** Of a duration as Go prints it, such as `1.25ms`. */
+/** Parses a Go duration, such as `1.25ms`, into milliseconds. */
 function milliseconds(duration: string): number {
   const [, value, unit] = /^([\d.]+)(µs|ms|s)$/.exec(duration) ?? [];
   if (value === undefined) throw new Error(`the peer printed no duration but ${duration}`);

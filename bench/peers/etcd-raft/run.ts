@@ -7,21 +7,21 @@ const run = promisify(execFile);
 const folder = fileURLToPath(new URL('.', import.meta.url));
 const binary = `${folder}etcd-raft`;
 
-/** The Go program beside this file, built. */
+/** The compiled Go program from this folder. */
 export interface EtcdRaft {
   /** `name@version`. */
   readonly name: string;
   run(flags: readonly string[]): Promise<EtcdRaftRun>;
 }
 
-/** What it printed. */
+/** The parsed output of the Go program. */
 export interface EtcdRaftRun {
   readonly entriesPerSecond: number;
-  /** Allocated, by all three nodes and for the payload. */
+  /** Bytes allocated per entry across all three nodes, including the payload. */
   readonly bytesPerEntry: number;
 }
 
-/** Builds the peer; `null`, with a word on standard error, where Go or the package `golang-etcd-server-dev` is missing. */
+/** Builds the peer. Warns and returns `null` if Go or the package `golang-etcd-server-dev` is missing. */
 export async function etcdRaft(entries: number): Promise<EtcdRaft | null> {
   try {
     const { stdout: files } = await run('dpkg', ['-L', 'golang-etcd-server-dev'], { maxBuffer: 1 << 26 });

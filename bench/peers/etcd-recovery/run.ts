@@ -7,10 +7,10 @@ import { freePorts } from '../../ports.js';
 import { ELECTION_MS, type Ground, type Subject } from '../../recovery/trial.js';
 import { build, etcdName, statusOf, warnWithoutEtcd } from '../etcd-load/run.js';
 
-/** The client of etcd does not repeat a put, so the program beside this file does, after so long. */
+/** The etcd client does not retry a put, so the Go program in this folder retries after this timeout. */
 const ATTEMPT_MS = ELECTION_MS / 5;
 
-/** Three members of etcd. `null`, with a word on standard error, where etcd, Go or the sources of its client are missing. */
+/** Starts a three-member etcd cluster. Warns and returns `null` if etcd, Go or the client's sources are missing. */
 export async function startEtcd({ network, scratch }: Ground): Promise<Subject | null> {
   const binary = join(scratch.directory, 'etcd-recovery');
   const peer = await build(fileURLToPath(new URL('.', import.meta.url)), binary)

@@ -8,14 +8,14 @@ const run = promisify(execFile);
 const binary = `${fileURLToPath(new URL('.', import.meta.url))}memberlist`;
 const debian = 'golang-github-hashicorp-memberlist-dev';
 
-/** The Go program beside this file, built. */
+/** The compiled Go program from this folder. */
 export interface Memberlist {
   /** `name@version`. */
   readonly name: string;
   readonly measure: (size: number) => Promise<LoopbackGroup>;
 }
 
-/** Builds the peer; `null`, with a word on standard error, where Go or its Debian package is missing. */
+/** Builds the peer. Warns and returns `null` if Go or memberlist's Debian package is missing. */
 export async function memberlist(): Promise<Memberlist | null> {
   try {
     const { stdout: files } = await run('dpkg', ['-L', debian], { maxBuffer: 1 << 26 });

@@ -4,8 +4,8 @@ import { parseAddress } from 'quorate/core';
 import type { Connection } from '../../cluster/client.js';
 
 /*
- * As much of ZooKeeper's client protocol as puts need. Clients and servers share the cores, so the client must cost little: it waits for no
- * answer before the next request, and sends all requests of a turn of the event loop in one write.
+ * A minimal ZooKeeper client that supports only puts. It shares the cores with the servers, so it must be cheap: it
+ * pipelines requests, and sends all requests of an event loop turn in one write.
  */
 
 const OPERATION = { create: 1, setData: 5, close: -11 };
@@ -13,10 +13,10 @@ const NO_NODE = -101;
 const ANY_VERSION = -1;
 const SESSION_MS = 30_000;
 
-/** A number is 32 bits. Text, which is ASCII, and bytes follow their length. */
+/** Numbers are 32-bit integers. Strings (ASCII only) and byte arrays are length-prefixed. */
 type Field = number | string | Uint8Array;
 
-/** One entry: all rights for everybody. */
+/** A single ACL entry that grants all permissions to everyone. */
 const OPEN_ACL = [1, 31, 'world', 'anyone'];
 const PERSISTENT = 0;
 
@@ -42,10 +42,10 @@ export async function connectZooKeeper(address: string): Promise<Connection> {
   };
 }
 
-/** Where an answer has its error code: behind its length, the xid and the zxid. */
+/** The offset of the error code in a response, after the length, xid and zxid. */
 const CODE_AT = 16;
 
-/** A server answers the requests of a session in their order. */
+/** Matches responses to requests by order: a server answers a session's requests in sequence. */
 class Pipeline {
   readonly #socket: Socket;
   readonly #waiting: { resolve(code: number): void; reject(error: Error): void }[] = [];

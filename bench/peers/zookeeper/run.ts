@@ -22,7 +22,7 @@ const START_MS = 60_000;
 /** Enough to create all keys of 64 clients, and to have the JVM compile the code that sets them. */
 const WARM_UP_PUTS = 300_000;
 
-/** Three servers of ZooKeeper with its default settings, so with fsync, and a process for all clients. */
+/** Three ZooKeeper servers with default settings (so with fsync), and one process for all clients. */
 export class ZooKeeper {
   /** `name@version`. */
   readonly name: string;
@@ -36,7 +36,7 @@ export class ZooKeeper {
     this.name = name;
   }
 
-  /** `null`, with a word on standard error, where ZooKeeper or Java is missing. */
+  /** Starts a cluster. Warns and returns `null` if ZooKeeper or Java is missing. */
   static async start(): Promise<ZooKeeper | null> {
     let zooKeeper: ZooKeeper | null = null;
     try {
@@ -59,7 +59,7 @@ export class ZooKeeper {
     await this.load({ ...loadBy(64), puts: WARM_UP_PUTS, seconds: 600 });
   }
 
-  /** Puts the leader under load: clients of a follower would pay for a detour. */
+  /** Puts the leader under load. Connecting to a follower would add a hop. */
   async load(options: LoadOptions): Promise<ClientLoad> {
     const load = await this.#clients.run({ ...options, leader: 'leader', address: this.#leader, engine: 'zookeeper' });
     if ('error' in load) throw new Error(load.error);
@@ -67,7 +67,7 @@ export class ZooKeeper {
     return load;
   }
 
-  /** Ends all processes and removes what they stored. */
+  /** Kills all processes and deletes their data. */
   async stop(): Promise<void> {
     await this.#clients.stop();
     await this.#scratch.end();
@@ -107,7 +107,7 @@ async function leaderOf(ports: readonly number[]): Promise<number> {
   throw new Error(`no leader with two followers within ${START_MS / 1000} s`);
 }
 
-/** `undefined` while a server does not serve. */
+/** Returns a server's mode, such as `leader`; `undefined` if it is not serving. */
 async function modeOf(port: number): Promise<string | undefined> {
   const socket = connect(port, '127.0.0.1').setTimeout(2000, () => socket.destroy());
   socket.write('srvr');

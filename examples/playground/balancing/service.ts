@@ -1,28 +1,28 @@
 import type { Balancer } from 'quorate/balancer';
 import type { Clock } from 'quorate/core';
 
-/** How long a request keeps a server busy that is not slow. */
+/** The mean service time of a request on a normal server. */
 const WORK_MS = 20;
-/** How many times as long the slow one takes. */
+/** The slow server's service time, as a multiple of normal. */
 export const SLOWNESS = 10;
-/** How many requests a server has at most, the one it works at included; it refuses more. */
+/** A server's capacity, including the request in progress. Further requests are rejected. */
 export const MAX_REQUESTS = 20;
-/** How many of the last requests are measured. */
+/** The number of recent requests in the statistics. */
 const MEASURED = 400;
 
-/** A server that takes one request at a time. */
+/** A server that handles one request at a time. */
 interface Server {
   requests: number;
-  /** When it has answered all that has come. */
+  /** The time at which the server's queue will be empty. */
   freeAt: number;
 }
 
-/** What became of the last requests. */
+/** Statistics of recent requests. */
 export interface Measured {
-  /** How long half of them took, in milliseconds, and 99 of 100. */
+  /** The median and 99th percentile latency, in milliseconds. */
   readonly medianMs: number;
   readonly p99Ms: number;
-  /** The share that was refused. */
+  /** The fraction of requests rejected. */
   readonly refused: number;
 }
 
@@ -31,7 +31,7 @@ export class Service {
   readonly #servers: ReadonlyMap<string, Server>;
   readonly #balancer: Balancer;
   readonly #clock: Clock;
-  /** The latencies of the last requests; `Infinity` for those that were refused. */
+  /** The latencies of recent requests; `Infinity` marks a rejection. */
   readonly #latencies: number[] = [];
 
   constructor(names: readonly string[], balancer: Balancer, clock: Clock) {
@@ -40,7 +40,7 @@ export class Service {
     this.#clock = clock;
   }
 
-  /** How many requests a server has. */
+  /** The number of outstanding requests on a server. */
   requestsOf(name: string): number {
     return this.#servers.get(name)!.requests;
   }
@@ -48,7 +48,7 @@ export class Service {
   /**
    * Sends a request to the server that the balancer picks.
    *
-   * @param size - how much work it is, 1 on average
+   * @param size - the relative cost of the request, 1 on average
    * @param slow - the server that is slow now
    */
   send(size: number, slow: string | null): void {

@@ -3,11 +3,11 @@ import { guideLink, guides } from '../guides.js';
 import { MAX_REQUESTS, SLOWNESS, type Service } from './service.js';
 import { SERVERS, strategies, Traffic, type Strategy } from './traffic.js';
 
-/** How much simulated time passes in a real one, so that people see single requests. */
+/** Simulated time per real time: slow enough to see individual requests. */
 const SPEED = 1 / 4;
-/** How often the figures change, in real milliseconds: people read them. */
+/** The refresh interval of the statistics, in real milliseconds: slow enough to read them. */
 const FIGURES_EVERY_MS = 500;
-/** The rates that people choose from, in requests a second. Four good servers can answer 200. */
+/** The range of the rate slider, in requests per second. Four healthy servers can handle 200. */
 const RATES = { least: 20, most: 180, step: 20 };
 
 /** The same requests for three balancers, with one slow server. */
@@ -52,7 +52,7 @@ export class BalancingTab {
     return h('label', { class: 'bar' }, 'Requests', slider, shown);
   }
 
-  /** Lets real milliseconds pass, and draws. */
+  /** Advances the simulation by `elapsedMs` of real time, and redraws. */
   frame(passedMs: number): void {
     this.#traffic.run(passedMs * SPEED);
     this.#figuresIn -= passedMs;
@@ -62,7 +62,7 @@ export class BalancingTab {
     this.#choices.get(this.#traffic.slow)!.checked = true;
   }
 
-  /** Keys choose the slow server by its name. */
+  /** Selects the slow server by its letter. Returns whether the key was handled. */
   key(key: string): boolean {
     if (!SERVERS.includes(key) && key !== 'n') return false;
     this.#traffic.slow = key === 'n' ? null : key;
@@ -72,7 +72,7 @@ export class BalancingTab {
 
 const LEAD = `Three groups of servers get the same requests, each by another balancer of quorate. One server takes ${SLOWNESS} times as long: click another one, or press its letter (n for none). `;
 
-/** The servers of one strategy, and how long requests take there. */
+/** Shows the server queues and latencies of one strategy. */
 class Drawing {
   readonly element: HTMLElement;
   readonly #service: Service;

@@ -6,7 +6,7 @@ import { Service } from './service.js';
 /** The servers of each service. */
 export const SERVERS: readonly string[] = ['a', 'b', 'c', 'd', 'e'];
 
-/** A strategy, and how it chooses, for people. */
+/** A balancing strategy, with a description for the page. */
 export interface Strategy {
   readonly name: string;
   readonly rule: string;
@@ -35,7 +35,7 @@ export const strategies: readonly Strategy[] = [
 export class Traffic {
   readonly services: readonly Service[];
   slow: string | null = 'b';
-  /** Requests in a second. */
+  /** Requests per second. */
   rate = 120;
   readonly #clock = new VirtualClock();
   readonly #random: () => number;
@@ -49,12 +49,12 @@ export class Traffic {
     this.#sendNext();
   }
 
-  /** Lets simulated time pass. */
+  /** Advances simulated time. */
   run(ms: number): void {
     this.#clock.advance(ms);
   }
 
-  /** Requests come at random moments, as those of many independent clients do. */
+  /** Requests arrive as a Poisson process, as they do from many independent clients. */
   #sendNext(): void {
     this.#clock.after((-Math.log(1 - this.#random()) * 1000) / this.rate, () => {
       const size = 0.5 + this.#random();

@@ -4,7 +4,7 @@ import type { Action } from './actions.js';
 import { durableLog } from './durable-log.js';
 import { valueOf, type Server } from './server.js';
 
-/** Something that people may want to know about. */
+/** An event shown in the feed. */
 export type Event =
   | { readonly type: 'acted'; readonly action: Action }
   | { readonly type: 'role'; readonly node: NodeId; readonly role: Role; readonly term: number }
@@ -13,22 +13,22 @@ export type Event =
   | { readonly type: 'refused'; readonly node: NodeId; readonly reason: Refusal; readonly leader: NodeId | null }
   | { readonly type: 'membersChanged' | 'denied'; readonly node: NodeId };
 
-/** An {@link Event}, and the simulated milliseconds after which it was. */
+/** An {@link Event} and its simulated time in milliseconds. */
 export interface TimedEvent {
   readonly at: number;
   readonly event: Event;
 }
 
-/** More are dropped, oldest first. */
+/** The oldest events are dropped beyond this limit. */
 const MAX_EVENTS = 300;
 
-/** What happened in a cluster, without what happens all the time. */
+/** Records a cluster's notable events, omitting routine traffic. */
 export class Chronicle {
   readonly events: TimedEvent[] = [];
-  /** How many events there were, those included that are dropped. */
+  /** The total number of events, including dropped events. */
   count = 0;
   readonly #roles = new Map<NodeId, Role>();
-  /** The last entry that each server has written. */
+  /** The index of the last entry written by each server. */
   readonly #lastIndexes = new Map<NodeId, number>();
   #committed = 0;
 
@@ -36,7 +36,7 @@ export class Chronicle {
     this.#add(at, { type: 'acted', action });
   }
 
-  /** A machine has put something out. */
+  /** Records an output of a server's Raft machine. */
   happened(at: number, { id: node }: Server, output: RaftOutput): void {
     switch (output.type) {
       case 'role': {
@@ -60,14 +60,14 @@ export class Chronicle {
 
   #applied(at: number, node: NodeId, entries: readonly Entry[]): void {
     for (const entry of entries) {
-      if (entry.index <= this.#committed) continue; // another server was first
+      if (entry.index <= this.#committed) continue; // already recorded for another server
       this.#committed = entry.index;
       const value = valueOf(entry);
       if (value !== null) this.#add(at, { type: 'committed', node, value, index: entry.index });
     }
   }
 
-  /** A server is about to write records: entries of a new leader may take the place of others. */
+  /** Called before a server writes records, to detect entries that a new leader overwrites. */
   written(at: number, server: Server, records: readonly RaftRecord[]): void {
     const indexes = records.flatMap((record) => ('index' in record ? [record.index] : []));
     if (indexes.length === 0) return;

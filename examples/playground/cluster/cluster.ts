@@ -19,14 +19,14 @@ import { Chronicle } from './chronicle.js';
 import { durableLog } from './durable-log.js';
 import { commandOf, valueOf, type Application, type Server } from './server.js';
 
-/** All servers that there may be, members or not. */
+/** The ids of all possible servers, whether or not they are members. */
 export const SERVERS: readonly NodeId[] = Array.from({ length: 9 }, (_, i) => `n${i + 1}`);
 
-/** How the servers are set: slow enough that people see each message. */
+/** Raft timing, slow enough to see each message. */
 export const TIMING = { electionTimeoutMs: 120, heartbeatIntervalMs: 60 } as const;
 const CONDITIONS = { ...calmConditions, latencyMs: [14, 20], diskMs: [1, 3] } as const;
 
-/** A message on its way, or lost on it. */
+/** A message in flight, which may be lost. */
 export interface Flight extends SentMessage {
   readonly message: RaftMessage;
 }
@@ -34,10 +34,10 @@ export interface Flight extends SentMessage {
 type Change = Extract<RaftCommand, { type: 'changeMembers' }>;
 type Request = Omit<Change, 'id'> | Omit<Extract<RaftCommand, { type: 'propose' }>, 'id'>;
 
-/** How long a message that is lost at once is shown. */
+/** How long a dropped message stays visible. */
 const LOST_MS = 10;
 
-/** Raft servers in a page: the machines of `quorate/raft/core` on a simulation that people disturb. */
+/** A Raft cluster in the browser: machines from `quorate/raft/core` in a simulation where the user injects faults. */
 export class Cluster implements SimulatedProtocol<
   RaftMessage,
   RaftCommand,
@@ -52,16 +52,16 @@ export class Cluster implements SimulatedProtocol<
   /** The links that are cut, each in both directions. */
   readonly cut = new Set<string>();
   readonly paused = new Set<NodeId>();
-  /** How many percent of all messages are lost. */
+  /** The message loss rate in percent. */
   loss = 0;
   readonly #founders: readonly NodeId[];
   readonly #seed: number;
   #flights: Flight[] = [];
   #starts = 0;
-  /** How often each disk was founded. */
+  /** The number of times each server's disk was initialized. */
   readonly #foundings = new Map<NodeId, number>();
   #leader: NodeId | null = null;
-  /** The last value that a leader was asked for. */
+  /** The last value proposed to a leader. */
   #written = 0;
   #requests = 0;
 
@@ -83,7 +83,7 @@ export class Cluster implements SimulatedProtocol<
     return this.#leader === null ? null : this.server(this.#leader);
   }
 
-  /** What is on its way now. */
+  /** Returns the messages currently in flight. */
   flights(): readonly Flight[] {
     const { now } = this;
     this.#flights = this.#flights.filter(({ at, arrivesAt }) => (arrivesAt ?? at + LOST_MS) > now);
@@ -98,20 +98,20 @@ export class Cluster implements SimulatedProtocol<
     return this.cut.has(linkOf(a, b));
   }
 
-  /** Who the members are, as far as the last leader knows. */
+  /** The membership according to the most recent leader. */
   configuration(): Configuration {
     const known = this.lastLeader?.state().configurations.at(-1)?.configuration;
     return known ?? configurationOf(this.#founders.map((id) => ({ id, address: null })));
   }
 
-  /** The ids of all members, those that are joining or leaving included. */
+  /** The ids of all members, including joining and leaving members. */
   members(): readonly NodeId[] {
     const { voters, outgoing, learners } = this.configuration();
     const ids = new Set([...voters, ...outgoing, ...learners].map(({ id }) => id));
     return SERVERS.filter((id) => ids.has(id));
   }
 
-  /** Does what somebody asked for. */
+  /** Applies a user action. */
   act(action: Action): void {
     const { simulation } = this;
     this.chronicle.acted(this.now, action);
@@ -148,7 +148,7 @@ export class Cluster implements SimulatedProtocol<
     }
   }
 
-  /** Asks for the next number. One that a server will refuse is not used up. */
+  /** Proposes the next number. A non-leader will reject it, so the number is then reused. */
   #write(node: NodeId): void {
     const value = this.#written + 1;
     if (this.server(node).state().role === 'leader') this.#written = value;
@@ -172,7 +172,10 @@ export class Cluster implements SimulatedProtocol<
     return { machine: create(options, state), application: { value: 0 } };
   }
 
-  /** What a founding member writes to an empty disk. On the first start the others know that disk; later it is a strange one. */
+  /**
+   * The records that an initial member writes to an empty disk. Peers know the first disk's identity, but not that of a
+   * wiped disk.
+   */
   #found(id: NodeId): RaftRecord[] {
     const count = (this.#foundings.get(id) ?? 0) + 1;
     this.#foundings.set(id, count);
@@ -208,7 +211,7 @@ export class Cluster implements SimulatedProtocol<
   check(): void {}
 }
 
-/** A link by name, whichever end is named first. */
+/** Returns a link's key, which is the same in both directions. */
 export function linkOf(a: NodeId, b: NodeId): string {
   return a < b ? `${a} ${b}` : `${b} ${a}`;
 }

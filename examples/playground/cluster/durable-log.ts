@@ -1,7 +1,7 @@
 import { isEntry } from 'quorate/raft';
 import type { Entry, RaftRecord } from 'quorate/raft/core';
 
-/** The log that the records of a disk amount to: an entry takes the place of all that have its index or a higher one. */
+/** Rebuilds the log from a disk's records. An entry replaces all entries at or after its index. */
 export function durableLog(records: readonly RaftRecord[]): readonly Entry[] {
   const log: Entry[] = [];
   for (const record of records) {

@@ -3,10 +3,10 @@ import { guideLink } from '../guides.js';
 import type { Chronicle, TimedEvent } from './chronicle.js';
 import { tell } from './words.js';
 
-/** How many of the last events are listed. */
+/** The number of recent events listed. */
 const LISTED = 40;
 
-/** A list of events, newest first; each opens to say why it happened. */
+/** A list of events, newest first. Each expands to show an explanation. */
 export class Feed {
   readonly element = h('ol', { class: 'feed' });
   #chronicle: Chronicle | null = null;

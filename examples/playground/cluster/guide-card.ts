@@ -3,7 +3,7 @@ import { guideLink } from '../guides.js';
 import type { Run } from './run.js';
 import { opening, tour, type Step } from './story.js';
 
-/** The heading of the page: what to do, and what it meant; with the tour, step by step. */
+/** The card at the top of the page. It shows the instructions for each tour step, then explains the result. */
 export class GuideCard {
   readonly element;
   readonly #title = h('h1', { tabindex: -1 });
@@ -13,7 +13,7 @@ export class GuideCard {
   readonly #next = h('button', { type: 'button', onclick: () => this.#go(this.#place + 1) });
   readonly #count = h('span', { class: 'count' });
   readonly #begin: (step: Step) => void;
-  /** The place in the tour; -1 before it. */
+  /** The index of the current tour step; -1 outside the tour. */
   #place = -1;
   #reached = false;
 

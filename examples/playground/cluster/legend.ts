@@ -1,7 +1,7 @@
 import { h, svg } from '../dom.js';
 import { tools } from './tools.js';
 
-/** What the moving shapes are, as the picture draws them. */
+/** The message shapes used in the diagram, and their meanings. */
 const MESSAGES: readonly (readonly [kind: string, text: string, meaning: string])[] = [
   ['ask', '?', 'asks for a vote'],
   ['yes', '✓', 'yes'],
@@ -11,7 +11,7 @@ const MESSAGES: readonly (readonly [kind: string, text: string, meaning: string]
   ['reply', '', 'received'],
 ];
 
-/** Explains the shapes, and lists the keys. */
+/** Builds the legend of message shapes. */
 export function legend(): HTMLElement {
   const messages = MESSAGES.map(([kind, text, meaning]) => {
     const mark = svg(
@@ -38,7 +38,7 @@ const KEYS: readonly (readonly [key: string, meaning: string])[] = [
   ['← →', 'back or on by a step'],
 ];
 
-/** All keys, with what they do. */
+/** Builds the list of keyboard shortcuts. */
 export function keyList(): HTMLElement {
   const rows = KEYS.flatMap(([key, meaning]) => [h('dt', {}, h('kbd', {}, key)), h('dd', {}, meaning)]);
   return h('details', {}, h('summary', {}, 'Keys'), h('dl', { class: 'keys' }, ...rows));

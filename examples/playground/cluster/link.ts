@@ -3,12 +3,12 @@ import type { Action, Pair, TimedAction } from './actions.js';
 import { SERVERS } from './cluster.js';
 import { MAX_RUN_MS, STEP_MS, type Recording } from './run.js';
 
-/** Longer links are cut off by some programs that people send them with. */
+/** Some messaging apps truncate longer URLs. */
 const MAX_ACTIONS = 500;
 
 const BY_NODE = ['stop', 'start', 'pause', 'resume', 'wipe', 'write', 'add', 'remove'] as const;
 
-/** A run as the fragment of a link: `seed=4&servers=5&end=900&do=225-stop-2,400.5-cut-1.2-1.3`. */
+/** Encodes a run as a URL fragment: `seed=4&servers=5&end=900&do=225-stop-2,400.5-cut-1.2-1.3`. */
 export function formatLink({ seed, size, actions }: Recording, end: number): string {
   const list = actions.slice(0, MAX_ACTIONS).map(({ at, action }) => `${at}-${formatAction(action)}`);
   return `seed=${seed}&servers=${size}&end=${Math.ceil(end)}${list.length === 0 ? '' : `&do=${list.join()}`}`;
@@ -24,7 +24,7 @@ function numberOf(id: NodeId): number {
   return SERVERS.indexOf(id) + 1;
 }
 
-/** The run that a link describes, and how far it goes; `null` if it describes none. */
+/** Decodes a run and its end time from a URL fragment; `null` if the fragment is invalid. */
 export function parseLink(fragment: string): (Recording & { readonly end: number }) | null {
   const fields = new URLSearchParams(fragment);
   const seed = wholeNumber(fields.get('seed'), 0, 2 ** 32 - 1);

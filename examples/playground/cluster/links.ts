@@ -2,7 +2,7 @@ import type { NodeId } from 'quorate/core';
 import { h, set } from '../dom.js';
 import { linkOf, type Cluster } from './cluster.js';
 
-/** A button for each link, which does what a click on its line does. */
+/** A button per network link, equivalent to clicking the link in the diagram. */
 export class Links {
   readonly element;
   readonly #buttons = new Map<string, HTMLButtonElement>();
@@ -10,7 +10,7 @@ export class Links {
   readonly #toggle: (a: NodeId, b: NodeId) => void;
   #members = '';
 
-  /** @param toggle - cuts a link, or mends it */
+  /** @param toggle - cuts or restores a link */
   constructor(toggle: (a: NodeId, b: NodeId) => void) {
     this.#toggle = toggle;
     this.element = h('details', {}, h('summary', {}, 'Cut single links'), this.#list);

@@ -7,19 +7,22 @@ import { valueOf } from './server.js';
 import { termColor } from './terms.js';
 import type { Tool } from './tools.js';
 
-/** How wide an entry is, in pixels, with the gap beside it. */
+/** The width of a log entry in pixels, including the gap. */
 const CELL = 34;
-/** Below this width the log stands under the state; else beside what takes so many pixels. */
+/**
+ * Below this width, the log wraps under the server's status. Otherwise it shares the row with `STATUS_WIDTH` pixels of
+ * status.
+ */
 const NARROW = 600;
 const BESIDE = 370;
 
-/** The servers as a list, for eyes and ears: state, value, log, and a button that does what a click does. */
+/** An accessible list of servers, each with its state, value, log and a button for the selected tool. */
 export class Logs {
   readonly element = h('ul', { class: 'logs' });
   readonly #rows = new Map<NodeId, Row>();
   readonly #use: (id: NodeId) => void;
 
-  /** @param use - uses the tool that is chosen on a server */
+  /** @param use - applies the selected tool to a server */
   constructor(use: (id: NodeId) => void) {
     this.#use = use;
   }
@@ -49,7 +52,7 @@ export class Logs {
 interface DrawnLog {
   readonly entries: readonly Entry[];
   readonly committed: number;
-  /** The indexes that have a place. */
+  /** The range of log indexes to show. */
   readonly from: number;
   readonly to: number;
 }

@@ -3,22 +3,22 @@ import type { Entry, Role } from 'quorate/raft/core';
 import { linkOf, TIMING, type Cluster } from './cluster.js';
 import { durableLog } from './durable-log.js';
 
-/** What people see of a server. */
+/** The displayed state of a server. */
 export interface Look {
   readonly id: NodeId;
   readonly condition: 'up' | 'paused' | 'down' | 'lost';
   readonly role: Role;
   readonly term: number;
-  /** The value that it has applied; `null` while it is down. */
+  /** The server's applied value; `null` while it is down. */
   readonly value: number | null;
-  /** How much is left until it misses the leader, from 1 to 0; `null` if it does not wait for one. */
+  /** The remaining fraction of the election timeout, from 1 to 0; `null` if the timer is not running. */
   readonly patience: number | null;
   readonly cutOff: boolean;
-  /** Whether it votes. */
+  /** Whether the server is a voter. */
   readonly voter: boolean;
 }
 
-/** How a server looks now. */
+/** Returns the current view of a server. */
 export function lookAt(cluster: Cluster, id: NodeId): Look {
   const server = cluster.server(id);
   const { role, currentTerm, timers, electionTimeout } = server.state();
@@ -39,7 +39,7 @@ export function lookAt(cluster: Cluster, id: NodeId): Look {
   };
 }
 
-/** The state of a server in words. */
+/** Returns a label for a server's state. */
 export function stateInWords({ condition, role, voter }: Look): string {
   if (condition === 'lost') return 'disk lost';
   if (condition === 'down') return 'stopped';
@@ -55,7 +55,7 @@ export interface LogLook {
   readonly committed: number;
 }
 
-/** A log as the machine has it; of a server that is down, as its disk has it. */
+/** Returns a server's in-memory log, or its log on disk if it is down. */
 export function logOf(cluster: Cluster, id: NodeId): LogLook {
   const server = cluster.server(id);
   const committed = server.state().commitIndex;

@@ -1,18 +1,18 @@
 import type { Action } from './actions.js';
 import type { Run } from './run.js';
 
-/** How many simulated milliseconds pass in a second when the page opens. */
+/** The initial speed, in simulated milliseconds per real second. */
 export const DEFAULT_SPEED = 40;
 
-/** Without motion, so much simulated time passes at once. */
+/** With reduced motion, simulated time advances in steps of at least this size. */
 const STILL_STEP_MS = 10;
 
-/** Lets the time of a run pass, at a speed that people choose. */
+/** Plays a run at a speed that the user selects. */
 export class Player {
   run: Run;
   playing = true;
   speed = DEFAULT_SPEED;
-  /** Where time is, between two steps of the simulation too. */
+  /** The playback time, which may lie between two simulation steps. */
   #time: number;
 
   constructor(run: Run) {
@@ -20,7 +20,7 @@ export class Player {
     this.#time = run.now;
   }
 
-  /** Shows another run, from where it is. */
+  /** Switches to another run, and plays it from its current time. */
   show(run: Run): void {
     this.run = run;
     this.play(true);
@@ -31,7 +31,7 @@ export class Player {
     this.#time = this.run.now;
   }
 
-  /** Goes to a time and stays there. */
+  /** Seeks to a time and pauses. */
   goTo(ms: number): void {
     this.run.goTo(ms);
     this.play(false);
@@ -41,7 +41,7 @@ export class Player {
     if (action !== null) this.run.act(action);
   }
 
-  /** Lets real milliseconds pass; in steps if nothing is to move. */
+  /** Advances playback by `ms` of real time, in discrete steps if motion is reduced. */
   pass(ms: number, still: boolean): void {
     if (!this.playing) return;
     this.#time += (ms / 1000) * this.speed;

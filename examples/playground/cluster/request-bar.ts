@@ -10,7 +10,7 @@ const SIZES = [1, 3, 5, 7];
 /** The percentages of messages that may be lost. */
 const LOSSES = [0, 10, 25, 50];
 
-/** What people ask of the cluster as a whole: to write, to grow, to lose messages, to begin again, to be shown to others. */
+/** Cluster-wide controls: write, add a server, set message loss, restart and share. */
 export class RequestBar {
   readonly element;
   readonly #player: Player;
@@ -32,13 +32,13 @@ export class RequestBar {
     );
   }
 
-  /** Asks the last leader to write. */
+  /** Sends a write to the most recent leader. */
   write(): void {
     const { lastLeader } = this.#player.run.cluster;
     if (lastLeader !== null) this.#player.act({ type: 'write', node: lastLeader.id });
   }
 
-  /** The first server that is not a member and still has its disk becomes one. */
+  /** Adds the first non-member that has not lost its disk. */
   add(): void {
     const { cluster } = this.#player.run;
     const members = cluster.members();

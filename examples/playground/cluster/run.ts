@@ -1,32 +1,32 @@
 import type { Action, TimedAction } from './actions.js';
 import { Cluster } from './cluster.js';
 
-/** Simulated time passes in steps that floating point adds without error, so that a run can be repeated exactly. */
+/** A power of two, so that time steps add without rounding error and a run replays exactly. */
 export const STEP_MS = 1 / 8;
 
-/** What determines a run. */
+/** The inputs that fully determine a run. */
 export interface Recording {
   readonly seed: number;
-  /** How many servers found the cluster. */
+  /** The number of initial members. */
   readonly size: number;
   readonly actions: readonly TimedAction[];
 }
 
-/** A longer run would take too long to repeat when people slide back. */
+/** A longer run would take too long to replay when the user rewinds. */
 export const MAX_RUN_MS = 60_000;
 
 /** How long before the first action a recorded run begins. */
 const LEAD_MS = 40;
 
-/** A cluster that can go back in time: the run is repeated from its start, which gives the same again. */
+/** A rewindable simulation. Rewinding replays the run deterministically from the start. */
 export class Run implements Recording {
   readonly seed: number;
   readonly size: number;
   cluster: Cluster;
-  /** How far people have seen it. */
+  /** The furthest time reached so far. */
   end = 0;
   #actions: TimedAction[];
-  /** How many of the actions are done. */
+  /** The number of actions already applied. */
   #done = 0;
 
   constructor({ seed, size, actions }: Recording) {
@@ -36,7 +36,7 @@ export class Run implements Recording {
     this.cluster = new Cluster(seed, size);
   }
 
-  /** A run that somebody recorded: it begins shortly before the first action, and can be watched up to the end. */
+  /** Loads a recording, positioned shortly before its first action. */
   static upTo(recording: Recording & { readonly end: number }): Run {
     const run = new Run(recording);
     run.goTo((recording.actions[0]?.at ?? 0) - LEAD_MS);
@@ -52,7 +52,7 @@ export class Run implements Recording {
     return this.cluster.now;
   }
 
-  /** Goes to a time, back too. */
+  /** Seeks forward or backward to a time. */
   goTo(ms: number): void {
     const to = Math.min(MAX_RUN_MS, Math.max(0, Math.floor(ms / STEP_MS) * STEP_MS));
     if (to < this.now) {
@@ -68,7 +68,7 @@ export class Run implements Recording {
     this.end = Math.max(this.end, to);
   }
 
-  /** Does something now. What was done later in an earlier visit to this time is forgotten. */
+  /** Applies an action now, and discards any recorded actions that follow it. */
   act(action: Action): void {
     this.#actions.splice(this.#done, Infinity, { at: this.now, action });
     this.#done++;

@@ -1,7 +1,7 @@
 import type { Entry, RaftCommand, RaftRecord, RaftState } from 'quorate/raft/core';
 import type { SimulatedHost } from 'quorate/testing';
 
-/** What a server has besides its machine: the value that the log sets. */
+/** A server's application state: a single value set by log entries. */
 export interface Application {
   value: number;
 }
@@ -17,7 +17,7 @@ export function commandOf(value: number): Uint8Array {
   return encoder.encode(String(value));
 }
 
-/** The value that an entry sets; `null` for one that sets none. */
+/** The value that an entry sets; `null` if the entry is not a command. */
 export function valueOf(entry: Entry): number | null {
   return entry.type === 'command' ? Number(decoder.decode(entry.data)) : null;
 }

@@ -8,11 +8,11 @@ import { termColor } from './terms.js';
 
 const HEIGHT = 470;
 const RADIUS = 172;
-/** The picture is narrower where it has fewer pixels than this, so that text stays legible. */
+/** Below this width in pixels, the diagram uses a narrower layout to keep text legible. */
 const NARROW = 480;
 const BODY = 34;
 const RING = 41;
-/** How far beside its link a message flies, so that answers do not meet questions. */
+/** A message's sideways offset from its link, so that requests and replies do not overlap. */
 const LANE = 7;
 
 interface Point {
@@ -20,13 +20,13 @@ interface Point {
   readonly y: number;
 }
 
-/** What people may click in the picture. */
+/** Click handlers for the diagram. */
 export interface StageActions {
   server(id: NodeId): void;
   link(a: NodeId, b: NodeId): void;
 }
 
-/** A picture of the servers, their links, and the messages on their way. */
+/** An SVG diagram of the servers, their links and the messages in flight. */
 export class Stage {
   readonly element = svg('svg', { class: 'stage', 'aria-hidden': 'true' });
   readonly #links = svg('g');
@@ -44,7 +44,7 @@ export class Stage {
     this.element.append(svg('defs', {}, arrowHead()), this.#links, this.#flights, this.#servers);
   }
 
-  /** @param still - whether messages are drawn as arrows that do not move */
+  /** @param reducedMotion - whether to draw messages as static arrows */
   draw(cluster: Cluster, still: boolean): void {
     const members = cluster.members();
     this.#narrow = this.element.clientWidth < NARROW;
@@ -97,7 +97,7 @@ export class Stage {
   }
 }
 
-/** The end of an arrow, for messages that do not move. */
+/** The arrowhead for static messages. */
 function arrowHead(): SVGMarkerElement {
   const size = { viewBox: '0 0 8 8', refX: 7, refY: 4, markerWidth: 8, markerHeight: 8, orient: 'auto' };
   return svg('marker', { id: 'arrow-head', ...size }, svg('path', { d: 'M0 0.5 L8 4 L0 7.5 z' }));
@@ -174,7 +174,7 @@ class DrawnFlight {
   }
 }
 
-/** What kind of message it is for the eye, and a word on it. */
+/** Returns the CSS class and label for a message. */
 function appearance(message: RaftMessage): { readonly kind: string; readonly text: string } {
   switch (message.type) {
     case 'preVote':
