@@ -1,6 +1,9 @@
 import type { Clock } from '../../src/entries/core.js';
 
-/** The clock of a process that was busy: its timers fire before it has read what arrived, which `read` does. */
+/**
+ * Simulates a busy process, whose timers fire before it has read pending input. `soon` calls `read` to deliver that
+ * input.
+ */
 export function busyClock(clock: Clock, read: () => void): Clock {
   return {
     now: () => clock.now(),

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 
 /**
- * A unit for `fc.string`: any code point but surrogates, as `binary` has them. For that name fast-check makes a table of all of
- * them first, which takes more than a second.
+ * A unit for `fc.string`: any code point except surrogates. Equivalent to the `binary` unit, for which fast-check takes
+ * over a second to build a table.
  */
 export const codePoint = fc.nat(0x10ffff - 0x800).map((n) => String.fromCodePoint(n < 0xd800 ? n : n + 0x800));

@@ -7,7 +7,7 @@ import * as paxosModule from '../../../src/entries/paxos/core.js';
 /** The module under test: the sources, or a copy with a bug planted in it. */
 export type ExploredPaxos = Pick<typeof Paxos, 'createPaxos' | 'createFastPaxos' | 'initialPaxosState' | 'replayPaxos'>;
 
-/** What a {@link paxosMachines} model allows. */
+/** Options for {@link paxosMachines}. */
 export interface PaxosModelOptions {
   /** Whether it is Fast Paxos, with a fast round before the ballots. @defaultValue `false` */
   readonly fast?: boolean;
@@ -23,15 +23,15 @@ export interface PaxosModelOptions {
   readonly module?: ExploredPaxos;
 }
 
-/** What a run is remembered by. */
+/** The history variables of a run. */
 export interface PaxosHistory {
-  /** The ballots that anybody was asked to promise, in their order. */
+  /** The ballots that have been started, sorted. */
   readonly ballots: readonly string[];
-  /** The values that any node said are chosen. */
+  /** The values that any node has reported as chosen. */
   readonly learned: readonly number[];
 }
 
-/** The real machine of single-decree Paxos. */
+/** A model of the production single-decree Paxos machine. */
 export type PaxosModel = MachineModel<
   Paxos.PaxosMessage,
   Paxos.PaxosCommand,
@@ -42,10 +42,10 @@ export type PaxosModel = MachineModel<
 >;
 
 const ACCEPTORS: readonly NodeId[] = ['n1', 'n2', 'n3'];
-/** Each proposes a value of its own, and another one after a crash. */
+/** Each proposer proposes a distinct value, and a new value after a crash. */
 const PROPOSERS: readonly NodeId[] = ['n1', 'n2'];
 
-/** Single-decree Paxos as it is, in a small world: three acceptors, two of which propose. All know each other's journals. */
+/** Models the production single-decree Paxos machine with three already admitted acceptors, two of which propose. */
 export function paxosMachines(options: PaxosModelOptions): PaxosModel {
   const { fast = false, ballots = 3, network = {}, crashes = 0, storage = 'atOnce', module = paxosModule } = options;
   return {
@@ -53,7 +53,7 @@ export function paxosMachines(options: PaxosModelOptions): PaxosModel {
     initialState: (id) => {
       const state = module.initialPaxosState({ id });
       module.replayPaxos(state, { type: 'identity', identity: id, admitted: true });
-      state.timers.inquiry = Infinity; // inquiries are about journals that are lost, and values that were missed
+      state.timers.inquiry = Infinity; // inquiries only detect lost journals and missed values
       return state;
     },
     create: (id, state) => (fast ? module.createFastPaxos : module.createPaxos)({ id, members: ACCEPTORS }, state),
@@ -81,7 +81,10 @@ export function paxosMachines(options: PaxosModelOptions): PaxosModel {
   };
 }
 
-/** How often it tried matters to the back-off only; acceptances in ballots that were given up do not count any more. */
+/**
+ * Clears irrelevant state: the attempt count affects only backoff, and acceptances of abandoned ballots no longer
+ * count.
+ */
 function normalize(state: Paxos.PaxosState): void {
   state.attempts = 0;
   state.timers.inquiry = Infinity;

@@ -7,7 +7,7 @@ type Ballot = readonly [round: number, leader: NodeId];
 type Proposal = readonly [request: number, client: NodeId, value: string];
 type Accepted = readonly [ballot: Ballot, proposal: Proposal];
 
-/** What the servers of {@link paxosRegister} say among themselves. */
+/** A message between the servers of {@link paxosRegister}. */
 export type PaxosMessage =
   | { readonly type: 'prepare'; readonly ballot: Ballot }
   | { readonly type: 'prepared'; readonly ballot: Ballot; readonly accepted: Accepted | null }
@@ -29,8 +29,7 @@ export interface PaxosServer {
 type Message = RegisterMessage<PaxosMessage>;
 
 /**
- * A register that is written once, by single-decree Paxos among its servers, one ballot for each client's request: the
- * Paxos example of stateright.
+ * A write-once register on single-decree Paxos, with one ballot per client request. Follows stateright's Paxos example.
  */
 export function paxosRegister(clients: number, servers = 3): RegisterModel<PaxosMessage, PaxosServer> {
   const ids = Array.from({ length: servers }, (_, i) => `server${i + 1}`);
@@ -104,7 +103,7 @@ function handle(
   return { ...state, ballot, accepted: [ballot, body.proposal], decided: true };
 }
 
-/** A majority promised: the value accepted in the highest ballot, or the client's if none was. */
+/** Once a majority has promised, proposes the value accepted in the highest ballot, or else the client's value. */
 function propose(state: PaxosServer, id: NodeId, broadcast: (body: PaxosMessage) => void): PaxosServer {
   const accepted = Object.values(state.promises).filter((promise) => promise !== null);
   const highest = accepted.sort(compareValues).at(-1);

@@ -1,11 +1,11 @@
 import { always, sometimes, type Model, type Symmetry } from '../../../src/entries/testing.js';
 
-/** A bug that {@link paxos} can be given: the classics that two ballots do not show. */
+/** A bug that can be planted in {@link paxos}. Both are classic bugs that need more than two ballots to show. */
 export type PaxosBug = 'lowest' | 'noRaise';
 
-/** What {@link paxos} consists of. */
+/** Options for {@link paxos}. */
 export interface PaxosOptions {
-  /** How many ballots: 0 to one less. */
+  /** The number of ballots, which are numbered from 0. */
   readonly ballots: number;
   /** @defaultValue 3 */
   readonly acceptors?: number;
@@ -23,7 +23,7 @@ interface Acceptor {
   readonly promised: number;
   /** The ballot of the last value that it accepted; -1 for none. */
   readonly ballot: number;
-  /** That value; -1 for none. */
+  /** The last accepted value; -1 for none. */
   readonly value: number;
 }
 
@@ -33,12 +33,12 @@ type Promised = readonly [acceptor: number, ballot: number, acceptedBallot: numb
 /** A state of {@link paxos}. Messages stay once sent. */
 export interface PaxosState {
   readonly acceptors: readonly Acceptor[];
-  /** Ballots that were begun ("1a"): bits. */
+  /** A bitmask of the ballots that have been begun ("1a"). */
   readonly begun: number;
   readonly promises: readonly Promised[];
   /** For each ballot the value proposed in it ("2a"); -1 for none. */
   readonly proposed: readonly number[];
-  /** For each ballot the acceptors that accepted in it ("2b"): bits. */
+  /** By ballot: a bitmask of the acceptors that accepted it ("2b"). */
   readonly accepted: readonly number[];
 }
 
@@ -107,7 +107,10 @@ function accept(state: PaxosState, id: number, ballot: number, bug: PaxosBug | u
   to(`acceptor ${id}: accept ${'AB'[value]} in ballot ${ballot}`, { ...state, acceptors, accepted });
 }
 
-/** In how many ways TLC finds that `value` may be proposed in `ballot`: by quorum, and by the promise that says so. */
+/**
+ * Counts the ways in which TLC finds that `value` may be proposed in `ballot`: one per quorum and per promise that
+ * allows it.
+ */
 function countWitnesses(
   { promises }: PaxosState,
   ballot: number,
@@ -139,7 +142,7 @@ function chosen({ proposed, accepted }: PaxosState, quorums: readonly number[]):
   });
 }
 
-/** The least majorities, as bits. */
+/** All minimal majorities, as bitmasks. */
 export function majorities(members: number): readonly number[] {
   const size = (members >> 1) + 1;
   const all = Array.from({ length: 1 << members }, (_, bits) => bits);

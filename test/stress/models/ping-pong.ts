@@ -2,13 +2,13 @@ import type { NodeId } from '../../../src/entries/core.js';
 import { always, sometimes, type MachineModel, type NetworkModel } from '../../../src/entries/testing.js';
 import { ActorMachine, type Actor, type ActorState } from './actor.js';
 
-/** What the two send each other. */
+/** A message between the two nodes. */
 export interface PingPongMessage {
   readonly type: 'ping' | 'pong';
   readonly value: number;
 }
 
-/** Two nodes that count: `pinger` sends 0, 1, 2 ..., each when the one before has come back from `ponger`. */
+/** Two counting nodes: `pinger` sends 0, 1, 2 and so on, each after `ponger` has echoed the previous number. */
 export function pingPong(
   max: number,
   network: NetworkModel = { lossy: true, duplicating: true },

@@ -5,24 +5,27 @@ import { normalize } from './leader-log.js';
 import { STORE, type StoreAnswer, type StoreRequest } from './record-store.js';
 
 /*
- * What a node does around a `PrimaryBackupMachine`, as a machine for the explorer: it carries requests to the store, and keeps a state
- * machine. It also stands for time. Each deadline of the member is a timer here, and at each review any backups may seem to keep up.
- * Polls are not sent, and all seem to agree: safety must not depend on them.
+ * Wraps a `PrimaryBackupMachine` for the explorer, doing the node's work: it forwards requests to the store and runs a
+ * state machine. It also abstracts time: each deadline becomes a timer, and at each in-sync review any subset of
+ * backups may appear caught up. Polls are not sent but treated as granted, because safety must not depend on them.
  */
 
 /** The module under test: the sources, or a copy with a bug planted in it. */
 export type ExploredPrimaryBackup = Pick<typeof PrimaryBackup, 'create' | 'initialState' | 'replay'>;
 
-/** What travels between members, and between a member and the store. */
+/** A message between members, or between a member and the store. */
 export type HostMessage = PrimaryBackup.PrimaryBackupMessage | StoreRequest | StoreAnswer;
 
-/** An `update` adds its id to the list that the primary has, and replicates the result. That is right only in primary order. */
+/**
+ * An `update` appends its id to the primary's list and replicates the result, which is correct only under primary
+ * order.
+ */
 export type HostCommand = PrimaryBackup.PrimaryBackupCommand | { readonly type: 'update'; readonly id: number };
 
-/** What a run has a limited number of. */
+/** A kind of event whose count is limited per run. */
 export type Allowance = 'timeouts' | 'reviews';
 
-/** What the history is told. `ahead` is of entries that are applied before they are committed. */
+/** The outputs that the history records. `ahead` reports entries that were applied before they were committed. */
 export type HostOutput =
   | PrimaryBackup.PrimaryBackupOutput
   | { readonly type: 'spent'; readonly on: Allowance }
@@ -30,25 +33,28 @@ export type HostOutput =
   | { readonly type: 'committed'; readonly epoch: number; readonly entries: readonly Entry[] }
   | { readonly type: 'ahead'; readonly isPrimary: boolean; readonly last: Entry };
 
-/** Each run begins with a record of its own, so that the next one has another number. */
+/** Each incarnation first writes a `started` record, so that the next incarnation gets a new number. */
 export type HostRecord = LeaderLogRecord | { readonly type: 'started' };
 
 /** A member and its state machine. */
 export interface HostState {
   member: PrimaryBackup.PrimaryBackupState;
-  /** How often it was restarted. */
+  /** The number of restarts. */
   run: number;
   /** The state machine: the last update that it applied. */
   list: number[];
-  /** On the primary: its last update. */
+  /** On the primary: the last update that it proposed. */
   sent: number[] | null;
   timers: Record<string, number>;
 }
 
-/** The read with which a member starts gets no answer. Nothing depends on it, and each state would be there with and without one. */
+/**
+ * The id of a member's initial store read, which is never answered. Nothing depends on it, and answering would double
+ * the state space.
+ */
 const FIRST_READ = 1;
 
-/** A deadline that is not reached. */
+/** A deadline that is never reached. */
 const LATER = 1e15;
 const LONG_AGO = -LATER;
 
@@ -183,7 +189,9 @@ export class Host implements Machine<HostMessage, HostCommand, HostOutput, HostR
   }
 }
 
-/** Named as the deadlines are. `review n2` is a review at which `n2` keeps up, and no other backup. */
+/**
+ * Lists the armed timers, named after the member's deadlines. `review n2` is a review at which only `n2` has kept up.
+ */
 function armedTimers({ timers, promotion, store, role, peers }: PrimaryBackup.PrimaryBackupState): string[] {
   const armed = {
     election: timers.election < Infinity && promotion === null,
@@ -199,7 +207,7 @@ function armedTimers({ timers, promotion, store, role, peers }: PrimaryBackup.Pr
   ];
 }
 
-/** Keeps of the deadlines only which are armed, and forgets what is only counted. */
+/** Reduces each deadline to armed or unarmed, and resets irrelevant counters. */
 export function normalizeHost({ member }: HostState): void {
   const { timers, store, promotion, office } = member;
   const armed = (at: number): number => (at < Infinity ? LATER : at);
@@ -208,7 +216,7 @@ export function normalizeHost({ member }: HostState): void {
   member.electionTimeout = 1;
   for (const name of Object.keys(timers) as (keyof typeof timers)[]) timers[name] = armed(timers[name]);
   store.readAt = armed(store.readAt);
-  if (store.request === null) store.requests = FIRST_READ; // answers come in order, so none is under way
+  if (store.request === null) store.requests = FIRST_READ; // responses arrive in order, so none is in flight
   if (promotion !== null)
     Object.assign(promotion, { resendAt: armed(promotion.resendAt), endAt: armed(promotion.endAt) });
   if (office !== null) Object.assign(office, { lags: {}, reviewAt: LATER });

@@ -17,7 +17,7 @@ const TAKES_OVER = 'another member takes over after an update is committed';
 const GROWS = 'the set shrinks and grows again';
 const IS_LATE = 'a write can land after its primary gave up on it';
 
-/** The models of a primary and its backups that `npm run explore` knows. */
+/** The primary-backup models available to `npm run explore`. */
 export const primaryBackupModels = {
   'primary-backup': sizedBy('timeouts', {
     members: 2,

@@ -7,32 +7,32 @@ import { FIRST_TERM } from './leader-log.js';
 import type { Allowance, HostMessage, HostOutput, HostState } from './primary-backup-host.js';
 import { STORE, type StoreState } from './record-store.js';
 
-/** A committed entry. An epoch has one primary, so index and term tell it from all others. */
+/** A committed entry. Each epoch has one primary, so index and term identify the entry. */
 interface Committed {
   readonly term: number;
   /** The epoch in which it was committed. */
   readonly epoch: number;
-  /** What a command carries. */
+  /** The payload, if the entry is a command. */
   readonly list: readonly number[] | null;
 }
 
-/** What a run is remembered by. */
+/** The history variables of a run. */
 export interface History {
   readonly spent: Readonly<Record<Allowance, number>>;
-  /** By epoch. */
+  /** The primary of each epoch. */
   readonly primaries: Readonly<Record<number, NodeId>>;
   readonly committed: readonly Committed[];
-  /** For each read that has no answer: how much was committed when it began. */
+  /** For each pending read: the number of entries committed when it began. */
   readonly reads: Readonly<Record<number, number>>;
-  /** Asynchronous mode, by epoch: the last entry that its primary applied before it was committed. */
+  /** In asynchronous mode: for each epoch, the last index that its primary applied before committing it. */
   readonly acknowledged: Readonly<Record<number, number>>;
-  /** What was reported, by epoch. */
+  /** The reported lost ranges, by epoch. */
   readonly lost: Readonly<Record<number, LostRange>>;
-  /** The rule that an output broke. */
+  /** The invariant that an output violated, if any. */
   readonly broken: (typeof OF_OUTPUTS)[number] | null;
 }
 
-/** The members, the store, and what is between them. */
+/** The global state: the members, the store and the messages in flight. */
 export type World = MachinesState<HostMessage, HostState | StoreState, History>;
 
 const OF_OUTPUTS = [
@@ -42,7 +42,7 @@ const OF_OUTPUTS = [
   'backups apply only what is committed',
 ] as const;
 
-/** Nothing has happened yet. */
+/** The empty history. */
 export const NO_HISTORY: History = {
   spent: { timeouts: 0, reviews: 0 },
   primaries: {},
@@ -91,12 +91,10 @@ function noteCommitted(history: History, epoch: number, entries: readonly Entry[
   return { ...history, committed };
 }
 
-/** The members of a world. */
 export function hostsOf({ nodes }: World): HostState[] {
   return Object.keys(nodes).flatMap((id) => (id === STORE ? [] : (nodes[id]!.state as HostState)));
 }
 
-/** The store of a world. */
 function storeOf({ nodes }: World): StoreState {
   return nodes[STORE]!.state as StoreState;
 }
@@ -105,7 +103,7 @@ function hostOf({ nodes }: World, id: NodeId): HostState {
   return nodes[id]!.state as HostState;
 }
 
-/** Logs that have the same entry are equal before it. */
+/** Whether a log holds the committed entries up to `index`. By log matching, comparing the last entry is enough. */
 function has({ log }: PrimaryBackupState, committed: readonly Committed[], index: number): boolean {
   return index === 0 || termAt(log, index) === committed[index - 1]!.term;
 }
@@ -133,7 +131,10 @@ function listsOf({ committed }: History): (readonly number[])[] {
   return committed.flatMap(({ list }) => (list === null ? [] : [list]));
 }
 
-/** Epochs ascend, and each update was made from the one before it: local and global primary order, and primary integrity. */
+/**
+ * Checks that epochs never decrease and that each update extends the previous update: local and global primary order,
+ * and primary integrity.
+ */
 function isInPrimaryOrder({ history }: World): boolean {
   const lists = listsOf(history);
   return (
@@ -142,7 +143,7 @@ function isInPrimaryOrder({ history }: World): boolean {
   );
 }
 
-/** The last committed entry of an epoch, once an entry of a later one is committed. */
+/** The index of an epoch's last committed entry, known once a later epoch has committed an entry. */
 function endOf({ committed }: History, epoch: number): number | undefined {
   const end = committed.findIndex(({ term }) => term > epoch);
   return end < 0 ? undefined : end;
@@ -153,7 +154,7 @@ function recordKnowsEnds(world: World): boolean {
   return storeOf(world).record?.ends.every(({ term, index }) => endOf(history, term) === index) ?? true;
 }
 
-/** After a restart a former primary no longer knows how much of its log it has acknowledged, and reports all that it may have. */
+/** A restarted former primary no longer knows which entries it acknowledged, so it may report a larger range. */
 function lostRangesAreExact(world: World): boolean {
   const { history } = world;
   return Object.values(history.lost).every(({ epoch, from, to }) => {
@@ -163,7 +164,7 @@ function lostRangesAreExact(world: World): boolean {
   });
 }
 
-/** By a former primary that has committed an entry of a later epoch. */
+/** A former primary must have reported its lost entries by the time it commits an entry of a later epoch. */
 function lossesAreReported(world: World): boolean {
   const { history } = world;
   return Object.entries(history.acknowledged).every(([name, index]) => {
@@ -174,7 +175,10 @@ function lossesAreReported(world: World): boolean {
   });
 }
 
-/** But for a former primary that does not know yet what is lost, or has asked to be restarted. */
+/**
+ * No state machine holds a lost update, except on a former primary that has not yet learned of the loss or has
+ * requested a restart.
+ */
 function keepsNothingLost(world: World): boolean {
   const lists = [[], ...listsOf(world.history)].map((list) => list.join());
   return hostsOf(world).every(
@@ -182,7 +186,6 @@ function keepsNothingLost(world: World): boolean {
   );
 }
 
-/** What must always hold. */
 export const INVARIANTS: Readonly<Record<string, (world: World) => boolean>> = {
   ...Object.fromEntries(OF_OUTPUTS.map((rule) => [rule, ({ history }: World) => history.broken !== rule])),
   'committed entries survive every promotion': primariesHaveAll,
@@ -194,7 +197,7 @@ export const INVARIANTS: Readonly<Record<string, (world: World) => boolean>> = {
   'a former primary reports what is lost': lossesAreReported,
 };
 
-/** Whether the store has confirmed to a primary a set that lacks a member, and now has one with that member. */
+/** Whether the stored in-sync set is larger than the set last confirmed to the primary of the same epoch. */
 function grows(world: World): boolean {
   const stored = storeOf(world).record;
   return hostsOf(world).some(({ member: { office } }) => {
@@ -204,7 +207,10 @@ function grows(world: World): boolean {
   });
 }
 
-/** What a model can be asked to reach: else there was nothing to check. All founders begin in sync, so a set that grows has shrunk. */
+/**
+ * Reachability goals, which show that a model is not vacuous. All initial members start in sync, so a set that grows
+ * must have shrunk first.
+ */
 export const GOALS = {
   'another member takes over and commits an update': ({ history }: World) =>
     history.committed.some(

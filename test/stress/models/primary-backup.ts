@@ -24,25 +24,28 @@ import {
 } from './primary-backup-properties.js';
 import { emptyStore, RecordStore, STORE, STORE_DRAWS, type StoreState } from './record-store.js';
 
-/** What a {@link primaryBackup} model allows. Counts are for a whole run, and 0 by default. `n1` tries to become the first primary. */
+/**
+ * Options for {@link primaryBackup}. Counts are for a whole run, and 0 by default. `n1` tries to become the first
+ * primary.
+ */
 export interface PrimaryBackupModelOptions {
   readonly members: number;
   /** @defaultValue `'all'` */
   readonly acks?: PrimaryBackupOptions['acks'];
-  /** How often a backup may miss the primary, or a primary its backups. */
+  /** How many times a backup may time out on the primary, or a primary on its backups. */
   readonly timeouts?: number;
-  /** How often a primary may choose another record. */
+  /** How many times a primary may change the epoch record after reviewing its backups. */
   readonly reviews?: number;
   /** How many requests to the store may fail or time out. */
   readonly storeFaults?: number;
   readonly crashes?: number;
   /** How many heartbeats each primary may send. */
   readonly heartbeats?: number;
-  /** What is asked, in this order, of any member that can be asked it. */
+  /** The client requests, in order. Each can go to any member that is able to handle it. */
   readonly requests?: readonly Request[];
   /** @defaultValue `'atOnce'` */
   readonly storage?: 'atOnce' | 'later';
-  /** What must come about. */
+  /** The goals that must be reachable. */
   readonly goals?: readonly (keyof typeof GOALS)[];
   /** @defaultValue the sources */
   readonly module?: ExploredPrimaryBackup;
@@ -51,7 +54,7 @@ export interface PrimaryBackupModelOptions {
 type Request = keyof typeof REQUESTS;
 type Asking = (id: number, host: HostState, last: NodeId) => readonly HostCommand[];
 
-/** Members are removed and added at the end of the list. */
+/** The commands for each request type. `remove` and `add` always target the last member. */
 const REQUESTS = {
   update: (id, { member }) => {
     const hasBegun = member.role === 'leader' && member.lastApplied >= member.termStartIndex;
@@ -85,7 +88,7 @@ export type PrimaryBackupModel = MachineModel<
   History
 >;
 
-/** A primary, its backups and their store, in a small world. A message is never lost, but may take for ever. */
+/** Models a primary, its backups and their store. Messages are never lost, but can be delayed indefinitely. */
 export function primaryBackup(options: PrimaryBackupModelOptions): PrimaryBackupModel {
   const {
     acks = 'all',
@@ -138,7 +141,7 @@ function isHost(state: HostState | StoreState): state is HostState {
   return 'member' in state;
 }
 
-/** Each crash must begin a new run of a member, so the store never crashes. */
+/** Enforces the run's limits. Every crash must match a member restart, which excludes crashes of the store. */
 function isWithin(world: World, { timeouts = 0, reviews = 0 }: PrimaryBackupModelOptions): boolean {
   const { spent } = world.history;
   if (spent.timeouts > timeouts || spent.reviews > reviews) return false;

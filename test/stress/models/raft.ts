@@ -17,17 +17,17 @@ import {
 /** The module under test: the sources, or a copy with a bug planted in it. */
 export type ExploredRaft = Pick<typeof Raft, 'create' | 'initialState' | 'replay'>;
 
-/** What a {@link raft} model allows. */
+/** Options for {@link raft}. */
 export interface RaftModelOptions {
-  /** How many elections may be begun, each in a term of its own. */
+  /** The maximum number of elections, each in a new term. */
   readonly elections: number;
   /** @defaultValue 3 */
   readonly nodes?: number;
-  /** How many of these are voters when it begins; the others are blank. @defaultValue all */
+  /** The number of initial voters. The other nodes start with an empty log. @defaultValue all */
   readonly founders?: number;
   /** How many requests there are. @defaultValue 1 */
   readonly requests?: number;
-  /** What a server may be asked, `given` being how many requests there were. @defaultValue {@link proposing} */
+  /** Generates the possible client requests. @defaultValue {@link proposing} */
   readonly ask?: Asking;
   /** @defaultValue 0 */
   readonly crashes?: number;
@@ -35,7 +35,7 @@ export interface RaftModelOptions {
   readonly storage?: 'atOnce' | 'later';
   /** @defaultValue unordered, nothing lost or repeated, at most four messages in flight */
   readonly network?: NetworkModel;
-  /** Whether a server may campaign for the term behind `term`. @defaultValue always */
+  /** Whether a server may campaign for the term after `term`. @defaultValue always */
   readonly mayCampaign?: (id: NodeId, term: number) => boolean;
   /** How often a leader may send heartbeats. @defaultValue 0 */
   readonly heartbeats?: number;
@@ -43,7 +43,7 @@ export interface RaftModelOptions {
   readonly module?: ExploredRaft;
 }
 
-/** What a server may be asked in a state. */
+/** Returns the commands that a server can receive in a state, after `commandCount` earlier commands. */
 export type Asking = (
   id: NodeId,
   state: Raft.RaftState,
@@ -51,25 +51,25 @@ export type Asking = (
   ids: readonly NodeId[],
 ) => readonly Raft.RaftCommand[];
 
-/** Leaders: a command for the state machine. */
+/** Proposes a command on a leader. */
 const proposing: Asking = (_, { role }, given) => {
   return role === 'leader' ? [{ type: 'propose', id: given, payloads: [Uint8Array.of(given)] }] : [];
 };
 
-/** Leaders: to hand over to any other server, and then a command. */
+/** Asks a leader to transfer leadership to any other server, and then proposes a command. */
 export const handingOver: Asking = (id, state, given, ids) => {
   if (given > 0) return proposing(id, state, given, ids);
   const others = state.role === 'leader' ? ids.filter((other) => other !== id) : [];
   return others.map((to) => ({ type: 'transfer', id: given, to }));
 };
 
-/** Others: a read before a command, and one after. Each asks the leader at once. */
+/** Reads on a follower before and after one proposal. Each read sends a ReadIndex request immediately. */
 export const reading: Asking = (id, state, given, ids) => {
   if (given === 1) return proposing(id, state, given, ids);
   return state.role !== 'leader' && state.leader !== null ? [{ type: 'read', id: given }] : [];
 };
 
-/** Leaders: to remove any server, or to make it the only voter, which takes two steps. */
+/** Asks a leader to remove any server, or to make it the only voter, which needs joint consensus. */
 export const changing: Asking = (_, { role }, given, ids) => {
   if (role !== 'leader') return [];
   return ids.flatMap((id) => [
@@ -78,14 +78,17 @@ export const changing: Asking = (_, { role }, given, ids) => {
   ]);
 };
 
-/** Leaders: `n1` to remove `n2`, and then the other way round: the example of raft-dev (Ongaro, 2015), but for who goes. */
+/**
+ * Asks `n1` to remove `n2`, and then `n2` to remove `n1`. This is the raft-dev example (Ongaro, 2015), with different
+ * servers removed.
+ */
 export const removingEachOther: Asking = (id, { role }, given) => {
   const [leader, other] = given === 0 ? ['n1', 'n2'] : ['n2', 'n1'];
   if (role !== 'leader' || id !== leader) return [];
   return [{ type: 'changeMembers', id: given, change: { type: 'remove', member: other } }];
 };
 
-/** Leaders: to add any server. */
+/** Asks a leader to add any server. */
 export const adding: Asking = (_, { role }, given, ids) => {
   if (role !== 'leader') return [];
   return ids.map((id) => {
@@ -96,23 +99,23 @@ export const adding: Asking = (_, { role }, given, ids) => {
 /** An entry that was applied. */
 interface Applied {
   readonly text: string;
-  /** What a configuration says, as a value, for the names of servers in it. */
+  /** Kept as a value rather than in `text`, so that symmetry reduction can rename its servers. */
   readonly configuration: Raft.Configuration | null;
 }
 
-/** What a run is remembered by. */
+/** The history variables of a run. */
 export interface RaftHistory {
-  /** Who led, by term. */
+  /** The leader of each term. */
   readonly leaders: Readonly<Record<number, NodeId>>;
-  /** What was applied first at each index, by anyone. */
+  /** The first entry that any node applied at each index. */
   readonly applied: Readonly<Record<number, Applied>>;
-  /** For each question after an index to read at: what had been applied by anyone. */
+  /** For each ReadIndex request: the highest index that any node had applied when it was sent. */
   readonly questions: readonly number[];
-  /** What went wrong. */
+  /** A description of the violation, if any. */
   readonly problem: string | null;
 }
 
-/** The real Raft machine. */
+/** A model of the production Raft machine. */
 export type RaftModel = MachineModel<
   Raft.RaftMessage,
   Raft.RaftCommand,
@@ -138,8 +141,8 @@ export function serversSymmetry(size = 3, founders = size): NonNullable<RaftMode
 }
 
 /**
- * Raft as it is, in a small world. Pre-vote and check-quorum are off: they only keep elections from happening, by rules
- * about lengths of time.
+ * Models the production Raft machine in a small cluster. Pre-vote and check-quorum are off: they are timing rules that
+ * only suppress elections.
  */
 export function raft(options: RaftModelOptions): RaftModel {
   const { elections, nodes: size = 3, founders = size, heartbeats = 0, module = raftModule } = options;
@@ -193,7 +196,7 @@ function statesOf({ nodes }: RaftStates): Raft.RaftState[] {
   return Object.values(nodes).map(({ state }) => state);
 }
 
-/** What must come about where something is asked: else there was nothing to check. */
+/** Extra properties for each workload, including reachability goals that show the model is not vacuous. */
 const expectations: ReadonlyMap<Asking, readonly RaftProperty[]> = new Map([
   [proposing, [sometimes<RaftStates>('all apply a command', (all) => statesOf(all).every(hasApplied))]],
   [
@@ -225,7 +228,10 @@ function membershipProperties([name, holds]: [string, (all: RaftStates) => boole
   ];
 }
 
-/** Those that it appended itself; of older ones it may not know yet that they are committed. */
+/**
+ * Counts a leader's uncommitted configurations from its own term. Older configurations may be committed without the
+ * leader knowing yet.
+ */
 function openConfigurations({ configurations, commitIndex, termStartIndex }: Raft.RaftState): number {
   return configurations.filter(({ index }) => index > commitIndex && index > termStartIndex).length;
 }
@@ -243,12 +249,12 @@ function votersIn(history: RaftHistory): number[] {
   return configurationsIn(history).map(({ voters }) => voters.length);
 }
 
-/** The state of a server in the model: with the number of its run, which is how much its disk held when it began. */
+/** A server's state plus its incarnation number, which is the number of records on its disk at startup. */
 interface Run extends Raft.RaftState {
   incarnation: number;
 }
 
-/** Figure 3 of the Raft paper, as far as it can be told from what nodes say: also across crashes. */
+/** Checks the properties in Figure 3 of the Raft paper that are observable from outputs, including across crashes. */
 function remember(history: RaftHistory, id: NodeId, output: Raft.RaftOutput): RaftHistory {
   if (output.type === 'role' && output.role === 'leader') {
     const leader = history.leaders[output.term];
@@ -282,7 +288,7 @@ function noteQuestion(history: RaftHistory, { message }: { readonly message: Raf
   return { ...history, questions: [...history.questions, applied] };
 }
 
-/** Requests 0 and 2 are the reads, and each asks a question at once. */
+/** Checks that a read is not stale. Requests 0 and 2 are the reads, and each sends one ReadIndex request. */
 function checkRead(
   history: RaftHistory,
   id: NodeId,

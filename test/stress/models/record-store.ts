@@ -4,7 +4,7 @@ import type { EpochRecord, FailoverCommand, FailoverOutput } from '../../../src/
 /** The store's name among the nodes of a model. */
 export const STORE = 'store';
 
-/** Without `ifRevision` it compares nothing. */
+/** A write request. It is unconditional if `ifRevision` is omitted. */
 interface Write {
   readonly type: 'writeRecord';
   readonly id: number;
@@ -12,14 +12,16 @@ interface Write {
   readonly ifRevision?: string;
 }
 
-/** What a member asks the store. `run` tells its requests from those that it made before a crash. */
+/**
+ * A member's request to the store. `run` is the member's incarnation, which distinguishes requests from before a crash.
+ */
 export interface StoreRequest {
   readonly type: 'request';
   readonly run: number;
   readonly request: Write | (FailoverOutput & { readonly type: 'readRecord' });
 }
 
-/** What the member's host makes of the store's answer, or of its silence. */
+/** The store's response or timeout, as a command for the member's machine. */
 export interface StoreAnswer {
   readonly type: 'answer';
   readonly run: number;
@@ -32,7 +34,7 @@ export interface StoreState {
   revision: number;
   /** How many requests have failed or timed out. */
   faults: number;
-  /** Writes that have timed out and can still take place. Each has the timer that is named by its place. */
+  /** Timed-out writes that can still take effect. Each has a timer named `late INDEX`. */
   late: Write[];
   timers: Record<string, number>;
   random: RandomState;
@@ -40,7 +42,7 @@ export interface StoreState {
 
 const FATES = ['answered', 'failed', 'unknown'] as const;
 
-/** A random draw for each fate of a request. */
+/** One random value for each possible outcome of a request. */
 export const STORE_DRAWS = FATES.map((_, i) => (i + 0.5) / FATES.length);
 
 /** A store without a record. */
@@ -49,8 +51,8 @@ export function emptyStore(): StoreState {
 }
 
 /**
- * A linearizable store of one record, of whose requests up to `maxFaults` fail or time out. A write that times out takes place before its
- * sender hears of the time-out (the answer was lost), at any time after that (it is late), or never (it was lost).
+ * A linearizable single-record store. Up to `maxFaults` requests fail or time out. A timed-out write takes effect
+ * before the sender sees the timeout (lost response), at any later time (delayed request), or never (lost request).
  */
 export class RecordStore extends BaseMachine<StoreRequest | StoreAnswer, never, never, never, StoreState> {
   readonly #maxFaults: number;
@@ -86,7 +88,7 @@ export class RecordStore extends BaseMachine<StoreRequest | StoreAnswer, never, 
     return { type: 'record', id, record: state.record, revision: String(state.revision) };
   }
 
-  /** Late writes compare the revision that ends here, so they never take place. */
+  /** Applies a write and drops the delayed writes, whose revision check can no longer succeed. */
   #write({ record }: Write): void {
     const state = this.state();
     Object.assign(state, { record, revision: state.revision + 1, late: [], timers: {} });

@@ -10,7 +10,7 @@ export interface RegisterOperation {
   readonly after: Readonly<Record<NodeId, number>>;
 }
 
-/** What happened to a register, as far as linearizability is concerned: plain data, equal for equal histories. */
+/** The history of a register for linearizability checks, as plain data that compares equal for equivalent histories. */
 export interface RegisterHistory {
   /** Operations that returned, by client, in the order in which it called them. */
   readonly returned: Readonly<Record<NodeId, readonly RegisterOperation[]>>;
@@ -18,10 +18,10 @@ export interface RegisterHistory {
   readonly open: Readonly<Record<NodeId, RegisterOperation>>;
 }
 
-/** The history in which nothing happened. */
+/** The empty history. */
 export const NO_HISTORY: RegisterHistory = { returned: {}, open: {} };
 
-/** A client calls an operation: to write a value, or to read for `null`. */
+/** Records a client's call: a write of the value, or a read if it is `null`. */
 export function called(history: RegisterHistory, client: NodeId, write: string | null): RegisterHistory {
   const after: Record<NodeId, number> = {};
   for (const [other, operations] of Object.entries(history.returned)) {
@@ -31,7 +31,7 @@ export function called(history: RegisterHistory, client: NodeId, write: string |
   return { returned, open: { ...history.open, [client]: { write, read: null, after } } };
 }
 
-/** The open operation of a client returns: with the value that it read, or `null` for a write. */
+/** Records the return of a client's pending operation, with the value read, or `null` for a write. */
 export function returns(history: RegisterHistory, client: NodeId, read: string | null): RegisterHistory {
   const { [client]: operation, ...open } = history.open;
   if (operation === undefined) throw new Error(`${client} has called nothing`);
@@ -39,8 +39,8 @@ export function returns(history: RegisterHistory, client: NodeId, read: string |
 }
 
 /**
- * Whether all that returned fits into one order in which each operation takes effect between its call and its return.
- * Operations that are open may have taken effect or not. Tries every order: for the handful of a model.
+ * Whether the completed operations can be ordered so that each takes effect between its call and its return. Pending
+ * operations may or may not have taken effect. Tries every order, so it suits only a handful of operations.
  */
 export function isLinearizable(history: RegisterHistory, initial: string): boolean {
   const clients = Object.keys(history.returned);

@@ -10,7 +10,7 @@ import {
   type RegisterOperation,
 } from './register-history.js';
 
-/** What clients and servers of a register say; servers among themselves say `Internal`. */
+/** A message between a register's clients and servers. `Internal` is the type of server-to-server messages. */
 export type RegisterMessage<Internal> =
   | { readonly type: 'put'; readonly request: number; readonly value: string }
   | { readonly type: 'get'; readonly request: number }
@@ -18,10 +18,10 @@ export type RegisterMessage<Internal> =
   | { readonly type: 'getOk'; readonly request: number; readonly value: string }
   | { readonly type: 'internal'; readonly body: Internal };
 
-/** What the clients write. */
+/** The values that the clients write, one each. */
 const VALUES = 'ABCDEFGH';
 
-/** What a register holds before the first write. */
+/** The register's initial value. */
 const UNWRITTEN = '-';
 
 interface ClientState {
@@ -98,8 +98,8 @@ function client<Internal>(place: number, servers: readonly NodeId[]): Actor<Regi
 }
 
 /**
- * Clients are interchangeable as long as they ask the same servers, which all do of one. They differ by their names, by
- * the values that they write, and by the numbers of their requests.
+ * Clients are interchangeable if they call the same servers, which holds with a single server. They differ only in
+ * their names, written values and request numbers.
  */
 export function clientsSymmetry(clients: number): NonNullable<RegisterModel<never, string>['symmetry']> {
   const ids = Array.from({ length: clients }, (_, i) => `client${i + 1}`);
@@ -108,7 +108,7 @@ export function clientsSymmetry(clients: number): NonNullable<RegisterModel<neve
     const writer = VALUES.indexOf(value);
     return writer < 0 ? value : VALUES[place(rename(ids[writer]!))]!;
   };
-  // Requests of a client are numbered with the multiples of its own number; the servers come first.
+  // A client's request numbers are multiples of its node number. Servers are numbered before clients.
   const requestOf = (request: number, client: NodeId, rename: Rename): number => {
     return (request / (1 + place(client))) * (1 + place(rename(client)));
   };
@@ -145,7 +145,7 @@ export function clientsSymmetry(clients: number): NonNullable<RegisterModel<neve
   };
 }
 
-/** A register that each server keeps to itself: linearizable with one server, and not with two. */
+/** An unreplicated register: each server has its own copy. Linearizable with one server, but not with two. */
 export function singleCopyRegister(clients: number, servers = 1): RegisterModel<never, string> {
   const server: Actor<RegisterMessage<never>, string> = {
     initial: UNWRITTEN,

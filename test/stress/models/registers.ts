@@ -6,11 +6,11 @@ import type * as Paxos from '../../../src/entries/paxos/core.js';
 /** The module under test: the sources, or a copy with a bug planted in it. */
 export type ExploredRegisters = Pick<typeof Paxos, 'RegisterMachine' | 'initialRegisterState' | 'replayRegister'>;
 
-/** What a {@link registers} model allows. */
+/** Options for {@link registers}. */
 export interface RegistersModelOptions {
   /** How many changes there are: the two proposers take turns. @defaultValue 2 */
   readonly changes?: number;
-  /** How often a proposer may begin anew after a refusal, in all. @defaultValue 1 */
+  /** The total number of times that a proposer may retry after a refusal. @defaultValue 1 */
   readonly retries?: number;
   /** @defaultValue 0 */
   readonly crashes?: number;
@@ -20,10 +20,10 @@ export interface RegistersModelOptions {
   readonly module?: ExploredRegisters;
 }
 
-/** What each change that is done returned, by its number. */
+/** The result of each completed change, by id. */
 type Done = Readonly<Record<number, number>>;
 
-/** The real machine. */
+/** A model of the production `RegisterMachine`. */
 export type RegistersModel = MachineModel<
   Paxos.RegisterMessage,
   Paxos.RegisterCommand,
@@ -37,7 +37,7 @@ const nodes: readonly NodeId[] = ['n1', 'n2', 'n3'];
 const proposers: readonly NodeId[] = ['n1', 'n2'];
 const KEY = 'k';
 
-/** One register on three nodes, of which two add one to it, in turn and at any time. */
+/** Models one register on three nodes. Two nodes alternately increment it, possibly concurrently. */
 export function registers(options: RegistersModelOptions = {}): RegistersModel {
   const { changes = 2, retries = 1, crashes = 0, module = paxosModule } = options;
   const optionsOf = (id: NodeId): Paxos.RegisterOptions => {
@@ -76,9 +76,9 @@ export function registers(options: RegistersModelOptions = {}): RegistersModel {
   };
 }
 
-/** What no rule compares with others here. */
+/** Clears state that no rule reads in this model. */
 function normalize(state: Paxos.RegisterState): void {
-  state.unstored = []; // never as much as the bound
+  state.unstored = []; // its limit is never reached here
   for (const round of Object.values(state.rounds)) round.isOld = false;
 }
 

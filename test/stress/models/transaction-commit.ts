@@ -3,8 +3,8 @@ import { always, sometimes, type Model } from '../../../src/entries/testing.js';
 type ResourceManager = 'working' | 'prepared' | 'committed' | 'aborted';
 
 /**
- * What any commit protocol must do, without saying how: module TCommit of Gray and Lamport, "Consensus on Transaction
- * Commit", 2006. A state is the list of what the resource managers are at.
+ * The abstract specification of any commit protocol: module TCommit from Gray and Lamport, "Consensus on Transaction
+ * Commit", 2006. A state is the list of the resource managers' states.
  */
 export function transactionCommit(size: number): Model<readonly ResourceManager[]> {
   return {

@@ -6,9 +6,9 @@ type ResourceManager = 'working' | 'prepared' | 'committed' | 'aborted';
 export interface TwoPhaseState {
   readonly managers: readonly ResourceManager[];
   readonly coordinator: 'init' | 'committed' | 'aborted';
-  /** For each resource manager, whether the coordinator has received that it is prepared: bits. */
+  /** A bitmask of the resource managers whose "prepared" message the coordinator has received. */
   readonly received: number;
-  /** Messages that were sent, for ever: bits; above those of the resource managers' "prepared" the two decisions. */
+  /** A bitmask of all messages ever sent: one "prepared" bit per resource manager, then the commit and abort bits. */
   readonly sent: number;
 }
 
@@ -51,7 +51,7 @@ export function twoPhaseCommit(size: number): Model<TwoPhaseState> {
   };
 }
 
-/** Resource managers are interchangeable. The key of one is all that the state says about it. */
+/** Resource managers are interchangeable. A manager's key is all the state that concerns it. */
 export function managersSymmetry(size: number): Symmetry<TwoPhaseState> {
   const moved = (bits: number, permutation: readonly number[]): number =>
     permutation.reduce((all, to, from) => all | (((bits >> from) & 1) << to), (bits >> size) << size);

@@ -1,7 +1,7 @@
 import { DEDUPE_WINDOW_MS } from '../../../src/services/stream/engine.js';
 import type { Contents } from './history.js';
 
-/** The items of one delivery: so few that the shop is sometimes sold out. */
+/** The number of items per restock: low enough that the shop sometimes sells out. */
 export const DELIVERY = 5;
 
 /** A record in the stream of sales. */
@@ -10,18 +10,21 @@ export interface Sale {
   readonly user: string;
 }
 
-/** What the state, the stream, the bank and the mail server know of the shop's orders. */
+/** The shop's orders as recorded by the state, the stream, the bank and the mail server. */
 export interface Books {
   readonly stock: number;
   readonly sold: number;
   readonly sales: readonly Sale[];
-  /** A repeated key is one charge. */
+  /** Charges with the same idempotency key count as one. */
   readonly charges: readonly { readonly key: string; readonly order: string }[];
-  /** A mail may be repeated. */
+  /** The order ids that were mailed. Duplicates are allowed. */
   readonly mails: readonly string[];
 }
 
-/** Drops a repeat that was published after the stream's deduplication window. An earlier repeat stays, as an anomaly. */
+/**
+ * Reads the sales, dropping duplicates published after the stream's deduplication window. A duplicate inside the window
+ * is kept, so that it shows up as an anomaly.
+ */
 export async function readSales(records: AsyncIterable<{ data: Sale; time: number }>): Promise<Sale[]> {
   const sales: Sale[] = [];
   const publishedAt = new Map<string, number>();
@@ -32,7 +35,10 @@ export async function readSales(records: AsyncIterable<{ data: Sale; time: numbe
   return sales;
 }
 
-/** Has a key for each buyer. Each disagreement becomes a key too, which the check reports since no call added it. */
+/**
+ * Converts the books to one key per buyer. Each inconsistency also becomes a key, which the checker reports because no
+ * call added it.
+ */
 export function contentsOfBooks({ stock, sold, sales, charges, mails }: Books): Contents {
   const lists = [
     sales.map(({ order }) => order),

@@ -4,7 +4,7 @@ import { contentsOfBooks, readSales } from './books.js';
 import { anomaliesOf } from './check.js';
 import type { Contents, Input, Operation, SoakHistory } from './history.js';
 
-/** A call that begins at a time, and ends before the next. */
+/** An operation that starts at time `at` and returns before `at + 1`. */
 function call(at: number, input: Input, outcome: Operation['outcome'] = 'ok', value?: string): Operation {
   const output = input.op === 'get' ? { found: value !== undefined, value } : undefined;
   return { process: 'm1', input, calledAt: at, returnedAt: at + 0.5, outcome, output };
@@ -33,25 +33,25 @@ const holding = (token: number, from: number): Partial<SoakHistory> => ({
   holds: [...honest.holds, { process: 'm2', token, from, until: 30 }],
 });
 
-describe('the check of a soak', () => {
-  it('passes an honest history', () => {
+describe("the soak test's history checker", () => {
+  it('accepts a correct history', () => {
     expect(anomaliesOf({ ...honest, ...holding(6, 20) })).toEqual([]);
   });
 
   it.each<[string, Partial<SoakHistory>, string]>([
     ['a lost command', endingWith({ text: 'b;' }), 'not linearizable'],
-    ['a doubled command', endingWith({ text: 'a;b;b;' }), 'not linearizable'],
+    ['a command that was applied twice', endingWith({ text: 'a;b;b;' }), 'not linearizable'],
     ['a failed command that was applied', endingWith({ text: 'a;c;' }), 'not linearizable'],
     ['a stale read', calling(call(10, { op: 'get', key: 'text' })), 'not linearizable'],
     ['a lost key', calling(call(10, { op: 'add', key: 'other' })), 'lost'],
-    ['a removed key that is there', endingWith({ gone: 'added' }), 'back'],
+    ['a removed key that reappeared', endingWith({ gone: 'added' }), 'back'],
     ['a key that no process added', endingWith({ other: 'added' }), 'made up'],
     ['a count that is too low', endingWith({ visits: '0' }), 'miscounted'],
     ['a count that is too high', endingWith({ visits: '3' }), 'miscounted'],
-    ['members that differ', { ends: { m1: end, m2: { ...end, visits: '2' } } }, 'differ'],
-    ['holders at the same time', holding(6, 19), 'two holders'],
-    ['a token that goes back', holding(4, 20), 'two holders'],
-  ])('finds %s', (_, falsified, kind) => {
+    ['members whose final data differs', { ends: { m1: end, m2: { ...end, visits: '2' } } }, 'differ'],
+    ['overlapping lock holders', holding(6, 19), 'two holders'],
+    ['a fencing token that decreases', holding(4, 20), 'two holders'],
+  ])('detects %s', (_, falsified, kind) => {
     expect(anomaliesOf({ ...honest, ...falsified }).map((text) => text.split(':')[0])).toEqual([kind]);
   });
 });
@@ -64,7 +64,7 @@ it.each([
   [['o1 with 1, 2, 1 records, charges and mails'], { charges: [CHARGE, { ...CHARGE, key: 'k2' }] }],
   [['o1 with 1, 1, 0 records, charges and mails'], { mails: [] }],
   [['o1 with 2, 1, 1 records, charges and mails', '1 reservations for 2 records'], { sales: [SALE, SALE] }],
-])('the books of the shop show the disagreements %j', (keys, change) => {
+])('`contentsOfBooks` reports the inconsistencies %j', (keys, change) => {
   const books = { stock: 4, sold: 1, sales: [SALE], charges: [CHARGE, CHARGE], mails: ['o1', 'o1'], ...change };
   expect(Object.keys(contentsOfBooks(books))).toEqual(['ann', ...keys, 'deliveries']);
 });
@@ -72,7 +72,7 @@ it.each([
 it.each([
   [119_999, 2],
   [120_000, 1],
-])('a sale that is published again after %i ms counts as %i', async (ms, count) => {
+])('`readSales` counts a sale republished after %i ms as %i', async (ms, count) => {
   const records = [1000, 1000 + ms].map((time) => ({ data: SALE, time }));
   expect(await readSales(Readable.from(records))).toHaveLength(count);
 });

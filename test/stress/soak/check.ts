@@ -9,12 +9,14 @@ import type { Contents, Hold, Input, Operation, SoakHistory } from './history.js
 
 type OnRegister = HistoryOperation<KeyValueInput, KeyValueOutput>;
 
-/** What is wrong in a history. */
+/** Lists all anomalies in a history. */
 export function anomaliesOf(history: SoakHistory): string[] {
   return [...anomaliesOfEnds(history), ...ofRegisters(history), ...ofLock(history.holds)];
 }
 
-/** What is wrong with what the processes have in the end. Some of it may pass: they may still be catching up. */
+/**
+ * Lists the anomalies in the processes' final data. Some may be temporary, since a process may still be catching up.
+ */
 export function anomaliesOfEnds({ operations, ends }: SoakHistory): string[] {
   const [[first, end] = [], ...others] = Object.entries(ends);
   if (end === undefined) return ['unchecked: the run ended before any process showed its data'];
@@ -30,7 +32,10 @@ export function anomaliesOfEnds({ operations, ends }: SoakHistory): string[] {
   return [...differences, ...Array.from(byKey, ([key, calls]) => ofKey(key, calls, end)).flat()];
 }
 
-/** A call that was answered has had its effect, one that failed has had none, and all others may have had it once. */
+/**
+ * Checks a set or counter key: a successful call took effect, a failed call did not, and any other call took effect at
+ * most once.
+ */
 function ofKey(key: string, calls: readonly Operation[], end: Contents): string[] {
   if (calls.some(isOnRegister)) return [];
   const sure = (op: Input['op']): number => calls.filter((one) => one.input.op === op && one.outcome === 'ok').length;
@@ -49,7 +54,7 @@ function isOnRegister(operation: Operation): operation is OnRegister {
   return !['add', 'remove', 'count'].includes(operation.input.op);
 }
 
-/** What a register holds in the end counts as one more read, after all others. */
+/** Checks linearizability. Each register's final value counts as one last read. */
 function ofRegisters({ operations, ends }: SoakHistory): string[] {
   const history = operations.filter(isOnRegister);
   const [end = {}] = Object.values(ends);
@@ -64,9 +69,9 @@ function ofRegisters({ operations, ends }: SoakHistory): string[] {
   return [`not linearizable: no order explains ${JSON.stringify(history[result.culprit])}`];
 }
 
-/** In the order of their tokens, each holder begins after the one before has ended. */
+/** Checks that, in token order, each lock holder starts after the previous holder has finished. */
 function ofLock(holds: readonly Hold[]): string[] {
-  // A process that was paused may learn of its lock when that is over.
+  // A paused process may learn of its grant only after the grant has expired.
   const sure = holds.filter(({ from, until }) => from < until).sort((a, b) => a.token - b.token);
   return sure.slice(1).flatMap((hold, at) => {
     const before = sure[at]!;

@@ -3,13 +3,14 @@ import { isQuorateError } from '../../../src/entries/core.js';
 import type { HistoryOperation, KeyValueInput, KeyValueOutput } from '../../../src/entries/testing.js';
 
 /**
- * What is asked for: a call on a register; to `add` or `remove` a key that no other call adds; or to `count` one more under a key.
+ * An operation's input: a register call, an `add` or `remove` of a key that is added only once, or a `count` that
+ * increments a key.
  */
 export type Input = KeyValueInput | { readonly op: 'add' | 'remove' | 'count'; readonly key: string };
 
 export type Operation = HistoryOperation<Input, KeyValueOutput>;
 
-/** A time in which a process was sure to have the lock. */
+/** An interval during which a process certainly held the lock. */
 export interface Hold {
   readonly process: string;
   readonly token: number;
@@ -17,26 +18,29 @@ export interface Hold {
   readonly until: number;
 }
 
-/** All that a process has of the data. */
+/** A process's view of all the data. */
 export type Contents = Readonly<Record<string, string>>;
 
-/** What has happened in a soak. */
+/** The record of a soak test. */
 export interface SoakHistory {
   readonly operations: readonly Operation[];
   readonly holds: readonly Hold[];
-  /** What each process has in the end. */
+  /** The final data of each process. */
   readonly ends: Readonly<Record<string, Contents>>;
 }
 
-/** An operation has two lines with its number: of its call, and of its end. */
+/**
+ * A line of a history file. An operation is written when it is called, and again under the same number when its outcome
+ * is known.
+ */
 type Line = { readonly number: number; readonly operation: Operation } | { readonly hold: Hold };
 
-/** Milliseconds of a clock that all processes of this machine share. */
+/** Reads a monotonic clock that all processes on this machine share, in milliseconds. */
 export const now = (): number => Number(process.hrtime.bigint()) / 1e6;
 
-/** Writes down what one process does. A line is in its file before the process goes on, so a kill loses none. */
+/** Records one process's operations in a file. Writes are synchronous, so a kill loses no line. */
 export class Diary {
-  /** How many calls were answered. */
+  /** The number of successful calls. */
   answers = 0;
   readonly #process: string;
   readonly #file: number;
@@ -47,7 +51,7 @@ export class Diary {
     this.#file = openSync(path, 'wx');
   }
 
-  /** Makes a call, and says whether it was answered. Only a `get` has an output. */
+  /** Makes and records a call, and returns whether it succeeded. Only a `get` has an output. */
   async record(input: Input, call: () => Promise<unknown>): Promise<boolean> {
     const number = this.#calls++;
     const called = { process: this.#process, input, calledAt: now() };
@@ -75,7 +79,7 @@ export class Diary {
   }
 }
 
-/** Reads what {@link Diary} has written, without a last line that a kill has cut short. */
+/** Reads the files written by {@link Diary}, ignoring a last line truncated by a kill. */
 export function readDiaries(paths: readonly string[]): Omit<SoakHistory, 'ends'> {
   const operations = new Map<string, Operation>();
   const holds: Hold[] = [];

@@ -8,26 +8,27 @@ import { Relay } from '../../support/relay.js';
 import type { Contents } from './history.js';
 import type { Bench, WORKLOADS } from './workloads.js';
 
-/** What is soaked. */
+/** The system under test. */
 export interface Subject extends Pick<Bench, 'engine'> {
   readonly workload: keyof typeof WORKLOADS;
   readonly seed: number;
 }
 
-/** What a process is started with. */
+/** The startup settings of a process. */
 export interface Setup extends Subject, Pick<Bench, 'cluster' | 'members'> {
   readonly id: string;
-  /** Another name at each start. */
+  /** A unique name for this incarnation. */
   readonly run: string;
+  /** The path of the process's operation log. */
   readonly diary: string;
-  /** `null` for a client. */
+  /** A member's data directory and port; `null` for a client. */
   readonly home: { readonly directory: string; readonly port: number } | null;
 }
 
-/** To end the work, or to tell the contents. */
+/** A command to a process: `rest` stops its workload, and `show` requests its data. */
 export type Order = 'rest' | 'show';
 
-/** What a process tells. */
+/** A status update from a process. */
 export interface News {
   readonly answers?: number;
   readonly leads?: boolean;
@@ -35,20 +36,23 @@ export interface News {
   readonly contents?: Contents | undefined;
 }
 
-/** The way from a process to a member. A connection carries both directions, whichever side has made it. */
+/** The relay from a process to a member. A connection carries both directions, regardless of which side dialed. */
 interface Link {
   readonly from: string;
   readonly to: string;
   readonly relay: Relay;
 }
 
-/** Members and clients, each a process that reaches the members through relays of its own. Nothing of them outlasts this process. */
+/**
+ * Manages the member and client processes. Each reaches the members through its own relays. All processes and files are
+ * removed when this process exits.
+ */
 export class Processes {
   readonly members: readonly string[];
-  /** Members and clients. */
+  /** The ids of all members and clients. */
   readonly ids: readonly string[];
   readonly links: Link[] = [];
-  /** Of the processes that have ended by themselves: how, and what they printed. */
+  /** The exit status and stderr of each process that exited unexpectedly. */
   readonly crashes: string[] = [];
   readonly #program: string;
   readonly #subject: Subject;
@@ -69,12 +73,12 @@ export class Processes {
     });
   }
 
-  /** The files of all processes that there have been. */
+  /** The operation logs of all processes started so far. */
   get diaries(): readonly string[] {
     return this.#diaries.filter((path) => existsSync(path));
   }
 
-  /** How many processes were started in place of killed ones. */
+  /** The number of restarts after kills. */
   get restarts(): number {
     return this.#diaries.length - this.ids.length;
   }
@@ -110,7 +114,7 @@ export class Processes {
     this.#running.set(id, running);
   }
 
-  /** What a process has told since its start, or since the last order. */
+  /** The latest status that a process has reported. Each command clears `contents`. */
   news(id: string): News {
     return this.#running.get(id)!.news;
   }

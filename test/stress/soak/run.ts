@@ -6,10 +6,10 @@ import { anomaliesOfEnds } from './check.js';
 import { now, readDiaries, type SoakHistory } from './history.js';
 import type { Processes } from './processes.js';
 
-/** How long processes may take to answer again, and to catch up in the end: enough for a busy machine. */
+/** How long processes may take to recover from a fault, or to converge at the end. Generous, for busy machines. */
 const PATIENCE_MS = 60_000;
 
-/** Makes a fault, and resolves with what ends it. */
+/** Injects a fault, and resolves with a function that heals it. */
 type Fault = (processes: Processes, victim: string, other: string) => Promise<() => unknown>;
 
 async function kill(processes: Processes, ids: readonly string[]): Promise<() => void> {
@@ -17,7 +17,7 @@ async function kill(processes: Processes, ids: readonly string[]): Promise<() =>
   return () => ids.forEach((id) => processes.start(id));
 }
 
-/** Silences the links that have all of these ends, and does not close their connections. */
+/** Stalls every link that touches all the given processes, without closing its connections. */
 async function cut({ links }: Processes, ends: readonly string[], heal: 'resume' | 'reset'): Promise<() => void> {
   const relays = links
     .filter(({ from, to }) => ends.every((end) => end === from || end === to))
@@ -45,22 +45,25 @@ const FAULTS: Readonly<Record<string, Fault>> = {
   'cut VICTIM from OTHER': (processes, victim, other) => cut(processes, [victim, other], 'resume'),
 };
 
-/** A soak makes all kinds of faults for a time, or only kills, until it has killed so many processes. */
+/**
+ * A soak injects all kinds of faults for `seconds`. If `kills` is set, it instead injects only kills, until that many
+ * processes have been killed.
+ */
 export interface Plan {
   readonly seconds: number;
   readonly kills?: number;
   readonly seed: number;
 }
 
-/** What a soak has seen. */
+/** The result of a soak test. */
 export interface Soaked {
   readonly history: SoakHistory;
   readonly faults: number;
-  /** Processes that have ended, or have not answered. */
+  /** Descriptions of the processes that crashed or got stuck. */
   readonly anomalies: readonly string[];
 }
 
-/** Makes one fault after another while the processes work, and then lets them come to rest. */
+/** Injects one fault after another under load, then stops the load and waits for the data to converge. */
 export async function soak(
   processes: Processes,
   { seconds, kills, seed }: Plan,
@@ -110,7 +113,9 @@ function untilAnswered(processes: Processes): Promise<string[]> {
   return untilAll(processes, 'gets no answer', (id) => answers(id) > before.get(id)!);
 }
 
-/** Waits until something is so for all processes, or one has crashed. Names those for which it takes too long. */
+/**
+ * Waits until the condition holds for all processes, or one crashes. Returns a message for each process that timed out.
+ */
 async function untilAll(processes: Processes, what: string, isSo: (id: string) => boolean): Promise<string[]> {
   for (const end = now() + PATIENCE_MS; ;) {
     await pause(systemClock, 50);

@@ -1,13 +1,13 @@
 import type { Bench } from './workloads.js';
 
-/** Errors in the background are the rule here. */
+/** Ignores background errors, which are expected under faults. */
 export const QUIET = { onError: () => {} };
 
 /** Shorter than some faults, so that calls end with an unknown outcome, and sessions are lost. */
 export const CALL_TIMEOUT_MS = 2000;
 export const TTL_MS = 2000;
 
-/** Snapshots are made often, and members that were away need them. */
+/** Frequent snapshots and a short log, so that returning members need a snapshot. */
 export const TUNING = {
   electionTimeoutMs: 500,
   snapshotEveryEntries: 500,
@@ -15,6 +15,6 @@ export const TUNING = {
   maxTrailingEntries: 200,
 };
 
-/** The log gets no addresses: each process has its own, which lead to its relays. */
+/** The replicated log must not store addresses: each process uses the addresses of its own relays. */
 export const withoutAddresses = ({ members }: Bench): Record<string, null> =>
   Object.fromEntries(Object.keys(members).map((id) => [id, null]));

@@ -11,7 +11,7 @@ import { contentsOfBooks, DELIVERY, readSales, type Books, type Sale } from './b
 import { QUIET, TTL_MS, TUNING, withoutAddresses } from './settings.js';
 import type { Bench, Workload } from './workloads.js';
 
-/** A file to which all processes add rows. It plays a service outside the cluster, which no fault touches. */
+/** A file that all processes append rows to. It simulates an external service that faults do not affect. */
 function sharedRows<Row>(path: string) {
   appendFileSync(path, '');
   return {
@@ -24,7 +24,7 @@ function sharedRows<Row>(path: string) {
   };
 }
 
-/** As `openApp`, whose members would store their addresses and so bypass the relays. */
+/** Like `openApp`, which cannot be used because its members would store their addresses and bypass the relays. */
 function openEngine(bench: Bench) {
   const { parts, members, cluster, directory } = bench;
   const options = { ...QUIET, state: shopState };
@@ -35,7 +35,7 @@ function openEngine(bench: Bench) {
   return openAppReplica({ ...options, ...tuning, ...parts, files, members: withoutAddresses(bench) });
 }
 
-/** Runs the shop of the examples. Each order has a new user, whose name is its key. */
+/** Runs the shop example. Each order uses a new user name as its key. */
 export async function openShop(bench: Bench): Promise<Workload> {
   const { folder, diary, random, unique } = bench;
   const charges = sharedRows<Books['charges'][number]>(join(folder, 'charges'));

@@ -25,7 +25,7 @@ it.each([
   ['merge', 'raft'],
   ['shop', 'raft'],
 ])(
-  'a soak of %s passes and leaves no files, and its history fails once the data is taken away',
+  'a short %s soak passes and leaves no files, and `--check` detects deleted data',
   async (workload, engine) => {
     const folder = mkdtempSync(join(tmpdir(), 'quorate-soak-test-'));
     onTestFinished(() => rmSync(folder, { recursive: true, force: true }));

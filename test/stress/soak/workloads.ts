@@ -16,33 +16,34 @@ import { openShop } from './shop.js';
 
 export const ENGINES = ['raft', 'paxos', 'zab'] as const;
 
-/** What a workload gets in one process. */
+/** The resources available to a workload in one process. */
 export interface Bench {
   readonly engine: (typeof ENGINES)[number];
   readonly cluster: string;
   /** The members, with the addresses of this process's relays to them. */
   readonly members: Readonly<Record<string, string>>;
-  /** What a member has; `null` in a client. */
+  /** A member's transport and journal; `null` in a client. */
   readonly parts: { readonly transport: Transport; readonly journal: Journal } | null;
   /** The directory of a member's journal. */
   readonly directory: string | undefined;
   /** A folder that all processes share. */
   readonly folder: string;
+  /** Records this process's operations. */
   readonly diary: Diary;
   readonly random: () => number;
-  /** A text that no process has had before. */
+  /** Returns a string that is unique across all processes. */
   readonly unique: () => string;
 }
 
 /** A workload in one process. */
 export interface Workload {
-  /** Each is done again and again, beside the others. */
+  /** The steps run concurrently, each in its own loop. */
   readonly steps: readonly (() => Promise<unknown>)[];
-  /** Adds a key. A process that has it also has all that was answered here before. */
+  /** Adds a marker key. Any process that sees the key also sees every write acknowledged to this process before it. */
   add(key: string): Promise<unknown>;
-  /** What this process has. */
+  /** This process's view of the data. */
   contents(): Contents | Promise<Contents>;
-  /** Of a member of a replicated log. */
+  /** The node's status, if this process is a member of a replicated log. */
   readonly status?: () => ReturnType<ReplicaNode['status']>;
 }
 
@@ -52,7 +53,7 @@ function nodeOf(bench: Bench): (parts: NodeParts) => Promise<ReplicaNode> {
   return (parts) => Node.open({ ...parts, ...options });
 }
 
-/** Reads or writes one of two registers. They change each second, so that their histories stay short. */
+/** Reads or writes one of two registers. The keys change every second, to keep each history short. */
 function onRegisters(
   { diary, random, unique }: Bench,
   op: 'put' | 'append',
@@ -72,7 +73,7 @@ const texts = defineState(
   { get: ({ values }, key: string) => values.get(key), all: ({ values }) => Object.fromEntries(values.entries()) },
 );
 
-/** Appends to texts, which show each command that is lost, doubled or out of order. */
+/** A workload that appends to strings, which reveals any lost, duplicated or reordered command. */
 async function openState(bench: Bench): Promise<Workload> {
   const { parts, members, cluster } = bench;
   const options = { ...QUIET, state: texts, callTimeoutMs: CALL_TIMEOUT_MS };
@@ -87,7 +88,10 @@ async function openState(bench: Bench): Promise<Workload> {
   };
 }
 
-/** Uses registers, a lock and tasks. A task adds its key, and a process has what its watch has told it. */
+/**
+ * A workload with registers, a lock and tasks. Each task adds its key, and a process's view of the data comes from its
+ * watch.
+ */
 async function openStore(bench: Bench): Promise<Workload> {
   const { parts, members, cluster, diary, random, unique } = bench;
   const options = { ...QUIET, callTimeoutMs: CALL_TIMEOUT_MS };
@@ -96,7 +100,7 @@ async function openStore(bench: Bench): Promise<Workload> {
   const put = (key: string, value: string): Promise<unknown> => store.put(`data/${key}`, value);
   const tasks = new Tasks(store, 'soak', { ttlMs: TTL_MS, maxAttempts: 1000, retryMs: 10, keepMs: 60_000 });
   const watched = new Map<string, string>();
-  // Neither may ever end: that ends the process.
+  // Both loops run forever. An unhandled rejection from either crashes the process, on purpose.
   void tasks.work(({ id }) => put(id, 'added').then(() => {}), { concurrency: 4 });
   void follow(store, watched);
   const addTask = async (): Promise<void> => {
@@ -142,7 +146,10 @@ async function hold(store: CoordinationStore, { diary, random }: Bench): Promise
   await grant.release();
 }
 
-/** Adds elements to a set, removes those of any replica, and counts. A change is answered when it is in the journal. */
+/**
+ * A CRDT workload: adds set elements, removes elements added by any replica, and increments a counter. A change is
+ * acknowledged once it is in the journal.
+ */
 async function openMerge(bench: Bench): Promise<Workload> {
   const { parts, diary, random, unique } = bench;
   const shape = { elements: set<string>(), visits: counter() };

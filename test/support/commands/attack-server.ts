@@ -1,6 +1,6 @@
 /*
- * One server of the cluster that `npm run attack` attacks, as a process: a Raft node with its journal in a directory, and
- * a service that replicates what it is asked to put. The parent talks to it through the IPC channel.
+ * A server process of the `npm run attack` cluster: a Raft node with a file journal, and a service that replicates
+ * puts. The parent controls it over IPC.
  */
 import { systemClock } from '../../../src/entries/core.js';
 import { openRequests } from '../../../src/entries/host.js';
@@ -10,22 +10,22 @@ import type { StreamTransport } from '../../../src/entries/transport/tcp.js';
 import { openTransport, type TransportChoice } from '../../stress/attacks/attacked-transport.js';
 import { Tally } from '../../stress/attacks/tally.js';
 
-/** What the parent asks. */
+/** A message from the parent to a server. */
 export type ToServer =
   | { readonly type: 'listen'; readonly over: TransportChoice }
   | { readonly type: 'join'; readonly members: Readonly<Record<string, string>> }
   | { readonly type: 'sample' };
 
-/** What a server tells. */
+/** A message from a server to the parent. */
 export type FromServer =
   | { readonly type: 'listening'; readonly address: string }
   | { readonly type: 'failed'; readonly message: string }
   | { readonly type: 'sample'; readonly sample: ServerSample };
 
-/** How a server is. */
+/** A sample of a server's memory use and status. */
 export interface ServerSample {
   readonly residentBytes: number;
-  /** On the heap and outside of it, as far as JavaScript knows. */
+  /** Heap memory plus external memory. */
   readonly usedBytes: number;
   readonly peers: number;
   readonly refused: Readonly<Record<string, number>>;

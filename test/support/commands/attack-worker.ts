@@ -1,16 +1,19 @@
-/* All attacks at once, as a process: the parent sends an `AttackOrder`, and asks by each later message what was done. */
+/*
+ * A process that runs all attacks at once. The parent first sends an `AttackSetup`; each later message requests the
+ * connection counts.
+ */
 import { Attacker } from '../../stress/attacks/attacker.js';
 import { attacksOn } from '../../stress/attacks/attacks.js';
 import type { Identity } from '../../io/transport/certificates.js';
 import type { TransportName } from '../../stress/attacks/attacked-transport.js';
 
-/** What is to be attacked. */
+/** The test server to attack, and the certificates to use. */
 export interface AttackOrder {
   readonly address: string;
   readonly transport: TransportName;
   /** For `tls`: the certificate of each attack, by its name. */
   readonly certified: Readonly<Record<string, Identity>>;
-  /** For `tls`: a certificate by an authority that nobody knows. */
+  /** For `tls`: a certificate from an untrusted CA. */
   readonly foreign?: Identity;
 }
 

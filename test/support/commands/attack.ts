@@ -23,11 +23,11 @@ interface Second extends ServerSample {
 }
 
 const MIB = 1 << 20;
-/** Fewer than the attacks would make. */
+/** Lower than the number of connections that the attacks try to open. */
 const MAX_CONNECTIONS = 128;
-/** Seconds under attack until what may be held is held. */
+/** The fraction of the run that is ignored while buffers fill up to their limits. */
 const WARM_UP = 0.25;
-/** How much the memory may grow from the first quarter after that to the last one, in MiB. */
+/** The allowed memory growth between the first and last quarter after warm-up, in MiB. */
 const MAX_GROWTH_MIB = 32;
 
 const SERVER = fileURLToPath(new URL('./attack-server.ts', import.meta.url));
@@ -53,7 +53,7 @@ function seconds(text: string): number {
   throw new InvalidArgumentError('It must be a whole number from 8 to 86400.');
 }
 
-/** Looks once a second. */
+/** Samples the server once per second. */
 async function watch(cluster: AttackedCluster, count: number): Promise<Second[]> {
   const samples: Second[] = [];
   const start = performance.now();
@@ -125,7 +125,7 @@ function summary(
   };
 }
 
-/** What does not hold. */
+/** Lists the failed checks. */
 function problems({ grewMiB, putsPerSecond }: Record<string, unknown>): string[] {
   const { resident, used } = grewMiB as { readonly resident: number; readonly used: number };
   const { median: puts } = putsPerSecond as { readonly median: number };

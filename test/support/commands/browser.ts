@@ -26,7 +26,7 @@ async function bundle(folder: string): Promise<string> {
   return readFileSync(join(folder, 'page.global.js'), 'utf8');
 }
 
-/** Runs the bundle somewhere in the browser, and resolves with its report as text. */
+/** Runs the bundle in a browser context, and resolves with its report as a JSON string. */
 type Place = (browser: Browser, script: string, settings: WebSocketSettings) => Promise<string>;
 
 const inPage: Place = async (browser, script, settings) => {
@@ -53,7 +53,7 @@ const inWorker: Place = async (browser, script, settings) => {
   }, given);
 };
 
-/** With nodes and a page of its own for the time of the call. */
+/** Runs `use` with a fresh test site and nodes. */
 async function withSite<Result>(use: (settings: WebSocketSettings) => Promise<Result>): Promise<Result> {
   const site = await Site.open();
   try {
@@ -63,7 +63,7 @@ async function withSite<Result>(use: (settings: WebSocketSettings) => Promise<Re
   }
 }
 
-/** Node dials by `ws`, which says to come from the page, as a browser does. */
+/** Runs the checks in Node, dialing with `ws` and the page's `Origin` header, as a browser would. */
 async function inNode(settings: WebSocketSettings): Promise<Report> {
   class PageWebSocket extends WebSocket {
     constructor(url: string) {
@@ -71,10 +71,10 @@ async function inNode(settings: WebSocketSettings): Promise<Report> {
     }
   }
   const found = await report(settings, { WebSocket: PageWebSocket });
-  return JSON.parse(JSON.stringify(found)) as Report; // as it comes back from a page
+  return JSON.parse(JSON.stringify(found)) as Report; // the same JSON round trip as a page's report
 }
 
-/** Says what a place found, and returns whether that is what Node found, without any failure. */
+/** Prints a browser's report, and returns whether it matches Node's and has no failures. */
 function tell(text: string, expected: Report): boolean {
   if (!text.startsWith('{')) {
     console.log(`  FAILED  ${text}`);
@@ -87,7 +87,7 @@ function tell(text: string, expected: Report): boolean {
   return tellKits(found, expected) && equal;
 }
 
-/** Says how many cases of each kit passed, and which did not; returns whether all did that do in Node. */
+/** Prints each kit's results, and returns whether none failed and the same cases passed as in Node. */
 function tellKits(found: Report, expected = found): boolean {
   const results = found.kits.map(({ implementation, passed, failed }, i) => {
     const good = failed.length === 0 && passed.length > 0 && isDeepStrictEqual(passed, expected.kits[i]?.passed);

@@ -5,10 +5,10 @@ import { build } from 'tsup';
 import { filesOfThePage } from '../../../scripts/files-of-the-page.js';
 
 /**
- * Bundles a worker into one script of plain JavaScript and returns its path. Workers that compute for minutes run a
- * quarter faster than through the loader for TypeScript, which names each closure when it is made.
+ * Bundles a worker into one plain JavaScript file and returns its path. CPU-bound workers run 25% faster this way than
+ * through the TypeScript loader, which sets the name of every closure as it is created.
  *
- * The script is removed when this process exits; an interrupt is an exit.
+ * The file is removed when this process exits or is interrupted.
  */
 export async function bundledWorker(source: string): Promise<string> {
   const folder = mkdtempSync(join(tmpdir(), 'quorate-worker-'));

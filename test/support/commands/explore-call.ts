@@ -2,10 +2,10 @@ import { Command, InvalidArgumentError } from 'commander';
 import { models } from '../../stress/models/index.js';
 import type { ExploreRun } from './explore-run.js';
 
-/** What `npm run explore` is asked for. */
+/** The parsed arguments of `npm run explore`. */
 export interface ExploreCall {
   readonly runs: readonly ExploreRun[];
-  /** Whether lines of JSON are wanted, and not tables. */
+  /** Whether to print JSON lines instead of tables. */
   readonly json: boolean;
 }
 
@@ -34,7 +34,7 @@ function number(least: number, most: number, whole = true): (text: string) => nu
   };
 }
 
-/** `3` or `3..5`. */
+/** Parses a size or a range of sizes: `3` or `3..5`. */
 function sizes(text: string): readonly number[] {
   const parse = number(1, MAX_SIZE);
   const [first = NaN, last = first, ...rest] = text.split('..').map(parse);
@@ -43,9 +43,9 @@ function sizes(text: string): readonly number[] {
 }
 
 /**
- * Reads the arguments of a call.
+ * Parses the command line.
  *
- * @throws CommanderError with a message for people when they make no sense; with exit code 0 after it has printed the help
+ * @throws CommanderError for invalid arguments, or with exit code 0 after printing the help
  */
 export function exploreCall(args: readonly string[]): ExploreCall {
   const program = exploreProgram().parse(args, { from: 'user' });
@@ -68,11 +68,11 @@ function exploreProgram(): Command {
     .option('--seconds <number>', 'stop after so long', number(0.001, 1e9, false))
     .option('--json', 'print one JSON object a line, one a run, in the order in which they were asked for')
     .addHelpText('after', '\nExit codes: 0 nothing is violated, 1 something is, 2 wrong call.')
-    .configureOutput({ outputError: () => {} }) // who calls tells the error
+    .configureOutput({ outputError: () => {} }) // the caller prints the error
     .exitOverride();
 }
 
-/** All models in all sizes, model by model. */
+/** Lists one run for each requested model and size, grouped by model. */
 function runsOf(program: Command, flags: Flags): readonly ExploreRun[] {
   const asked = program.args;
   if (asked.length === 0) program.error(`which model? choose one of: ${names.join(', ')}`);

@@ -6,7 +6,7 @@ import type { ExploreReport, ExploreRun } from './explore-run.js';
 
 const WORKER = fileURLToPath(new URL('./explore-worker.ts', import.meta.url));
 
-/** Makes explorations in processes of their own, one a core at a time. */
+/** Runs each exploration in a child process, with at most one process per core. */
 export class ExplorePool {
   readonly #runs: readonly ExploreRun[];
   readonly #reports: (ExploreReport | undefined)[] = [];
@@ -19,7 +19,7 @@ export class ExplorePool {
     this.#runs = runs;
   }
 
-  /** Calls `tell` with each report, in the order of the runs, as soon as those before are there. */
+  /** Calls `onReport` for each run in order, as soon as all earlier runs have been reported. */
   async run(tell: (report: ExploreReport) => void): Promise<void> {
     const count = Math.min(availableParallelism(), this.#runs.length);
     try {
@@ -29,7 +29,7 @@ export class ExplorePool {
     }
   }
 
-  /** Ends all processes. */
+  /** Kills all child processes. */
   async end(): Promise<void> {
     this.#ended = true;
     const running = [...this.#children].filter(({ exitCode, signalCode }) => exitCode === null && signalCode === null);
@@ -51,7 +51,7 @@ export class ExplorePool {
     }
   }
 
-  /** `null` when it was ended. */
+  /** Resolves with `null` if the pool was ended first. */
   async #explore(run: ExploreRun): Promise<ExploreReport | null> {
     const child = fork(WORKER, { stdio: ['ignore', 'ignore', 'inherit', 'ipc'] });
     this.#children.add(child);

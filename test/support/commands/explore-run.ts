@@ -9,7 +9,7 @@ import {
 } from '../../../src/entries/testing.js';
 import { models } from '../../stress/models/index.js';
 
-/** One exploration: of a model, in a size. */
+/** One exploration of a model at a given size. */
 export interface ExploreRun {
   readonly model: string;
   readonly size: number;
@@ -20,7 +20,7 @@ export interface ExploreRun {
   readonly seconds?: number;
 }
 
-/** What `--json` prints of a run. */
+/** The line that `--json` prints for a run. */
 export interface ExploreLine {
   readonly model: string;
   readonly distinct: number;
@@ -33,20 +33,20 @@ export interface ExploreLine {
   readonly size: number;
 }
 
-/** What came of a run, as data and as texts. */
+/** The result of a run, as data and as printable text. */
 export interface ExploreReport {
   readonly line: ExploreLine;
   /** A line for each property. */
   readonly outcomes: readonly string[];
-  /** What is to be said of it: that a bound stopped it, and a violation with the steps that lead there. */
+  /** Messages about a bound that stopped the search, or about a violation and its trace. */
   readonly remarks: readonly string[];
 }
 
-/** How often progress is told, in milliseconds. */
+/** The interval between progress messages, in milliseconds. */
 const PROGRESS_MS = 1000;
 
 /**
- * Explores, and tells the progress on standard error.
+ * Runs one exploration and prints its progress to stderr.
  *
  * @param onProgress - called every few thousand states
  */
@@ -76,7 +76,7 @@ function describeProgress({ distinct, generated, depth, waiting, elapsedMs }: Ex
   return `${(elapsedMs / 1000).toFixed(0)} s, ${counts}, ${perSecond} states/s`;
 }
 
-/** Heap and array buffers after a collection. */
+/** The bytes in the heap and in array buffers, after a forced garbage collection. */
 function memoryInUse(): number {
   setFlagsFromString('--expose-gc');
   (runInNewContext('gc') as () => void)();

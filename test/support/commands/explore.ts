@@ -21,7 +21,7 @@ function callOrExit(): ExploreCall {
   }
 }
 
-/** The only run, in this process. */
+/** Runs a single exploration in this process. */
 function runHere(run: ExploreRun): void {
   const { line, outcomes, remarks } = exploreRun(run);
   if (json) {
@@ -35,7 +35,7 @@ function runHere(run: ExploreRun): void {
   if (line.violation !== null) process.exitCode = 1;
 }
 
-/** Several runs, each in a process of its own. */
+/** Runs several explorations in child processes. */
 async function runApart(all: readonly ExploreRun[]): Promise<void> {
   const pool = new ExplorePool(all);
   let stopped = false;

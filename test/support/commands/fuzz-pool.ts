@@ -11,7 +11,7 @@ const BLOCK = 10_000;
 /** How long a block may take, in milliseconds. */
 const BLOCK_TIMEOUT_MS = 300_000;
 
-/** What to try. */
+/** The decoders and the range of inputs to fuzz. */
 export interface FuzzRun {
   readonly decoders: readonly string[];
   readonly seed: number;
@@ -19,7 +19,7 @@ export interface FuzzRun {
   readonly inputs: number;
 }
 
-/** What came of one decoder. */
+/** The results for one decoder. */
 export interface DecoderReport {
   readonly decoder: string;
   inputs: number;
@@ -29,7 +29,7 @@ export interface DecoderReport {
   endedAt: number;
 }
 
-/** Tries the inputs of decoders in processes of their own, one a core. A decoder with a finding is not tried further. */
+/** Fuzzes decoders in child processes, one per core. Fuzzing of a decoder stops at its first finding. */
 export class FuzzPool {
   readonly #blocks: FuzzBlock[] = [];
   readonly #reports = new Map<string, DecoderReport>();
@@ -99,7 +99,7 @@ export class FuzzPool {
   }
 }
 
-/** What a worker makes of a block, or why it made nothing of it. */
+/** Runs a block in a worker. Resolves with the result, or with a message if the worker exits or times out. */
 function ask(worker: ChildProcess, block: FuzzBlock): Promise<FuzzBlockResult | string> {
   return new Promise((resolve) => {
     const settle = (result: FuzzBlockResult | string): void => {

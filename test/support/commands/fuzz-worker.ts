@@ -7,15 +7,15 @@ export interface FuzzBlock extends Block {
   readonly decoder: string;
 }
 
-/** What came of a {@link FuzzBlock}. */
+/** The result of a {@link FuzzBlock}. */
 export interface FuzzBlockResult {
   readonly inputs: number;
   readonly rejected: number;
-  /** The first finding: its input, made small, in hexadecimal; `null` when there was none. */
+  /** The first finding, with its shrunk input in hex, or `null`. */
   readonly finding: { readonly input: string; readonly message: string } | null;
 }
 
-/** More memory than this after a block means that something is kept, or was taken without a bound. */
+/** Exceeding this after a block indicates a leak or an unbounded allocation. */
 const MAX_RESIDENT_BYTES = 1 << 30;
 
 async function run(block: FuzzBlock): Promise<FuzzBlockResult> {
@@ -31,6 +31,6 @@ async function run(block: FuzzBlock): Promise<FuzzBlockResult> {
   return { inputs, rejected, finding: { input: '', message } };
 }
 
-Error.stackTraceLimit = 0; // most inputs are refused by an error whose stack nobody reads
+Error.stackTraceLimit = 0; // most inputs throw, and the stack traces are never read
 process.on('message', (block: FuzzBlock) => void run(block).then((result) => process.send?.(result)));
 process.on('disconnect', () => process.exit());

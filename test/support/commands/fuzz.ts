@@ -49,7 +49,7 @@ function parse(): { readonly decoders: readonly string[]; readonly flags: Flags 
   return { decoders: program.args.length === 0 ? names : program.args, flags };
 }
 
-/** Tries one input that was kept. */
+/** Runs one saved input. */
 async function replay(decoder: string, path: string): Promise<void> {
   const outcome = await tryInput(targets.get(decoder)!, readInput(path));
   if (!(outcome instanceof Error)) return console.log(outcome);
@@ -57,7 +57,7 @@ async function replay(decoder: string, path: string): Promise<void> {
   process.exitCode = 1;
 }
 
-/** Tries what was kept of a decoder. What is still wrong counts as a finding. */
+/** Runs a decoder's regression corpus. Inputs that still fail count as findings. */
 async function replayKept(decoder: string): Promise<string[]> {
   const wrong: string[] = [];
   for (const path of corpus.paths(decoder)) {
@@ -71,7 +71,7 @@ function replayCommand(decoder: string, path: string): string {
   return `npm run fuzz -- ${decoder} --replay ${relative(process.cwd(), path)}`;
 }
 
-/** Keeps the inputs of findings, and says how to see them again. */
+/** Saves each finding's input, and returns messages with the command to reproduce it. */
 function explain({ decoder, findings }: DecoderReport, { seed }: Flags): string[] {
   return findings.map((finding) => {
     const { input, message } = finding!;

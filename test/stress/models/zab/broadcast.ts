@@ -16,7 +16,7 @@ import {
   type ZabHistory,
 } from './invariants.js';
 
-/** What a {@link zab} model allows. */
+/** Options for {@link zab}. */
 export interface ZabModelOptions {
   readonly servers: number;
   /** How many epochs may be proposed. */
@@ -32,15 +32,15 @@ export interface ZabModelOptions {
   readonly storage?: 'atOnce' | 'later';
   /** Whether the oracle may name `leader` to a server that has promised `epoch`. @defaultValue always */
   readonly mayName?: (id: NodeId, leader: NodeId, epoch: number) => boolean;
-  /** When a leader may begin its turn as the primary. @defaultValue when `lead()` would resolve */
+  /** When a leader may start acting as the primary. @defaultValue when `lead()` would resolve */
   readonly mayBegin?: (state: ZabState) => boolean;
   readonly bug?: Bug | undefined;
 }
 
-/** A server with its host. A crash takes the state machine and the turn. */
+/** A server's state plus its host's. A crash loses the delivered updates and the primary session. */
 interface Hosted extends Timed {
   delivered: Sequence;
-  /** The last update of its last turn as the primary. */
+  /** The last update that the server sent as primary. */
   sent: Broadcast | null;
 }
 
@@ -51,14 +51,15 @@ type Output =
   | { readonly type: 'sent'; readonly update: Broadcast }
   | { readonly type: 'delivered'; readonly sequence: Sequence };
 
-/** The real Zab machine, without its election. */
+/** A model of the production Zab machine, without leader election. */
 export type ZabModel = ModelOf<Command, Output, Hosted, ZabHistory>;
 
 type All = StateOf<ZabModel>;
 
 /**
- * Discovery, synchronisation and broadcast. As in the paper, the election is an oracle. It has a timer for each name, and may tell any
- * server that does not lead any name at any time, whatever the histories are. A leader may find its quorum silent at any time.
+ * Models discovery, synchronisation and broadcast. As in the paper, an oracle replaces the election: with one timer per
+ * candidate, it can name any leader to any non-leader at any time, regardless of their histories. A leader may time out
+ * on its quorum at any time.
  */
 export function zab(options: ZabModelOptions): ZabModel {
   const { servers, epochs, updates, window = updates, mayName = () => true, mayBegin = isSettled, bug } = options;
@@ -80,7 +81,7 @@ export function zab(options: ZabModelOptions): ZabModel {
     mayFire: (id, timer, { role, currentTerm, hardStateWrite }) => {
       if (currentTerm >= lastEpoch) return false;
       if (role === 'leader') return timer === 'quorum';
-      // While a promise is being written nothing leaves, so the oracle can as well speak afterwards.
+      // No message is sent while a promise is being written, so the oracle can wait until the write ends.
       return nodes.includes(timer) && hardStateWrite === 0 && mayName(id, timer, currentTerm);
     },
     within: (all) => Object.values(all.nodes).every(({ state }) => state.currentTerm <= lastEpoch) && isAwaited(all),
@@ -104,7 +105,7 @@ export function zabSymmetry(servers: number): NonNullable<ZabModel['symmetry']> 
   return { groups: [serverIds(servers)], state: renamed, message: renamed, write: renamed };
 }
 
-/** What must come about: else there was nothing to check. */
+/** Reachability goals, which show that the model is not vacuous. */
 function expectations({ epochs, updates }: ZabModelOptions): NonNullable<ZabModel['properties']> {
   return [
     sometimes<All>('all deliver every update', ({ nodes }) =>
@@ -116,7 +117,10 @@ function expectations({ epochs, updates }: ZabModelOptions): NonNullable<ZabMode
   ];
 }
 
-/** The oracle would fill the network with FOLLOWERINFO. One is in flight at a time, to a server that may count it. */
+/**
+ * Stops the oracle from flooding the network: allows one FOLLOWERINFO in flight, and only to a server that can count
+ * it.
+ */
 function isAwaited({ nodes, messages }: All): boolean {
   const [first, second] = messages.filter(({ message }) => message.type === 'followerInfo');
   return (
@@ -129,7 +133,10 @@ function isSettled({ lastApplied, log }: ZabState): boolean {
   return lastApplied === log.lastIndex;
 }
 
-/** The first update of a new turn, or the next of the last one: the primary may not have heard yet that it is over. */
+/**
+ * The first update of a new primary session, or the next update of the previous session, since the application may not
+ * yet know that it has ended.
+ */
 function nextUpdates(state: Hosted, id: number, mayBegin: (state: ZabState) => boolean): readonly Broadcast[] {
   const { role, currentTerm: epoch, sent, delivered } = state;
   if (role !== 'leader') return [];
@@ -164,14 +171,14 @@ function hosted(machine: Server, state: Hosted, names: readonly NodeId[]): Retur
   };
 }
 
-/** The oracle speaks: the server finds its election at an end, with this result. */
+/** Applies the oracle's choice: the server's election ends with this leader. */
 function settleOn(state: Hosted, leader: NodeId): void {
   state.timers[leader] = ARMED;
   state.role = 'looking';
   state.election = { ...newElection(0), vote: { leader, epoch: 0, index: 0 }, decideAt: 0 };
 }
 
-/** Binds an update to the one before it in its turn, as `lead()` does. */
+/** Chains an update to its predecessor in the same epoch, as `lead()` does. */
 function bind(state: Hosted, update: Broadcast): LeaderLogCommand {
   const order = { term: update.epoch, after: state.sent?.epoch === update.epoch ? state.sent.id : 0 };
   state.sent = update;
@@ -187,7 +194,10 @@ function transactionOf(entry: Entry): readonly Transaction[] {
   return entry.type === 'noop' ? [{ epoch: entry.term, id: 0 }] : [];
 }
 
-/** Followers were last heard long ago. A server that waits for a leader differs from a follower without one only in elections. */
+/**
+ * Normalizes a state: followers count as silent for long, and `joining` becomes `follower`, since the two differ only
+ * in elections.
+ */
 function forgetDetails(state: Hosted): void {
   normalize(state);
   for (const peer of state.peers) peer.heardAt = -Infinity;

@@ -11,7 +11,7 @@ export const broadcastBugs = {
       ),
     }),
   },
-  /** A server answers the LEADERINFO of an epoch that it has promised to another. */
+  /** A server answers the LEADERINFO of an epoch that it has promised to another leader. */
   promisedTwice: {
     input: (input, state) => {
       if (input.type === 'message' && input.message.type === 'leaderInfo') state.votedFor = null;
@@ -34,7 +34,7 @@ export const broadcastBugs = {
       ),
     }),
   },
-  /** An update is taken whatever became of the one before, and in any epoch. */
+  /** An update is accepted in any epoch, even if its predecessor was not. */
   orderNotChecked: {
     input: (input) => {
       if (input.type !== 'command' || input.command.type !== 'proposeInOrder') return input;

@@ -4,20 +4,26 @@ import { replay, type ZabMessage, type ZabState } from '../../../../src/entries/
 import { describe, normalize, serverIds } from '../leader-log.js';
 import { ARMED, founded, server, type Bug, type ModelOf, type Server, type StateOf, type Timed } from './harness.js';
 
-/** What a {@link zabElection} model allows. */
+/** Options for {@link zabElection}. */
 export interface ElectionModelOptions {
-  /** For each server, the epochs of its entries behind the first. */
+  /** For each server, the epochs of its log entries after the first entry. */
   readonly histories: readonly (readonly number[])[];
-  /** The servers from the worst vote to the best: written down, so that the model does not use the order that it checks. */
+  /**
+   * The servers from the worst candidate to the best. Listed explicitly, so that the model does not rely on the
+   * ordering that it checks.
+   */
   readonly ranking: readonly NodeId[];
-  /** Those that never start. @defaultValue none */
+  /** The servers that never start. @defaultValue none */
   readonly down?: readonly NodeId[];
-  /** Without it the start is quiet: one round, nothing lost, and no wait ends while a running server has yet to be heard. */
+  /**
+   * Enables faults. Without them there is one round, no message is lost, and no server decides before it has a vote
+   * from every running server.
+   */
   readonly trouble?: { readonly rounds: number; readonly network: NetworkModel };
   readonly bug?: Bug | undefined;
 }
 
-/** A server has ended its election. */
+/** The result of a server's election. */
 interface Settled {
   readonly round: number;
   readonly leader: NodeId;
@@ -26,19 +32,19 @@ interface Settled {
 interface ElectionHistory {
   /** The votes that were sent, by {@link keyOf}. */
   readonly cast: Readonly<Record<string, true>>;
-  /** Those that have said that they were elected. */
+  /** The servers that have announced themselves as leader. */
   readonly elected: Readonly<Record<NodeId, true>>;
-  /** Whether a server has settled without a reason. */
+  /** Whether a server chose a leader with neither a majority of votes nor that leader's announcement. */
   readonly isGroundless: boolean;
 }
 
-/** The real Zab machine, up to the end of its election. */
+/** A model of the production Zab machine, up to the end of its election. */
 export type ElectionModel = ModelOf<never, Settled, Timed, ElectionHistory>;
 
 type All = StateOf<ElectionModel>;
 type Properties = NonNullable<ElectionModel['properties']>;
 
-/** The longest history is of an old epoch, and the best one is that of the lowest id. */
+/** The longest history is from an old epoch, and the best history belongs to the lowest id. */
 export const differentHistories = { histories: [[3], [2], [2, 2]], ranking: ['n2', 'n3', 'n1'] };
 
 /** Fast leader election. FOLLOWERINFO is never sent, so discovery does not begin, and each round ends by a time-out. */
@@ -93,7 +99,7 @@ function whenQuiet(best: NodeId): Properties {
 function inTrouble(best: NodeId): Properties {
   return [
     sometimes<All>('all settle on the best history', (all) => choices(all).every((leader) => leader === best)),
-    // Why discovery must check the histories again, and give each epoch to one server.
+    // This is why discovery must compare the histories again, and grant each epoch to only one server.
     sometimes<All>('two servers are elected at once', ({ nodes }) => {
       return Object.values(nodes).filter(({ state }) => state.role === 'elected').length > 1;
     }),
@@ -113,7 +119,7 @@ function choiceOf({ role, election }: ZabState): NodeId | null {
   return role === 'joining' || role === 'elected' ? election.vote!.leader : null;
 }
 
-/** Makes timers of the deadlines that the machine keeps in `election`. */
+/** Exposes the deadlines in `election` as timers for the explorer. */
 function showDeadlines(state: Timed): void {
   normalize(state);
   state.timers['decide'] = state.election.decideAt < Infinity ? ARMED : Infinity;

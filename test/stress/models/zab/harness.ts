@@ -5,13 +5,13 @@ import type { LeaderLogCommand } from '../../../../src/replication/consensus/lea
 import type { LeaderLogRecord } from '../../../../src/replication/consensus/leader-log/entry.js';
 import { foundingEntry } from '../leader-log.js';
 
-/** What a `ZabMachine` takes in. */
+/** An input of a `ZabMachine`. */
 export type ZabInput = Input<zab.ZabMessage, LeaderLogCommand>;
 
-/** What a `ZabMachine` asks for. */
+/** The effects of a `ZabMachine`. */
 export type ZabEffects = Effects<zab.ZabMessage, zab.ZabOutput, LeaderLogRecord>;
 
-/** A `ZabMachine`, or one with a bug. */
+/** A `ZabMachine`, possibly wrapped with a planted bug. */
 export type Server = Machine<zab.ZabMessage, LeaderLogCommand, zab.ZabOutput, LeaderLogRecord, zab.ZabState>;
 
 /** A model of Zab servers. */
@@ -27,19 +27,19 @@ export type ModelOf<Command, Output, State, History> = MachineModel<
 /** A state of all servers in a model. */
 export type StateOf<Model extends { within?: (state: never) => boolean }> = Parameters<NonNullable<Model['within']>>[0];
 
-/** A bug that is planted around the machine, by changing what goes in or comes out. */
+/** A bug planted by altering the machine's inputs or effects. */
 export interface Bug {
   readonly input?: (input: ZabInput, state: zab.ZabState) => ZabInput;
   readonly effects?: (effects: ZabEffects) => ZabEffects;
 }
 
-/** A state whose `timers` also has those of the model. */
+/** A Zab state whose `timers` also include the model's timers. */
 export type Timed = zab.ZabState & { timers: Record<string, number> };
 
 /** The deadline of a timer that the explorer may fire. */
 export const ARMED = 1;
 
-/** The state of a founding member. */
+/** The state of an initial member. */
 export function founded(id: NodeId, voters: readonly NodeId[]): zab.ZabState {
   const state = zab.initialState({ id });
   zab.replay(state, foundingEntry(voters));
@@ -47,8 +47,8 @@ export function founded(id: NodeId, voters: readonly NodeId[]): zab.ZabState {
 }
 
 /**
- * The real machine. Check-quorum keeps elections from happening, by rules about lengths of time. So it is on only in the step in which
- * its timer fires.
+ * Creates the production machine. Check-quorum is a timing rule that suppresses elections, so it is enabled only for
+ * the step in which its timer fires.
  */
 export function server(options: zab.ZabOptions, state: zab.ZabState, { input, effects }: Bug = {}): Server {
   const machine = zab.create({ ...options, checkQuorum: state.timers.quorum === 0 }, state);

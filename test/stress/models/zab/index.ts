@@ -8,7 +8,7 @@ type BroadcastBug = keyof typeof broadcastBugs;
 
 const inFlight = { sizeOf: 'messages in flight', maxSize: 10 };
 
-/** The models of Zab by name. Each has the bugs that it finds in its default size. */
+/** The Zab models by name. Each lists the planted bugs that it finds at its default size. */
 export const zabModels: Readonly<Record<string, NamedModel>> = {
   zab: ofZab(2, { servers: 2, epochs: 2, updates: 3, crashes: 2, storage: 'later' }, ['orderNotChecked']),
   'zab-recovery': ofZab(2, { servers: 3, epochs: 2, updates: 0, crashes: 1, storage: 'later' }, [

@@ -1,41 +1,41 @@
 import type { NodeId } from '../../../../src/entries/core.js';
 
-/** An entry that a server delivered: an update, or with the id 0 the NEWLEADER of its epoch. */
+/** An entry that a server delivered: an update, or its epoch's NEWLEADER if `id` is 0. */
 export interface Transaction {
   readonly epoch: number;
   readonly id: number;
 }
 
-/** An update as its primary sent it, whether or not the log took it. */
+/** An update as its primary sent it, whether or not the log accepted it. */
 export interface Broadcast extends Transaction {
-  /** What the primary had delivered when its turn began. */
+  /** The transactions that the primary had delivered when it became primary. */
   readonly basis: Sequence;
 }
 
-/** What one server has delivered since it started, in order. */
+/** The transactions that one server has delivered since it started, in order. */
 export type Sequence = readonly Transaction[];
 
-/** What a run is remembered by, also across crashes. */
+/** The history variables of a run. They survive crashes. */
 export interface ZabHistory {
-  /** Who began to lead, by epoch. */
+  /** The servers that became leader, by epoch. */
   readonly leaders: Readonly<Record<number, readonly NodeId[]>>;
-  /** In the order in which they were sent. */
+  /** All updates, in the order in which they were sent. */
   readonly broadcasts: readonly Broadcast[];
-  /** What servers have delivered, without the sequences that begin another one. While all is well there is one. */
+  /** The delivered sequences, except those that are a prefix of another. A correct run has at most one. */
   readonly sequences: readonly Sequence[];
 }
 
-/** Adds what a server has delivered. */
+/** Records a server's delivered sequence. */
 export function withSequence(history: ZabHistory, sequence: Sequence): ZabHistory {
   if (history.sequences.some((known) => isPrefix(sequence, known))) return history;
   return { ...history, sequences: [...history.sequences.filter((known) => !isPrefix(known, sequence)), sequence] };
 }
 
-/** The invariants of the Zab paper and of ZooKeeper's specification, by their names there. */
+/** The invariants from the Zab paper and ZooKeeper's specification, under their original names. */
 export const invariants = {
   'one established leader an epoch': ({ leaders }) => Object.values(leaders).every(({ length }) => length === 1),
 
-  /** Of two committed histories, one begins the other. */
+  /** For any two committed histories, one is a prefix of the other. */
   prefix: ({ sequences }) => sequences.length <= 1,
 
   /** An update is delivered only if it was sent, and only once. */
@@ -64,7 +64,7 @@ export const invariants = {
   'global primary order': ({ sequences }) =>
     sequences.every((sequence) => sequence.every(({ epoch }, place) => epoch >= (sequence[place - 1]?.epoch ?? 0))),
 
-  /** Before it sends, a primary has delivered all of earlier epochs that is ever delivered. */
+  /** Before it broadcasts, a primary has delivered every transaction from earlier epochs that is ever delivered. */
   'primary integrity': ({ sequences, broadcasts }) =>
     broadcasts.every(({ epoch, basis }) =>
       sequences.every((sequence) => sequence.every((one) => one.epoch >= epoch || has(basis, one))),
