@@ -21,7 +21,7 @@ const COLLECTIONS = [
 it.each<[string, unknown[], (a: unknown, b: unknown) => boolean]>([
   ['a conformance suite', [...PLAIN, ...COLLECTIONS], (a, b) => findDifference(a, b) === null],
   ['the linearizability checker', PLAIN, isSame],
-])('%s takes a value as equal to its copy, and to no similar value', (_, values, equals) => {
+])('%s treats a value as equal to its copy but not to similar values', (_, values, equals) => {
   const copies = structuredClone(values);
   const matches = values.map((value) => copies.flatMap((copy, i) => (equals([value], [copy]) ? i : [])));
   expect(matches).toEqual(values.map((_, i) => [i]));
@@ -32,6 +32,6 @@ it('compares dates by their time', () => {
   expect(differences).toEqual(['at .time: expected 5, saw 4', null, 'at .time: expected 5, saw 6']);
 });
 
-it('takes -0 for 0, and an undefined field for a missing one', () => {
+it('treats -0 as 0, and an undefined field as missing', () => {
   expect(findDifference({ a: 0, b: undefined }, { a: -0 })).toBeNull();
 });

@@ -11,14 +11,14 @@ import {
 import type { NodeId } from '../../../src/entries/core.js';
 import { always, defineModel, explore, exploreMachines, simulate } from '../../../src/entries/testing.js';
 
-// What is checked here is that this file compiles: types follow from the protocol, and what does not fit is an error.
+// The real test is that this file compiles: types are inferred from the protocol, and mismatches are compile errors.
 
 const nodes = ['n1', 'n2'];
 const short = { nodes, seeds: 1, durationMs: 100, settleMs: 10 };
 const create = (id: NodeId, state: State): Highest => new Highest(id === 'n1' ? ['n2'] : ['n1'], state);
 
 describe('simulate without type arguments', () => {
-  it('has its types from a protocol', () => {
+  it('infers types from the protocol', () => {
     const { runs } = simulate({ ...short, initialState, create, replay }, () => ({
       command: (host) => ({ type: 'raise', value: host.state().highest + 1 }),
       deliver: (host, { value }) => host.command({ type: 'raise', value }, 1000),
@@ -27,7 +27,7 @@ describe('simulate without type arguments', () => {
     expect(runs).toBe(1);
   });
 
-  it('has its types from what start returns', () => {
+  it('infers types from the return value of `start`', () => {
     const { runs } = simulate(short, () => {
       const told: number[] = [];
       return {
@@ -44,7 +44,7 @@ describe('simulate without type arguments', () => {
     expect(runs).toBe(1);
   });
 
-  it('refuses a command that the protocol does not have', () => {
+  it('rejects an unknown command at compile time', () => {
     // @ts-expect-error -- no such command
     const { runs } = simulate({ ...short, initialState, create, replay }, () => ({
       command: () => ({ type: 'lower' }),
@@ -52,7 +52,7 @@ describe('simulate without type arguments', () => {
     expect(runs).toBe(1);
   });
 
-  it('still takes all types written out', () => {
+  it('also accepts explicit type arguments', () => {
     const { runs } = simulate<Message, Command, Output, number, State, null>(short, () => ({
       start(id, disk) {
         const records: readonly number[] = disk.records;
@@ -65,7 +65,7 @@ describe('simulate without type arguments', () => {
 });
 
 describe('exploring without type arguments', () => {
-  it('has the types of a model from its initial states', () => {
+  it("infers a model's types from its initial states", () => {
     const { violation } = explore({
       initial: [{ count: 0 }],
       next: ({ count }, to) => to('add', { count: (count + 1) % 3 }),
@@ -74,7 +74,7 @@ describe('exploring without type arguments', () => {
     expect(violation?.name).toBe('stays small');
   });
 
-  it('has the types of machines from their protocol', () => {
+  it('infers machine types from the protocol', () => {
     const { complete } = exploreMachines({
       nodes,
       initialState,
@@ -87,7 +87,7 @@ describe('exploring without type arguments', () => {
     expect(complete).toBe(true);
   });
 
-  it('takes properties that are made within the call', () => {
+  it('infers types for properties defined inline', () => {
     const { complete } = exploreMachines({
       ...{ nodes, initialState, create, replay },
       network: { maxInFlight: 2 },
@@ -96,7 +96,7 @@ describe('exploring without type arguments', () => {
     expect(complete).toBe(true);
   });
 
-  it('still takes all types written out', () => {
+  it('also accepts explicit type arguments for `exploreMachines`', () => {
     const { complete } = exploreMachines<Message, Command, Output, number, State, number>({
       ...{ nodes, initialState, create, replay },
       network: { maxInFlight: 2 },
@@ -107,7 +107,7 @@ describe('exploring without type arguments', () => {
   });
 });
 
-it('a model that is defined once has types for both', () => {
+it('a `defineModel` result type-checks with both `simulate` and `exploreMachines`', () => {
   const model = defineModel({
     nodes,
     initialState,
@@ -120,7 +120,7 @@ it('a model that is defined once has types for both', () => {
   expect(exploreMachines({ ...model, network: { maxInFlight: 2 } }).complete).toBe(true);
 });
 
-it('a model takes `sometimes`, which the explorer checks and a simulation does not', () => {
+it('a model accepts `sometimes`, which the explorer checks and a simulation does not', () => {
   const model = defineModel({
     nodes,
     initialState,

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { VirtualClock } from '../../../src/entries/testing.js';
 
-it('run goes on beside a loop that polls the time', async () => {
+it('`run` still advances while a microtask loop polls the time', async () => {
   const clock = new VirtualClock();
   for (const ms of [1, 2, 3]) clock.after(ms, () => {});
   void clock.run(10);

@@ -4,7 +4,7 @@ import { VirtualClock } from '../../../src/entries/testing.js';
 
 const NO_DURATION = ['5', NaN, -5, Infinity, null, undefined] as readonly unknown[] as readonly number[];
 
-it.each(NO_DURATION)('advance refuses %o, and time goes on from where it was', (ms) => {
+it.each(NO_DURATION)('`advance` rejects %o and leaves the clock unchanged', (ms) => {
   const clock = new VirtualClock(10);
   let fired = 0;
   clock.after(50, () => fired++);
@@ -13,30 +13,33 @@ it.each(NO_DURATION)('advance refuses %o, and time goes on from where it was', (
   expect([clock.now(), fired]).toEqual([60, 1]);
 });
 
-it.each(NO_DURATION)('run refuses %o', async (ms) => {
+it.each(NO_DURATION)('`run` rejects the duration %o', async (ms) => {
   const clock = new VirtualClock(10);
   await expect(clock.run(ms)).rejects.toThrow(InvalidOptionError);
   expect(clock.now()).toBe(10);
 });
 
-it.each(['5', NaN, null, undefined] as unknown[] as number[])('after refuses %o, and other timers fire', (ms) => {
-  const clock = new VirtualClock();
-  let fired = 0;
-  clock.after(50, () => fired++);
-  expect(() => clock.after(ms, () => {})).toThrow('it must be a number of milliseconds');
-  clock.advance(50);
-  expect(fired).toBe(1);
-});
+it.each(['5', NaN, null, undefined] as unknown[] as number[])(
+  '`after` rejects %o without affecting other timers',
+  (ms) => {
+    const clock = new VirtualClock();
+    let fired = 0;
+    clock.after(50, () => fired++);
+    expect(() => clock.after(ms, () => {})).toThrow('it must be a number of milliseconds');
+    clock.advance(50);
+    expect(fired).toBe(1);
+  },
+);
 
 it.each([
   [NaN, 0],
   [0, Infinity],
   ['1', 0],
-] as [number, number][])('refuses to begin at %o, and at %o of the day', (startMs, wallMs) => {
+] as [number, number][])('rejects the start time %o with wall time %o', (startMs, wallMs) => {
   expect(() => new VirtualClock(startMs, wallMs)).toThrow(InvalidOptionError);
 });
 
-it('never goes back when a timer moves the time further than it is being moved', async () => {
+it("never moves backwards when a timer advances the clock past the outer call's target", async () => {
   const clock = new VirtualClock();
   clock.after(1, () => clock.advance(100));
   clock.advance(10);
@@ -46,8 +49,8 @@ it('never goes back when a timer moves the time further than it is being moved',
   expect(clock.now()).toBe(202);
 });
 
-describe('soon of a virtual clock', () => {
-  it('calls back by itself, in order and once, while time stands still', async () => {
+describe('VirtualClock.soon', () => {
+  it('runs callbacks once and in order without the clock being advanced', async () => {
     const [clock, called] = [new VirtualClock(), [] as number[]];
     clock.soon(() => (called.push(1), clock.soon(() => called.push(3))));
     clock.soon(() => called.push(2));
@@ -55,7 +58,7 @@ describe('soon of a virtual clock', () => {
     await expect.poll(() => called).toEqual([1, 2, 3]);
   });
 
-  it.each(['advance', 'run'] as const)('calls back within %s, before more time passes', async (move) => {
+  it.each(['advance', 'run'] as const)('runs callbacks during `%s`, before more time passes', async (move) => {
     const [clock, times] = [new VirtualClock(), [] as number[]];
     const note = (): void => clock.soon(() => clock.soon(() => times.push(clock.now())));
     note();
@@ -74,7 +77,7 @@ it.each<[string, (clock: VirtualClock) => unknown]>([
   ['wall', (clock) => clock.wall()],
   ['after', (clock) => clock.after(1, () => {})],
   ['soon', (clock) => clock.soon(() => {})],
-])('run moves no time while a chain of promises calls %s', async (_, use) => {
+])('`run` does not advance while a promise chain keeps calling `%s`', async (_, use) => {
   const clock = new VirtualClock();
   const running = clock.run(10);
   for (let turn = 0; turn < 2000; turn++) await (turn % 200 === 0 && use(clock));

@@ -22,17 +22,17 @@ const ok = { verdict: 'ok', steps: 1, orders: new Map() } as const;
 it.each<[string, () => unknown, string]>([
   ['explore without a model', () => explore(undefined as never), 'model is undefined'],
   [
-    'explore without states',
+    'explore with a non-array `initial`',
     () => explore({ ...model, initial: 5 } as never),
     'initial is 5; it must be a list of states',
   ],
-  ['explore without steps', () => explore({ ...model, next: null } as never), 'next is null; it must be a function'],
+  ['explore without `next`', () => explore({ ...model, next: null } as never), 'next is null; it must be a function'],
   [
-    'explore with one property',
+    'explore with a non-array `properties`',
     () => explore({ ...model, properties: {} } as never),
     'properties is an object; it must be',
   ],
-  ['explore without options', () => explore(model, null as never), 'options is null'],
+  ['explore with null options', () => explore(model, null as never), 'options is null'],
   [
     'symmetry without permute',
     () => explore({ ...model, symmetry: { size: 2 } } as never),
@@ -44,25 +44,29 @@ it.each<[string, () => unknown, string]>([
     'symmetry.size is undefined',
   ],
   [
-    'shrinking by an async function',
+    'shrink with an async predicate',
     () => shrink([1], asynchronous as never),
     'fails is a function; it must be a function that is not async',
   ],
   [
-    'an invariant in an async function',
+    'simulate with an async `check`',
     () => simulate({ nodes: ['a'] }, () => ({ start: () => expect.fail('it began'), check: asynchronous })),
     'check is a function; it must be a function that is not async',
   ],
-  ['an operation that is none', () => checkLinearizability([null] as never, registerModel()), 'history[0] is null'],
-  ['a check without options', () => checkLinearizability([], registerModel(), null as never), 'options is null'],
-  ['a recorder without options', () => new HistoryRecorder(null as never), 'options is null'],
+  ['a null operation in a history', () => checkLinearizability([null] as never, registerModel()), 'history[0] is null'],
   [
-    'a picture of no history',
+    'checkLinearizability with null options',
+    () => checkLinearizability([], registerModel(), null as never),
+    'options is null',
+  ],
+  ['HistoryRecorder with null options', () => new HistoryRecorder(null as never), 'options is null'],
+  [
+    'renderTimeline with a null history',
     () => renderTimeline(null as never, ok),
     'history is null; it must be a list of operations',
   ],
   [
-    'a text in place of its lines',
+    'a string instead of a list of lines',
     () => parseKeyValueHistory('{}\n{}'),
     'lines is "{}\\n{}"; it must be a list of lines',
   ],
@@ -71,7 +75,7 @@ it.each<[string, () => unknown, string]>([
   ['a trace without options', () => exponentialTrace(undefined as never), 'options is undefined'],
   ['a wide-area trace without options', () => wideAreaTrace(undefined as never), 'options is undefined'],
   ['a detector without a trace', () => measureDetector(new FixedTimeout(), null as never), 'trace is null'],
-])('%s is refused by name', (_, call, message) => {
+])('rejects %s and names the invalid argument', (_, call, message) => {
   expect(call).toThrow(expect.objectContaining({ code: 'invalid-option' }));
   expect(call).toThrow(message);
 });

@@ -48,7 +48,7 @@ it('all timers and clocks of the platform are virtual', async () => {
   expect((await world.runOn('a', () => Date.now())) - Date.now()).toBe(5000);
 });
 
-it('a timer keeps the context of the program, and the globals return when the last test app closes', async () => {
+it('timers keep their async context, and globals are restored when the last test app closes', async () => {
   const globals = () => [Date, Date.now, Math.random, performance.now, delay, fetch, globalThis.setTimeout];
   const real = globals();
   const first = await openTestApp(one);
@@ -65,7 +65,7 @@ it.each<[string, () => unknown]>([
   ['the file system', () => stat('.')],
   ['fetch', () => fetch('data:,').catch(() => {})],
   ['the thread pool', () => promisify(gzip)('a')],
-])('names real I/O: %s', async (name, main) => {
+])('detects and reports real I/O through %s', async (name, main) => {
   await expect(openTestApp(one, main)).rejects.toMatchObject({
     code: 'not-deterministic',
     message: expect.stringContaining(`a uses real I/O (${name})`),
@@ -73,7 +73,7 @@ it.each<[string, () => unknown]>([
   });
 });
 
-it('names a connection from before the test', async () => {
+it('reports a write to a socket that was opened before the test app', async () => {
   const server = createServer((peer) => peer.resume()).listen(0, '127.0.0.1');
   await once(server, 'listening');
   const socket = connect((server.address() as AddressInfo).port, '127.0.0.1');
@@ -82,7 +82,7 @@ it('names a connection from before the test', async () => {
   await expect(openTestApp(one, () => socket.write('x'))).rejects.toThrow('real I/O (a socket)');
 });
 
-it('allows synchronous work, and I/O of the test while the clock stands', async () => {
+it("allows synchronous work, and pauses the clock during the test's own I/O", async () => {
   await using world = await openTestApp(one, () => gzipSync(pbkdf2Sync('a', 'b', 1, 8, 'sha1')));
   await world.client().store.put('key', 'value');
   const before = Date.now();
@@ -90,7 +90,7 @@ it('allows synchronous work, and I/O of the test while the clock stands', async 
   expect(Date.now()).toBe(before);
 });
 
-it('runs over fake timers, and does not put removed ones back', async () => {
+it("works on top of vitest's fake timers, and does not reinstall them once removed", async () => {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
   await using world = await openTestApp(one);
@@ -101,7 +101,7 @@ it('runs over fake timers, and does not put removed ones back', async () => {
   expect(globalThis.setTimeout).toBe(realTimer);
 });
 
-it('real I/O in a handler ends the wait of a client', async () => {
+it("real I/O in a handler rejects a client's pending call", async () => {
   const warnings: string[] = [];
   const world = await openTestApp({ ...one, onError() {}, log: (_, text) => void warnings.push(text) }, ({ jobs }) =>
     jobs.queue('q').work(() => fetch('data:,')),
@@ -124,7 +124,7 @@ it('Intl.DateTimeFormat reads the virtual clock, unless it gets a date', async (
   expect([virtual, read()]).toEqual([['2025', '2025', '1970'], real]);
 });
 
-it('timers from copied functions can be cleared', async () => {
+it('clears timers created through saved references to the real timer functions', async () => {
   await using world = await openTestApp(one);
   const fired: string[] = [];
   const start = (name: string) =>
@@ -146,7 +146,7 @@ it.each<[string, () => unknown]>([
   await expect((await openTestApp(one, main)).close()).resolves.toBeUndefined();
 });
 
-it('cryptography ends in the order of the calls, within a virtual millisecond', async () => {
+it('async crypto calls complete in call order, within one virtual millisecond', async () => {
   await using world = await openTestApp(one);
   const events: string[] = [];
   await world.runOn('a', () =>
@@ -199,5 +199,5 @@ describe.each([
 ])('a timeout in %s', (_, test) => {
   // eslint-disable-next-line no-restricted-properties -- it runs, and its timeout is what is tested
   it.fails('ends the test', test, 50);
-  it('leaves the next test the real clock', () => expect(globalThis.setTimeout).toBe(realTimer));
+  it('restores the real timers for the next test', () => expect(globalThis.setTimeout).toBe(realTimer));
 });

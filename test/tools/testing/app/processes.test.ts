@@ -10,7 +10,7 @@ import { sleep } from './shop.js';
 
 const one = { members: 1 };
 
-it('a seed repeats a run within one process, and another seed does not', async () => {
+it('the same seed reproduces a run within one process, and a different seed does not', async () => {
   const run = async (seed: number) => {
     await using world = await openTestApp({ ...one, seed });
     const { store } = world.client();
@@ -23,7 +23,7 @@ it('a seed repeats a run within one process, and another seed does not', async (
   expect(await run(2)).not.toBe(first);
 });
 
-it('a crash runs no more code, rejects the open request, and loses the write under way', async () => {
+it('a crash stops all code, rejects the pending request, and loses the in-flight write', async () => {
   const seen: string[] = [];
   const holds = processHolds();
   await using world = await openTestApp(one, () => seen.push('main'));
@@ -45,7 +45,7 @@ it('a crash runs no more code, rejects the open request, and loses the write und
   expect(processHolds()).toBe(holds);
 });
 
-it('a stop lets a running job end', async () => {
+it('a graceful stop lets a running job finish', async () => {
   let ended = 0;
   await using world = await openTestApp(one, ({ jobs }) => jobs.queue('q').work(() => sleep(900).then(() => ended++)));
   await world.client().jobs.queue('q').add(1);
@@ -54,7 +54,7 @@ it('a stop lets a running job end', async () => {
   expect(ended).toBe(1);
 });
 
-it('a freeze holds back timers in their order, and one can still be cancelled', async () => {
+it('a freeze delays timers but keeps their order, and a delayed timer can be cancelled', async () => {
   await using world = await openTestApp(one);
   const fired: number[][] = [];
   await world.runOn('a', () => {
@@ -83,7 +83,7 @@ it('messages keep their order under delays', async () => {
   expect(received).toEqual([1, 2, 3, 4, 5]);
 });
 
-it('a program starts again after a temporary error, and fails the test with any other', async () => {
+it('restarts a program after a transient error, and fails the test on any other error', async () => {
   const { setTimeout: real } = globalThis;
   const errors = [new QuorateError('timeout', 'late'), new Error('wrong')];
   await expect(openTestApp({ ...one, seed: 9 }, () => Promise.reject(errors.shift()))).rejects.toThrow(
@@ -92,7 +92,7 @@ it('a program starts again after a temporary error, and fails the test with any 
   expect(globalThis.setTimeout).toBe(real);
 });
 
-it('close throws an uncaught error that no call has thrown, once', async () => {
+it('`close` throws an unreported uncaught error, only the first time', async () => {
   const world = await openTestApp({ ...one, log() {} });
   await world.runOn('a', () => void globalThis.setTimeout(() => JSON.parse('{'), 5));
   await sleep(10);
@@ -100,7 +100,7 @@ it('close throws an uncaught error that no call has thrown, once', async () => {
   await world.close();
 });
 
-it('withFaults strikes inside a handler that starts after the workload has ended', async () => {
+it('withFaults injects a fault inside a handler that starts after the workload has ended', async () => {
   await using world = await openTestApp({ ...one, onError() {} }, ({ jobs }) =>
     jobs.queue('q').work(async () => {
       for (let wait = 0; wait < 200; wait++) await sleep(1);
@@ -110,12 +110,12 @@ it('withFaults strikes inside a handler that starts after the workload has ended
   await expect(world.run(() => Promise.reject(new Error('wrong')))).rejects.toThrow(/Fault: .* handler of the queue q/);
 });
 
-it('withFaults gives up a workload that hangs', async () => {
+it('withFaults times out a workload that hangs', async () => {
   await using world = await openTestApp(one);
   await expect(world.withFaults(() => new Promise(() => {}), { timeoutMs: 500 })).rejects.toThrow(/500 ms[^]*seed 1/);
 });
 
-it('warns of an app that processes share, but lets the test call it', async () => {
+it("warns when a process calls another process's app, but not when the test does", async () => {
   let shared!: App;
   const warnings: string[] = [];
   await using world = await openTestApp(

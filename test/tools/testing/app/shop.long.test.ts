@@ -2,15 +2,18 @@ import { expect, it } from 'vitest';
 import { seedsFor } from '../../../support/budget.js';
 import { runShop } from './shop.js';
 
-it.each(seedsFor(5, 1000))('the books of the shop agree after faults, with seed %i', async (seed) => {
-  const run = () => runShop({ seed, ms: 30_000 });
-  await run().catch(async (error: Error) => {
-    await expect(run(), 'the failure does not repeat').rejects.toThrow(error.message);
-    throw error;
-  });
-});
+it.each(seedsFor(5, 1000))(
+  "the shop's orders, charges and stock stay consistent under faults, with seed %i",
+  async (seed) => {
+    const run = () => runShop({ seed, ms: 30_000 });
+    await run().catch(async (error: Error) => {
+      await expect(run(), 'the failure does not repeat').rejects.toThrow(error.message);
+      throw error;
+    });
+  },
+);
 
-it('finds the double charge of a new idempotency key for each attempt, and replays it', async () => {
+it('finds and replays the double charge caused by a fresh idempotency key per attempt', async () => {
   const outcomeOf = (seed: number) => runShop({ seed, ms: 20_000, keyOf: () => crypto.randomUUID() }).catch(String);
   let seed = 0;
   let outcome = '';

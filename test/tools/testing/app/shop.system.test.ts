@@ -4,7 +4,7 @@ import { shopState, startShop } from '../../../../examples/shop/shop.js';
 import { Stream } from '../../../../src/services/stream/stream.js';
 import { runShop } from './shop.js';
 
-it('the books of the shop agree after faults', async () => {
+it("the shop's orders, charges and stock stay consistent under faults", async () => {
   expect(await runShop({ seed: 2, ms: 3000 })).toMatch(/crashes|stops|freezes|isolate|partition/);
 });
 

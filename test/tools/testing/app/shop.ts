@@ -6,22 +6,22 @@ import { api, shopState, startShop } from '../../../../examples/shop/shop.js';
 
 const STOCK = 1000;
 
-/** Waits by the global timer, as a user's program does. */
+/** Sleeps using the global `setTimeout`, as application code would. */
 export const sleep = (ms: number) => new Promise<void>((resolve) => globalThis.setTimeout(resolve, ms));
 
-/** A pivot that is refused after a lost attempt needs attention. The other steps are still undone. */
+/** A pivot step that is refused after a lost attempt needs an operator. The other steps are still compensated. */
 const awaitsOperator = ({ input, problem }: { input: string; problem: string | null }) =>
   input.includes('"broke"') && problem?.includes('the step may have happened') === true;
 
 interface ShopRun {
   readonly seed: number;
-  /** For how long customers order under faults. */
+  /** How long customers keep ordering while faults are injected. */
   readonly ms: number;
-  /** The idempotency key that the bank gets for the key of a step. */
+  /** Maps a step's key to the idempotency key sent to the bank. */
   readonly keyOf?: (key: string) => string;
 }
 
-/** Runs the shop under faults, checks that its books agree, and returns the trace. */
+/** Runs the shop under faults, checks that orders, charges, stock and mails are consistent, and returns the trace. */
 export async function runShop({ seed, ms, keyOf = (key) => key }: ShopRun): Promise<string> {
   const charges = new Map<string, string>();
   const mailed = new Set<string>();

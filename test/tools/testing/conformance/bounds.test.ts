@@ -8,20 +8,20 @@ import { failureOf } from './run-cases.js';
 
 const never = (): Promise<never> => new Promise(() => {});
 
-it('a case ends for a journal whose calls never settle', async () => {
+it('a conformance case times out for a journal whose calls never settle', async () => {
   const open = (): MemoryJournal => Object.assign(new MemoryJournal(), { append: never });
   const supports = { persistent: false, exclusive: false, crashes: false };
   const cases = journalCases({ place: () => ({ open }), timeoutMs: 5 }, supports);
   expect(await failureOf(cases, 'has what was appended once the append has resolved')).toMatch('within 5 ms');
 });
 
-it('a case ends for a clock whose timers never fire', async () => {
+it('a conformance case times out for a clock whose timers never fire', async () => {
   const clock = { ...systemClock, after: () => () => {} };
   const cases = clockCases({ clock: () => clock, timeoutMs: 5 }, { orderedTies: true, earlyMs: 0 });
   expect(await failureOf(cases, 'moves on while time passes')).toMatch('within 5 ms');
 });
 
-it('a case ends for a transport that never closes', async () => {
+it('a conformance case times out for a transport that never closes', async () => {
   const network = (): { open: (id: string) => Transport } => {
     const memory = new MemoryNetwork();
     return { open: (id) => Object.assign(memory.transport(id), { close: never }) };

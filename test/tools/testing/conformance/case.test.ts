@@ -12,14 +12,14 @@ describe.each<[string, (call: () => unknown) => Promise<void>]>([
   ['a rejection with a code', (call) => rejects('append', 'closed', () => Promise.resolve().then(call))],
   ['a rejection with a given error', (call) => rejects('append', closed, () => Promise.resolve().then(call))],
 ])('a case that expects %s', (_, check) => {
-  it('passes for that error', async () => {
+  it('passes when the expected error is thrown', async () => {
     await expect(check(throwing(closed))).resolves.toBeUndefined();
   });
 
   it.each([
-    ['another code', throwing(new TimeoutError('append', 1))],
+    ['an error with a different code', throwing(new TimeoutError('append', 1))],
     ['a plain error with the same code', throwing(Object.assign(new Error(closed.message), { code: 'closed' }))],
-    ['an error that is returned', () => closed],
+    ['an error that is returned instead of thrown', () => closed],
   ])('fails for %s', async (_, call) => {
     await expect(check(call)).rejects.toBeInstanceOf(ConformanceError);
   });

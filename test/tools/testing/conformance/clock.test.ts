@@ -8,7 +8,7 @@ const virtual: ClockSetup = {
   pass: (clock, ms) => (clock as VirtualClock).run(ms),
 };
 
-describe('the clock of the platform', () => {
+describe('the system clock', () => {
   runCases(clockCases({ clock: () => systemClock }, { orderedTies: true, earlyMs: 2, soon: true }));
 });
 
@@ -16,7 +16,7 @@ describe('a virtual clock', () => {
   runCases(clockCases(virtual, { orderedTies: true, earlyMs: 0, soon: true }));
 });
 
-/** Each fault with the name of the case that must find it. */
+/** Faulty clocks, each with the name of the conformance case that must detect it. */
 const faults: readonly {
   readonly name: string;
   readonly found: string;
@@ -127,8 +127,8 @@ const faults: readonly {
   },
 ];
 
-describe('the kit for clocks', () => {
-  it.each(faults)('finds one that $name', async ({ found, change }) => {
+describe('clock conformance suite', () => {
+  it.each(faults)('detects a clock that $name', async ({ found, change }) => {
     const setup: ClockSetup = {
       clock() {
         const clock = new VirtualClock();

@@ -6,7 +6,7 @@ import { failureOf } from './run-cases.js';
 
 const NAME = 'holds maxJobs against adds at the same time, if it promises so';
 
-/** The cases for an engine that takes one job too many. */
+/** Returns the conformance cases for an engine that accepts one job too many. */
 function casesWith(exactMaxJobs: boolean): readonly ConformanceCase[] {
   const { engine } = memoryJobs();
   const exactAdd = engine.add.bind(engine);
@@ -19,7 +19,7 @@ it('an engine that exceeds maxJobs fails if it promises exactMaxJobs', async () 
   expect(await failureOf(casesWith(true), NAME)).toMatch('3 jobs');
 });
 
-it('an engine may exceed maxJobs without that promise', async () => {
+it('an engine may exceed maxJobs if it does not declare exactMaxJobs', async () => {
   await expect(
     casesWith(false)
       .find(({ name }) => name === NAME)!

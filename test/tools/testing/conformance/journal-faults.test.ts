@@ -5,7 +5,7 @@ import { journalCases, type JournalPlace } from '../../../../src/entries/testing
 
 const ALL = { persistent: true, exclusive: true, crashes: true };
 
-/** A memory journal with some of its methods replaced. */
+/** Returns replacements for some methods of a memory journal. */
 type Wrap = (journal: Journal, store: MemoryStore) => Partial<Journal>;
 
 function changed(journal: Journal, members: Partial<Journal>): Journal {
@@ -22,7 +22,7 @@ function placeOf(wrap: Wrap): JournalPlace {
   return { open: () => ((journal) => changed(journal, wrap(journal, store)))(new MemoryJournal({ store })) };
 }
 
-/** Changes the arguments of checkpoints. */
+/** Wraps `checkpoint` to alter its options. */
 function checkpointing(change: (options: CheckpointOptions) => CheckpointOptions): Wrap {
   return (journal) => ({
     checkpoint: (group, chunks, options) => journal.checkpoint(group, chunks, change(options)),
@@ -227,14 +227,14 @@ async function complaintOf(found: string, place: () => JournalPlace): Promise<st
   );
 }
 
-describe('the kit for journals', () => {
-  it.each(faults)('finds one that $name', async ({ found, wrap }) => {
+describe('journal conformance suite', () => {
+  it.each(faults)('detects a journal that $name', async ({ found, wrap }) => {
     expect(await complaintOf(found, () => placeOf(wrap))).toMatch(/expected|index is|closed/);
   });
 
-  it('finds one that forgets what it acknowledged, or keeps half of a checkpoint, when the power goes', async () => {
+  it('detects a journal that loses acknowledged records or tears a checkpoint on power loss', async () => {
     let kept = 0;
-    /** Everything is in memory until the power goes; then the first records are found again. */
+    /** Keeps everything in memory. Only the first `kept` records survive a power loss. */
     const forgetful = (): JournalPlace => {
       let store = new MemoryStore();
       return {
@@ -256,7 +256,7 @@ describe('the kit for journals', () => {
     expect(await complaintOf(torn, forgetful)).toMatch('expected the old state or the new one');
   });
 
-  it('leaves out what the manifest does not promise', async () => {
+  it('omits the cases for capabilities that the journal does not declare', async () => {
     const setup = { place: () => ({ open: () => new MemoryJournal() }) };
     const least = journalCases(setup, { persistent: false, exclusive: false, crashes: false });
     const most = journalCases(setup, ALL);

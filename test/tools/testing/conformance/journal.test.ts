@@ -10,7 +10,7 @@ import { runCases } from './run-cases.js';
 
 const OWNER = { cluster: 'cluster', node: 'node' };
 
-/** Power goes at the next operation of the disk; what the dead process still tries comes to nothing. */
+/** `crash` cuts the power at the next disk operation. Later operations of the crashed process have no effect. */
 function forgetfulDisk(seed: number): JournalPlace {
   const fileLayer = new ForgetfulFileLayer(seededRandom(seed));
   let journal: FileJournal | undefined;
@@ -24,7 +24,7 @@ function forgetfulDisk(seed: number): JournalPlace {
   };
 }
 
-/** The gate runs the case with the largest records on a real disk. */
+/** Skips the case with the largest records in quick runs, because the system tests cover it on a real disk. */
 const casesOf: typeof journalCases = (...setup) =>
   journalCases(...setup).filter(({ name }) => isThorough || !name.includes('records of a megabyte'));
 
@@ -44,7 +44,7 @@ describe('an encrypted journal', () => {
   runCases(casesOf({ place }, { persistent: true, exclusive: false, crashes: false }));
 });
 
-describe.each(seedsFor(1, 5))('the file journal on a disk that forgets, seed %i', (seed) => {
+describe.each(seedsFor(1, 5))('the file journal on a disk that loses unsynced writes, seed %i', (seed) => {
   const place = (): JournalPlace => forgetfulDisk(seed);
   const cases = casesOf({ place }, { persistent: true, exclusive: true, crashes: true });
   runCases(seed === FIRST_SEED ? cases : cases.filter(({ name }) => name.includes('power')));

@@ -3,7 +3,7 @@ import { NOTHING, type Effects, type Input, type Machine } from '../../../../src
 import { machineCases, type MachineSetup } from '../../../../src/entries/testing.js';
 import { failureOf, runCases } from './run-cases.js';
 
-/** Tells a peer the sum of what it was told, at the latest every 50 ms. */
+/** The toy machine sends its running sum to a peer at least every 50 ms. */
 interface Message {
   readonly type: 'sum';
   readonly sum: number;
@@ -251,22 +251,22 @@ const parsers: readonly { readonly name: string; readonly found: string; readonl
   },
 ];
 
-describe('the kit for machines', () => {
-  describe('passes one that does it right', () => {
+describe('state machine conformance suite', () => {
+  describe('a correct machine', () => {
     runCases(casesOf(setupOf((state) => new Toy(state))));
   });
 
-  it.each(toys)('finds one that $name', async ({ found, toy }) => {
+  it.each(toys)('detects a machine that $name', async ({ found, toy }) => {
     const cases = casesOf(setupOf((state) => new toy(state)));
     expect(await failureOf(cases, found)).toMatch('expected');
   });
 
-  it.each(parsers)('finds a parser that $name', async ({ found, change }) => {
+  it.each(parsers)('detects a parser that $name', async ({ found, change }) => {
     const { run } = casesOf(setupOf((state) => new Toy(state), change)).find(({ name }) => name === found)!;
     await expect(run()).rejects.toThrow(/expected|is not a function/);
   });
 
-  it('checks how often it is to run', () => {
+  it('validates `runs` and `steps`', () => {
     const setup = setupOf((state) => new Toy(state));
     expect(() => casesOf({ ...setup, runs: 0 })).toThrow('runs is 0');
     expect(() => casesOf({ ...setup, steps: -1 })).toThrow('steps is -1');

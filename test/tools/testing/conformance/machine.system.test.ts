@@ -17,7 +17,7 @@ function look({ role, reads, install }: RaftState): void {
 describe('the Raft machine', () => {
   runCases(machineCases({ ...raftSetup(look), runs: budget(4, 20) }, { earlyWakesIdle: true }));
 
-  it('was in the states that matter', () => {
+  it('was exercised as leader and candidate, with pending reads and snapshot installs', () => {
     for (const count of Object.values(seen)) expect(count).toBeGreaterThan(budget(50, 100));
   });
 });

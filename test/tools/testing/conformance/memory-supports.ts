@@ -1,6 +1,6 @@
 import type { TransportSupports } from '../../../../src/entries/testing.js';
 
-/** What the memory transport promises without a codec. */
+/** The capabilities of the memory transport without a codec. */
 export const memorySupports: TransportSupports = {
   ordered: true,
   loss: false,

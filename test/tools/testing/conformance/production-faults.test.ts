@@ -8,7 +8,7 @@ import { failureOf } from './run-cases.js';
 
 const quiet = { onError: () => {} };
 
-/** The sessions of the exposed client end early, and it does not hear of it. */
+/** A fixture whose `disrupt` ends the exposed client's session early, without notifying that client. */
 function endingSessions(changes: Partial<StoreEngine> = {}): DisruptedPlace {
   const engine = new MemoryEngine(systemClock);
   const sessions: EngineSession[] = [];
@@ -23,25 +23,25 @@ function endingSessions(changes: Partial<StoreEngine> = {}): DisruptedPlace {
   };
 }
 
-describe('the cases for stores in production', () => {
+describe('productionCases', () => {
   const name = 'keeps its promises when a local agent leaves';
 
-  it('are only those of the conditions that are given', () => {
+  it('returns only the cases for the configured conditions', () => {
     expect(productionCases({ leavingAgent: endingSessions }).map((one) => one.name)).toEqual([name]);
   });
 
-  it('find a lock that has two owners', async () => {
+  it('detects a lock that has two owners', async () => {
     const cases = productionCases({ leavingAgent: endingSessions, ttlMs: 60_000 });
     expect(await failureOf(cases, name)).toContain('validUntil of the old owner');
   });
 
-  it('accept two owners where caps say so', async () => {
+  it('allows two owners when `caps.keepsTtl` is false', async () => {
     const caps = { ...new MemoryEngine(systemClock).caps, keepsTtl: false };
     const [one] = productionCases({ leavingAgent: () => endingSessions({ caps }), ttlMs: 60_000 });
     await expect(one!.run()).resolves.toBeUndefined();
   });
 
-  it('find a cluster that changes its name in a failover', async () => {
+  it('detects a cluster that changes its name during a failover', async () => {
     const caps = { ...new MemoryEngine(systemClock).caps, keepsTtl: false };
     const killedLeader = (): DisruptedPlace => {
       const place = endingSessions({ caps, cluster: 'first' });
@@ -52,7 +52,7 @@ describe('the cases for stores in production', () => {
     expect(await failureOf(cases, 'keeps its promises when the leader is killed')).toContain('the same cluster');
   });
 
-  it('find a task whose cost follows the length of its queue', async () => {
+  it('detects a task whose cost grows with the length of its queue', async () => {
     const load = () => {
       const engine = new MemoryEngine(systemClock);
       let requests = 0;

@@ -21,7 +21,10 @@ function recovered(seed: number): RaftState {
   return state;
 }
 
-/** The Raft machine for the kit for machines. @param look - is shown each state before an input is drawn for it */
+/**
+ * Sets up the Raft machine for `machineCases`.
+ * @param onState - called with each state before the next input is generated
+ */
 export function raftSetup(
   look: (state: RaftState) => void = () => {},
 ): MachineSetup<RaftMessage, RaftCommand, RaftOutput, RaftRecord, RaftState> {

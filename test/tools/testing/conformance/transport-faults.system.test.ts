@@ -9,7 +9,7 @@ import { failureOf } from './run-cases.js';
 type Wrap = (transport: Transport, network: MemoryNetwork) => Partial<Transport>;
 type WrapChannel = (channel: Channel) => Partial<Channel>;
 
-/** A transport with some of its members replaced. */
+/** Returns a proxy of `target` with some members replaced. */
 function changed<T extends object>(target: T, members: Partial<T>): T {
   return new Proxy(target, {
     get(_, name) {
@@ -20,7 +20,7 @@ function changed<T extends object>(target: T, members: Partial<T>): T {
   });
 }
 
-/** Replaces members of each channel, which stays one object for each name. */
+/** Replaces members of every channel, keeping one channel object per name. */
 function inChannels(wrap: WrapChannel): Wrap {
   return (transport) => {
     const channels = new Map<string, Channel>();
@@ -33,7 +33,7 @@ function inChannels(wrap: WrapChannel): Wrap {
   };
 }
 
-/** Changes what a listener gets. */
+/** Intercepts the calls to each channel listener. */
 function inListeners(wrap: (listener: ChannelListener) => Partial<ChannelListener>): Wrap {
   return inChannels((channel) => ({
     listen: (listener) => channel.listen({ ...listener, ...wrap(listener) }),
@@ -44,7 +44,7 @@ const small: ChannelSupport = { ordered: true, maxBytes: 4096 };
 const isLarge = (message: unknown): boolean => message instanceof Uint8Array && message.length > small.maxBytes;
 const counts = (transport: Transport): Partial<ReturnType<Transport['status']>> => transport.status();
 
-/** Each fault with the name of the case that must find it. */
+/** Faulty transports, each with the name of the conformance case that must detect it. */
 const faults: readonly { readonly name: string; readonly found: string; readonly wrap: Wrap }[] = [
   {
     name: 'delivers inside listen',
@@ -297,7 +297,10 @@ const faults: readonly { readonly name: string; readonly found: string; readonly
   },
 ];
 
-/** What an implementation throws that misbehaves in another way than by being wrong. */
+/**
+ * Runs a case against a faulty transport and returns the error message. Unlike `failureOf`, also accepts errors thrown
+ * by the transport itself.
+ */
 async function complaintOf(found: string, wrap: Wrap): Promise<string> {
   const all = { ...memorySupports, copies: true, checksValues: true };
   const network = (): { open: MemoryNetwork['transport'] } => {
@@ -312,14 +315,14 @@ async function complaintOf(found: string, wrap: Wrap): Promise<string> {
   );
 }
 
-describe('the kit for transports', () => {
-  it.each(faults)('finds one that $name', async ({ found, wrap }) => {
+describe('transport conformance suite', () => {
+  it.each(faults)('detects a transport that $name', async ({ found, wrap }) => {
     const complaint = await complaintOf(found, wrap);
     expect(complaint).not.toBe('nothing');
     expect(complaint).toMatch(/expected|who\?|closed already/);
   });
 
-  it('leaves out what the manifest does not promise', () => {
+  it('omits the cases for capabilities that the transport does not declare', () => {
     const setup = { network: () => ({ open: (id: string) => new MemoryNetwork().transport(id) }) };
     const promised = { ...memorySupports, copies: true, checksValues: true, addresses: true };
     const least = {
@@ -336,7 +339,7 @@ describe('the kit for transports', () => {
     expect(names(promised).filter((name) => !names(least).includes(name))).toHaveLength(12);
   });
 
-  it('passes transports that lose and repeat messages, where they may', async () => {
+  it('accepts lost and duplicated messages only if the transport declares them', async () => {
     let sent = 0;
     const unreliable = inChannels((channel) => ({
       send(to, message) {
@@ -358,7 +361,7 @@ describe('the kit for transports', () => {
   });
 });
 
-it('ends for a transport that delivers nothing and tells of no peers', async () => {
+it('a conformance case times out for a transport that delivers no messages or peer events', async () => {
   const channel = { name: 'x', supports: { ordered: true, maxBytes: 1000 }, send: () => true, listen: () => () => {} };
   const status = { address: null, peers: [], refused: {} };
   const rest = { setAddress() {}, status: () => status, close: async () => {}, [Symbol.asyncDispose]: async () => {} };

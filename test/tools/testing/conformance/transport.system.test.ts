@@ -22,7 +22,7 @@ describe('the memory transport with a codec', () => {
 });
 
 describe.each(budget([12], [6, 12, 40]))(
-  'a transport that may lose messages and takes %i ms, so that repeats arrive late',
+  'a lossy transport with %i ms latency, so that retries arrive late',
   (latencyMs) => {
     const clock = new VirtualClock();
     const network = (): { open: MemoryNetwork['transport'] } => {

@@ -11,8 +11,8 @@ import {
 } from '../../../../bench/detector/chen-simulation.js';
 
 /*
- * Where mistakes are a hundred times as rare, a longer trace, so that there are 400 of them at least: 3 standard errors are
- * then 15 %.
+ * Bounds with 100 times fewer false positives use the longer trace, to get at least 400 of them. Three standard errors
+ * are then 15 %.
  */
 const short = exponentialTrace({ seed: 7, heartbeats: 400_000, ...link });
 let long: HeartbeatTrace | undefined;
@@ -24,27 +24,33 @@ function traceFor(bound: number): HeartbeatTrace {
 
 const measured = new Map<string, MeasuredDetector>();
 
-/** What a detector did, measured once. */
+/** Measures a detector and caches the result. */
 function measure(method: Method, bound: number): MeasuredDetector {
   const key = `${method} ${bound}`;
   if (!measured.has(key)) measured.set(key, measureDetector(methods[method](bound), traceFor(bound)));
   return measured.get(key)!;
 }
 
-/** How many standard errors a figure is from what it should be, which may have one itself. */
+/**
+ * The distance between an estimate and the expected value, in standard errors. The expected value may have its own
+ * standard error.
+ */
 const errorsFrom = ({ value, standardError }: Estimate, expected: number, itsError = 0): number =>
   Math.abs(value - expected) / Math.hypot(standardError, itsError);
 
-// The last two bounds take ten times as long a trace.
+// The last two bounds need a trace that is ten times as long.
 describe.each(rows)('detection within $bound ms', ({ bound, recurrence }) => {
-  it.each(Object.keys(methods) as Method[])('%s makes mistakes as often as another program found', (method) => {
-    const { heartbeats, mistakes, mistakeRecurrenceMs } = measure(method, bound);
-    expect(mistakes).toBeGreaterThanOrEqual(400);
-    const itsError = mistakeRecurrenceMs.standardError * Math.sqrt(heartbeats / REFERENCE_HEARTBEATS) + 5; // rounded
-    expect(errorsFrom(mistakeRecurrenceMs, 1000 * recurrence[method], itsError)).toBeLessThan(3);
-  });
+  it.each(Object.keys(methods) as Method[])(
+    '%s matches the false positive rate of a reference implementation',
+    (method) => {
+      const { heartbeats, mistakes, mistakeRecurrenceMs } = measure(method, bound);
+      expect(mistakes).toBeGreaterThanOrEqual(400);
+      const itsError = mistakeRecurrenceMs.standardError * Math.sqrt(heartbeats / REFERENCE_HEARTBEATS) + 5; // the reference is rounded
+      expect(errorsFrom(mistakeRecurrenceMs, 1000 * recurrence[method], itsError)).toBeLessThan(3);
+    },
+  );
 
-  it('NFD-S makes mistakes as often and as long as the analysis says, and detects in time', () => {
+  it('NFD-S matches the predicted false positive rate, duration and detection time', () => {
     const found = measure('NFD-S', bound);
     const { mistakeRecurrenceMs, mistakeDurationMs } = analytic(bound);
     expect(errorsFrom(found.mistakeRecurrenceMs, mistakeRecurrenceMs)).toBeLessThan(3);
@@ -53,17 +59,18 @@ describe.each(rows)('detection within $bound ms', ({ bound, recurrence }) => {
     expect(found.maxDetectionTimeMs).toBeCloseTo(bound, 3);
   });
 
-  it('NFD-E does nearly the same: its estimate of the mean delay is off by 3.5 ms, of 32 delays', () => {
+  it('NFD-E nearly matches NFD-S although it estimates the mean delay from 32 samples', () => {
     const [exact, estimated] = [measure('NFD-S', bound), measure('NFD-E', bound)];
     expect(Math.abs(estimated.detectionTimeMs.value - exact.detectionTimeMs.value)).toBeLessThan(0.2);
-    // At 2000 the freshness point of a lost heartbeat is when the next but one is sent: if the estimate puts it off by some
-    // of the 20 ms that this one takes, it may have come.
+    // The estimate is off by about 3.5 ms. At a bound of 2000, a lost heartbeat's freshness point coincides with the
+    // sending of the heartbeat after next. That heartbeat takes about 20 ms, so a late estimate can let it arrive in
+    // time.
     const ratio = estimated.mistakeRecurrenceMs.value / exact.mistakeRecurrenceMs.value;
     expect(ratio).toBeGreaterThan(0.98);
     expect(ratio).toBeLessThan(bound === 2000 ? 1.1 : 1.02);
   });
 
-  it('the simple detector makes more mistakes, whatever its cut-off is', () => {
+  it('the simple detector has more false positives than NFD-S with either cutoff', () => {
     const { mistakes } = measure('NFD-S', bound);
     expect(measure('SFD-L', bound).mistakes).toBeGreaterThan(mistakes);
     expect(measure('SFD-S', bound).mistakes).toBeGreaterThan(mistakes);

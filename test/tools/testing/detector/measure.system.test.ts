@@ -9,7 +9,10 @@ import { pollDetector } from './poller.js';
 const INTERVAL = 100;
 const WARM_UP = 8;
 
-/** Heartbeats of delays that let some be lost and some be overtaken by the next three; times are multiples of `grain`. */
+/**
+ * Generates traces in which some heartbeats are lost and some are overtaken by up to three later heartbeats. Times are
+ * multiples of `grain`.
+ */
 const tracesOf = (grain: number): fc.Arbitrary<HeartbeatTrace> =>
   fc
     .array(
@@ -21,7 +24,7 @@ const tracesOf = (grain: number): fc.Arbitrary<HeartbeatTrace> =>
       { minLength: WARM_UP + 3, maxLength: 24 },
     )
     .map((delays) => {
-      delays[0] = 1; // or it may be that none comes before the warm-up is over, and none is expected
+      delays[0] = 1; // ensures a heartbeat during the warm-up, without which the detector has no deadline
       const sentAt = Float64Array.from(delays, (_, i) => i * INTERVAL);
       return { intervalMs: INTERVAL, sentAt, arrivedAt: sentAt.map((at, i) => at + delays[i]!) };
     });
@@ -34,14 +37,14 @@ const traceOf = (...arrivedAt: number[]): HeartbeatTrace => ({
 
 const mean = (values: readonly number[]): number => values.reduce((a, b) => a + b, 0) / values.length;
 
-/** Deadlines are rounded up to a whole millisecond: for who asks at whole ones it is the same. */
+/** Rounds a detector's deadlines up to whole milliseconds, which a 1 ms poller cannot distinguish. */
 function whole(detector: FailureDetector): FailureDetector {
   const deadline = detector.deadline.bind(detector);
   return Object.assign(detector, { deadline: () => Math.ceil(deadline()) });
 }
 
-describe('measureDetector sees what a poller sees that asks every millisecond', () => {
-  it.each(Object.entries(detectors))('%s', (_, make) => {
+describe('measureDetector compared with polling', () => {
+  it.each(Object.entries(detectors))('matches a 1 ms poller for %s', (_, make) => {
     fc.assert(
       fc.property(tracesOf(5), (trace) => {
         const polled = pollDetector(() => make(INTERVAL), trace, { warmUp: WARM_UP, silence: 2000 });
@@ -60,8 +63,8 @@ describe('measureDetector sees what a poller sees that asks every millisecond', 
 describe('measureDetector', () => {
   const timeout = (timeoutMs: number): FailureDetector => new FixedTimeout({ timeoutMs });
 
-  it('counts a mistake where it begins, and cuts the last one off', () => {
-    // Suspected from 160 to 210, and from 360 on, of which the trace ends at 400.
+  it('counts a false positive at its start, and truncates the last one at the end of the trace', () => {
+    // Suspected from 160 to 210, and from 360 until the trace ends at 400.
     const measured = measureDetector(timeout(150), traceOf(10, Infinity, 210, Infinity, Infinity), {
       warmUpHeartbeats: 0,
     });
@@ -74,12 +77,12 @@ describe('measureDetector', () => {
     expect(measured.maxDetectionTimeMs).toBe(160);
   });
 
-  it('takes a heartbeat that arrives exactly at the deadline for one in time', () => {
+  it('treats a heartbeat that arrives exactly at the deadline as on time', () => {
     expect(measureDetector(timeout(100), traceOf(0, 100, 200, 300), { warmUpHeartbeats: 0 }).mistakes).toBe(0);
     expect(measureDetector(timeout(99), traceOf(0, 100, 200, 300), { warmUpHeartbeats: 0 }).mistakes).toBe(3);
   });
 
-  it('leaves out mistakes of the warm-up, and what it has no mistakes to say of', () => {
+  it('ignores false positives during the warm-up, and reports perfect accuracy', () => {
     const measured = measureDetector(timeout(150), traceOf(0, Infinity, 200, 300, 400), { warmUpHeartbeats: 2 });
     expect(measured).toMatchObject({ heartbeats: 3, observedMs: 200, mistakes: 0 });
     expect(measured.mistakeRecurrenceMs.value).toBe(Infinity);
@@ -87,13 +90,13 @@ describe('measureDetector', () => {
     expect(measured.queryAccuracy.value).toBe(1);
   });
 
-  it('lets heartbeats that were sent before a crash arrive, and no others, when they overtake each other', () => {
-    // Number 1 arrives behind number 2: after a crash in between it is the last to arrive, at 250.
+  it('delivers only heartbeats sent before a crash, even when they are reordered', () => {
+    // Heartbeat 1 arrives after heartbeat 2. After a crash between the two sends, it is the last to arrive, at 250.
     const measured = measureDetector(timeout(150), traceOf(0, 250, 210), { warmUpHeartbeats: 0 });
     expect(measured.detectionTimeMs.value).toBeCloseTo(mean([150, 300, 160]), 12);
   });
 
-  it('finds that a crash is never noticed', () => {
+  it('reports an infinite detection time when a crash is never detected', () => {
     const deaf: FailureDetector = Object.assign(timeout(150), { deadline: () => Infinity });
     const { detectionTimeMs, maxDetectionTimeMs } = measureDetector(deaf, traceOf(0, 100, 200), {
       warmUpHeartbeats: 0,
@@ -101,7 +104,7 @@ describe('measureDetector', () => {
     expect([detectionTimeMs.value, maxDetectionTimeMs]).toEqual([Infinity, Infinity]);
   });
 
-  it('refuses what it cannot measure', () => {
+  it('rejects an invalid trace, warm-up or deadline', () => {
     const trace = traceOf(0, 100, 200);
     const measure = (changed: Partial<HeartbeatTrace>, warmUpHeartbeats = 0): unknown =>
       measureDetector(timeout(150), { ...trace, ...changed }, { warmUpHeartbeats });

@@ -14,8 +14,8 @@ function measured(arrivals: readonly number[], warmUpHeartbeats: number) {
   );
 }
 
-it('counts mistakes from the end of the warm-up to the last heartbeat', () => {
-  // It suspects from 13 to 17, from 34 to 42, and from 55 on.
+it('counts false positives from the end of the warm-up to the last heartbeat', () => {
+  // The process is suspected from 13 to 17, from 34 to 42, and from 55 on.
   expect(measured([0, 17, 21, Infinity, 42, Infinity, 67], 2)).toMatchObject({
     heartbeats: 5,
     observedMs: 40,
@@ -39,7 +39,7 @@ it('all overtaken heartbeats that were sent before a crash delay its detection',
   expect(measured([1, 35, 38, 31], 0).detectionTimeMs.value).toBe((14 + 38 + 31 + 21) / 4);
 });
 
-it('a heartbeat at the deadline is no mistake', () => {
+it('a heartbeat exactly at the deadline causes no false positive', () => {
   expect(measured([0, 13, 26, 30], 0)).toMatchObject({ mistakes: 0, mistakeDurationMs: { value: 0 } });
 });
 

@@ -1,11 +1,11 @@
 import type { FailureDetector } from 'quorate/detector';
 import type { HeartbeatTrace } from 'quorate/testing';
 
-/** What a naive monitor sees that asks every millisecond whether the process is suspected. */
+/** The measurements of a naive monitor that calls `isSuspect` every millisecond. */
 export interface Polled {
   readonly mistakes: number;
   readonly suspectedMs: number;
-  /** For a crash right after each heartbeat from the warm-up on. */
+  /** The detection time for a crash right after each heartbeat that follows the warm-up. */
   readonly detectionTimesMs: readonly number[];
 }
 
@@ -20,7 +20,10 @@ function arrivals({ arrivedAt }: HeartbeatTrace, below = Infinity): Arrival[] {
     .sort((one, other) => one.at - other.at || one.sequence - other.sequence);
 }
 
-/** Asks from 0 until the end, behind what arrives at that time, and calls back with the time and the answer. */
+/**
+ * Polls every millisecond from 0 to `end`, after delivering the heartbeats due by then, and passes the time and result
+ * to `each`.
+ */
 function poll(
   detector: FailureDetector,
   beats: Arrival[],
@@ -36,7 +39,7 @@ function poll(
   }
 }
 
-/** Polls through the trace once for mistakes, and once more with a new detector for each crash. */
+/** Polls the trace once to count false positives, then once per crash point with a fresh detector. */
 export function pollDetector(
   make: () => FailureDetector,
   trace: HeartbeatTrace,

@@ -12,7 +12,7 @@ function run(...args: readonly string[]): { status: number | null; stdout: strin
 }
 
 describe('npm run explore', () => {
-  it('prints one line of JSON and nothing else', () => {
+  it('prints exactly one line of JSON with --json', () => {
     const { status, stdout } = run('two-phase-commit', '--json');
     expect(status).toBe(0);
     const line = JSON.parse(stdout) as Record<string, unknown>;
@@ -27,14 +27,14 @@ describe('npm run explore', () => {
     expect(line['violation']).toBeNull();
   });
 
-  it('ends with 1 and readable steps at a violation', () => {
+  it('exits with 1 and prints readable steps on a violation', () => {
     const { status, stdout, stderr } = run('paxos', '--size', '3', '--bug', 'lowest', '--symmetry', '--json');
     expect(status).toBe(1);
     expect(JSON.parse(stdout)).toMatchObject({ violation: 'one value is chosen', complete: false });
     expect(stderr).toMatch(/violated: always one value is chosen\n 1\. start\n[^]*\n18\. acceptor/);
   });
 
-  it('says that it stopped at a bound', () => {
+  it('reports that it stopped at --max-states', () => {
     const { status, stdout, stderr } = run('raft', '--max-states', '500', '--json');
     expect(status).toBe(0);
     expect(JSON.parse(stdout)).toMatchObject({ distinct: 500, complete: false, violation: null });
@@ -58,7 +58,7 @@ describe('npm run explore', () => {
     expect(() => exploreCall(args)).toThrow(message);
   });
 
-  it('ends with 2 and one line when a call makes no sense', () => {
+  it('exits with 2 and a one-line error for invalid arguments', () => {
     const { status, stdout, stderr } = run('paxos', '--size', 'x');
     expect({ status, stdout }).toEqual({ status: 2, stdout: '' });
     expect(stderr).toMatch(/^error: option '--size <sizes>' argument 'x' is invalid\. .*\n$/);
@@ -71,7 +71,7 @@ function lines(stdout: string): { model: string; size: number; distinct: number;
 }
 
 describe('npm run explore, several runs', () => {
-  it('prints a line for each, in the order in which they were asked for', () => {
+  it('prints one line per run, in the requested order', () => {
     const { status, stdout } = run('paxos', 'two-phase-commit', '--size', '1..2', '--json');
     expect(status).toBe(0);
     expect(lines(stdout).map(({ model, size, distinct }) => [model, size, distinct])).toEqual([
@@ -82,21 +82,21 @@ describe('npm run explore, several runs', () => {
     ]);
   });
 
-  it('are of all models in their default sizes', () => {
+  it('`all` runs every model at its default size', () => {
     const { stdout } = run('all', '--max-states', '100', '--json');
     const sizes = lines(stdout).map(({ model, size }) => `${model} ${size}`);
     expect(sizes).toHaveLength(Object.keys(models).length);
     expect(sizes.slice(0, 2)).toEqual(['two-phase-commit 3', 'transaction-commit 3']);
   });
 
-  it('end with 1 when one of them violates something', () => {
+  it('exits with 1 when any run finds a violation', () => {
     const { status, stdout, stderr } = run('paxos', '--size', '2..3', '--bug', 'lowest', '--symmetry', '--json');
     expect(status).toBe(1);
     expect(lines(stdout).map(({ violation }) => violation)).toEqual([null, 'one value is chosen']);
     expect(stderr).toMatch(/^paxos 3: violated: always one value is chosen\n 1\. start\n/m);
   });
 
-  it('make a table for people', () => {
+  it('prints a human-readable table without --json', () => {
     const { stdout } = run('two-phase-commit', '--size', '2..3');
     expect(stdout).toMatch(/'two-phase-commit' . 2 +. 56 .*\n.*'two-phase-commit' . 3 +. 288 /);
     expect(stdout).toContain('two-phase-commit 3: holds     sometimes all commit\n');
@@ -104,7 +104,7 @@ describe('npm run explore, several runs', () => {
 });
 
 describe('npm run explore, interrupted', () => {
-  /** Two runs that take long, of which the first has said that it searches. */
+  /** Starts two long runs and waits until the first reports progress. */
   async function searching(): Promise<ChildProcess> {
     const args = [program('explore'), 'raft', 'two-phase-commit', '--size', '8'];
     const child = spawn(process.execPath, args, { stdio: ['ignore', 'ignore', 'pipe'] });
@@ -118,13 +118,13 @@ describe('npm run explore, interrupted', () => {
     throw new Error(told);
   }
 
-  // The pipe of standard error ends when the last process ends that writes to it: "close" says that none is left.
+  // The stderr pipe closes only when its last writer exits, so the `close` event proves that no process is left.
   const signals = [
     ['SIGINT', 130, null],
     ['SIGTERM', 143, null],
     ['SIGKILL', null, 'SIGKILL'],
   ] as const;
-  it.each(signals)('by %s leaves no process behind', async (signal, ...expected) => {
+  it.each(signals)('leaves no process behind after %s', async (signal, ...expected) => {
     const child = await searching();
     child.kill(signal);
     expect(await once(child, 'close')).toEqual(expected);

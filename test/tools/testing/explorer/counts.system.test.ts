@@ -15,7 +15,7 @@ function counts({ distinct, generated, depth }: ExploreResult<unknown>): Counts 
   return [distinct, generated, depth];
 }
 
-// Published: tlaplus/Examples, and stateright for five resource managers.
+// The counts come from tlaplus/Examples, and from stateright for five resource managers.
 published('transaction commit, 3 resource managers', transactionCommit(3), [34, 94, 7]);
 published('two-phase commit, 3 resource managers', twoPhaseCommit(3), [288, 1146, 11]);
 if (isThorough) published('two-phase commit, 5 resource managers', twoPhaseCommit(5), [8832, 58_146, 17]);
@@ -46,7 +46,7 @@ function suite<State>(model: Model<State>, expected: Counts): void {
     expect(result.properties.map(({ outcome }) => outcome)).toEqual(model.properties!.map(() => 'holds'));
   });
 
-  it('has as many depth-first, on longer paths', () => {
+  it('has the same number of states depth-first, with paths at least as long', () => {
     const result = explore(model, { order: 'depth-first' });
     expect(counts(result).slice(0, 2)).toEqual(expected.slice(0, 2));
     expect(result.depth).toBeGreaterThanOrEqual(expected[2]);
@@ -61,12 +61,12 @@ function suite<State>(model: Model<State>, expected: Counts): void {
   });
 }
 
-it('shows with two ballots why Paxos Commit proposes what an acceptor has accepted', () => {
+it('finds a violation with two ballots when Paxos Commit ignores accepted values', () => {
   const { violation } = explore(paxosCommit({ managers: 2, acceptors: 1, ballots: 2, bug: 'ignoreAccepted' }));
   expect([violation?.name, violation?.path?.length]).toEqual(['all decide alike', 13]);
 });
 
-it('shows with two ballots, and not with one, why Paxos Commit decides by a majority', () => {
+it('needs two ballots to find a violation when Paxos Commit decides without a majority', () => {
   const oneBallot = explore(paxosCommit({ managers: 2, acceptors: 3, ballots: 1, bug: 'oneAcceptor' }));
   expect([oneBallot.violation, oneBallot.complete]).toEqual([null, true]);
   if (!isThorough) return;
@@ -74,7 +74,7 @@ it('shows with two ballots, and not with one, why Paxos Commit decides by a majo
   expect([violation?.name, violation?.path?.length]).toEqual(['all decide alike', 14]);
 });
 
-it.runIf(isThorough)('takes few bytes a state in its tables', () => {
+it.runIf(isThorough)('uses under 80 bytes per state breadth-first, and under 23 depth-first', () => {
   const result = explore(twoPhaseCommit(6));
   expect(result.distinct).toBe(50_816);
   expect(result.tableBytes / result.distinct).toBeLessThan(80);

@@ -24,7 +24,7 @@ const arbitraryGraph = fc
   .integer({ min: 1, max: 12 })
   .chain((size) => fc.array(fc.array(fc.nat(size - 1), { maxLength: 3 }), { minLength: size, maxLength: size }));
 
-/** Whether a run from 0 may go on for ever, or end, without coming to `goal`: by trying all simple paths. */
+/** Whether a run from 0 can loop forever or end without reaching `goal`. Tries all simple paths. */
 function escapes(edges: readonly (readonly number[])[], goal: number, path: readonly number[] = [0]): boolean {
   const last = path.at(-1)!;
   if (last === goal) return false;
@@ -33,7 +33,7 @@ function escapes(edges: readonly (readonly number[])[], goal: number, path: read
 }
 
 describe('properties', () => {
-  it('finds a shortest counterexample of always', () => {
+  it('finds the shortest counterexample for an `always` property', () => {
     const edges = [[1, 2], [3], [4], [5], [6], [6], []];
     const { violation, complete, stopped } = explore(graph(edges, [always('never 6', (n) => n !== 6)]));
     expect(violation).toMatchObject({ name: 'never 6', outcome: 'violated', loopsTo: null });
@@ -53,7 +53,7 @@ describe('properties', () => {
     expect(result.violation!.path!.map(({ state }) => state)).toEqual([0, 1, 2, 3]);
   });
 
-  it('gives an example of sometimes, and says when there is none', () => {
+  it('returns a witness for `sometimes`, or a violation if there is none', () => {
     const properties = [sometimes<number>('2', (n) => n === 2), sometimes<number>('9', (n) => n === 9)];
     const { properties: results, violation } = explore(graph([[1], [2], [0]], properties));
     expect(results[0]).toMatchObject({ outcome: 'holds', path: [{ state: 0 }, { state: 1 }, { state: 2 }] });
@@ -61,7 +61,7 @@ describe('properties', () => {
     expect(violation).toBe(results[1]);
   });
 
-  it('checks eventually against runs that end and runs that go round', () => {
+  it('checks `eventually` against both terminating and looping runs', () => {
     const reaches = eventually<number>('2', (n) => n === 2);
     const outcome = (edges: readonly (readonly number[])[]): unknown => {
       const { outcome, path, loopsTo } = explore(graph(edges, [reaches])).properties[0]!;
@@ -70,10 +70,10 @@ describe('properties', () => {
     expect(outcome([[1], [2], []])).toEqual(['holds', null, null]);
     expect(outcome([[1, 3], [2], [], []])).toEqual(['violated', [0, 3], null]);
     expect(outcome([[1], [2, 3], [], [1]])).toEqual(['violated', [0, 1, 3], 1]);
-    expect(outcome([[0, 1], [1, 2], [3], [0]])).toEqual(['holds', null, null]); // standing still is no run
+    expect(outcome([[0, 1], [1, 2], [3], [0]])).toEqual(['holds', null, null]); // self-loops do not count as runs
   });
 
-  it('agrees on eventually with all simple paths', () => {
+  it('agrees with a brute-force path search on `eventually`', () => {
     fc.assert(
       fc.property(arbitraryGraph, fc.nat(11), (edges, goal) => {
         const { outcome } = explore(graph(edges, [eventually('goal', (n) => n === goal)])).properties[0]!;
@@ -82,7 +82,7 @@ describe('properties', () => {
     );
   });
 
-  it('does not judge what it has not seen', () => {
+  it('leaves properties undecided when the search is incomplete', () => {
     const properties = [sometimes<number>('9', (n) => n === 9), eventually<number>('2', (n) => n === 2)];
     const { properties: results, violation } = explore(graph([[1], [2], [0]], properties), { maxDepth: 2 });
     expect(results.map(({ outcome }) => outcome)).toEqual(['undecided', 'undecided']);
@@ -91,7 +91,7 @@ describe('properties', () => {
 });
 
 describe('the search', () => {
-  it('visits what the naive one visits, in both orders', () => {
+  it('visits as many states as the naive explorer, in both search orders', () => {
     fc.assert(
       fc.property(arbitraryGraph, (edges) => {
         const { distinct, generated, depth } = naiveExplore(graph(edges));
@@ -110,19 +110,19 @@ describe('the search', () => {
     }
   });
 
-  it('does the same each time', () => {
+  it('returns the same result on every run', () => {
     const run = (): unknown => explore(paxos({ ballots: 3, bug: 'noRaise' }), { maxStates: budget(300, 5000) });
     expect(run()).toEqual(run());
   });
 
-  it('leaves out what is beyond the boundary, and counts the steps there', () => {
+  it('excludes states outside `within` but counts the transitions to them', () => {
     const counter: Model<number> = { initial: [0], next: (n, to) => to('add', n + 1), within: (n) => n <= 4 };
     for (const order of ['breadth-first', 'depth-first'] as const) {
       expect(explore(counter, { order })).toMatchObject({ distinct: 5, generated: 6, depth: 5, complete: true });
     }
   });
 
-  it('takes a state that has all kinds of plain data', () => {
+  it('accepts states containing Sets, Maps, bytes, null and NaN', () => {
     const mixed: Model<unknown> = {
       initial: [{ set: new Set(['a']), map: new Map([['k', [1]]]), bytes: Uint8Array.of(1, 2), none: null, nan: NaN }],
       next: (state, to) => {
@@ -142,7 +142,7 @@ describe('the search', () => {
 });
 
 describe('limits', () => {
-  it.each(['breadth-first', 'depth-first'] as const)('stops at a number of states, %s', (order) => {
+  it.each(['breadth-first', 'depth-first'] as const)('stops at `maxStates` when searching %s', (order) => {
     expect(explore(twoPhaseCommit(3), { order, maxStates: 100 })).toMatchObject({
       distinct: 100,
       complete: false,
@@ -151,7 +151,7 @@ describe('limits', () => {
     expect(explore(twoPhaseCommit(3), { order, maxStates: 288 })).toMatchObject({ distinct: 288, complete: true });
   });
 
-  it.each(['breadth-first', 'depth-first'] as const)('stops at a depth, %s', (order) => {
+  it.each(['breadth-first', 'depth-first'] as const)('stops at `maxDepth` when searching %s', (order) => {
     const result = explore(twoPhaseCommit(3), { order, maxDepth: 4 });
     expect(result).toMatchObject({ depth: 4, complete: false, stopped: 'maxDepth' });
     expect(explore(twoPhaseCommit(3), { order, maxDepth: 60 }).complete).toBe(true);
@@ -164,7 +164,7 @@ describe('limits', () => {
     expect(result).toMatchObject({ distinct: expected, depth: maxDepth, stopped: 'maxDepth' });
   });
 
-  it('stops in time, and tells how far it is', () => {
+  it('stops at `maxMs` and reports progress', () => {
     let ms = 0;
     const seen: ExploreProgress[] = [];
     const options = { maxMs: 3, now: () => ms++, onProgress: (progress: ExploreProgress) => seen.push(progress) };
@@ -176,7 +176,7 @@ describe('limits', () => {
   });
 });
 
-describe('the bugs of Paxos that two ballots do not show', () => {
+describe('Paxos bugs that need three ballots to appear', () => {
   it.runIf(isThorough).each(['lowest', 'noRaise'] as const)(
     'finds "%s" with three ballots, in readable steps',
     (bug) => {

@@ -25,11 +25,11 @@ describe.each(['breadth-first', 'depth-first'] as const)('a %s search', (order) 
     [{ maxDepth: 3 }, { distinct: 3, depth: 3, stopped: 'maxDepth' }],
     [{ maxDepth: 6 }, { distinct: 5, depth: 5, stopped: null }],
     [{ maxDepth: Infinity }, { generated: 6, stopped: null }],
-  ])('keeps to %o in a ring of five', (limit, result) => {
+  ])('respects the limit %o in a ring of five states', (limit, result) => {
     expect(explore(graph([[1], [2], [3], [4], [0]]), { order, ...limit })).toMatchObject(result);
   });
 
-  it('leaves out initial and later states beyond the boundary', () => {
+  it('excludes initial and successor states outside `within`', () => {
     const model = { ...graph([[1, 7], [2]], [8, 0]), within: (at: number) => at < 7 };
     const properties = [eventually<number>('end', (at) => at === 2)];
     expect(explore({ ...model, properties }, { order })).toMatchObject({ distinct: 3, violation: null });
@@ -39,7 +39,7 @@ describe.each(['breadth-first', 'depth-first'] as const)('a %s search', (order) 
     expect(explore(graph([Array.from({ length: 1030 }, (_, at) => at + 1)]), { order }).distinct).toBe(1031);
   });
 
-  it('takes states with thousands of fields', () => {
+  it('accepts states with thousands of fields', () => {
     const wide = Object.fromEntries(Array.from({ length: 2049 }, (_, at) => [`f${at}`, 0]));
     expect(explore({ initial: [wide], next: (state, to) => to('set', { ...state, f0: 1 }) }, { order }).distinct).toBe(
       2,
@@ -61,13 +61,13 @@ describe.each(['breadth-first', 'depth-first'] as const)('a %s search', (order) 
     expect(onProgress).toHaveBeenCalledWith(expect.objectContaining({ depth: 1, elapsedMs: 10 }));
   });
 
-  it('judges each property, from each initial state', () => {
+  it('checks every property from every initial state', () => {
     const sometimes = Object.fromEntries([1, 3, 4].map((wanted) => [wanted, (at: number) => at === wanted]));
     const { properties } = explore({ ...graph([[1], [], [3]], [0, 2]), sometimes }, { order });
     expect(properties.map(({ outcome }) => outcome)).toEqual(['holds', 'holds', 'violated']);
   });
 
-  it('stops at a violation, and leaves the rest undecided', () => {
+  it('stops at a violation, and leaves the other properties undecided', () => {
     const end = { end: (at: number) => at === 9 };
     const result = explore(
       { ...graph([[1], [2], [3]]), always: { low: (at) => at < 2 }, sometimes: end, eventually: end },
@@ -79,9 +79,9 @@ describe.each(['breadth-first', 'depth-first'] as const)('a %s search', (order) 
 });
 
 it.each([
-  ['paths that meet', [[1, 2], [3], [3], [9]], [0], 'holds', null],
+  ['converging paths', [[1, 2], [3], [3], [9]], [0], 'holds', null],
   [
-    'steps that change nothing',
+    'self-loops',
     [
       [0, 1],
       [1, 9],
@@ -93,7 +93,7 @@ it.each([
   ['a dead end', [[1, 2], [9]], [0], 'violated', null],
   ['a loop after another branch', [[1, 2], [9], [3], [9, 2]], [0], 'violated', 1],
   ['a loop from the second initial state', [[9], [2], [1]], [0, 1], 'violated', 0],
-])('eventually is judged with %s', (_, edges, initial, outcome, loopsTo) => {
+])('evaluates `eventually` on a graph with %s', (_, edges, initial, outcome, loopsTo) => {
   expect(explore({ ...graph(edges, initial), eventually: { end: (at) => at === 9 } }).properties).toMatchObject([
     { outcome, loopsTo },
   ]);
@@ -120,7 +120,7 @@ it.each([
   expect(formatPath([{ action: 'start', state }])).toBe(`1. start\n   ${text}`);
 });
 
-describe('mistakes', () => {
+describe('input validation', () => {
   it.each([
     [{ maxStates: 0 }, /maxStates is 0; it must be a whole number from 1/],
     [{ maxDepth: 0.5 }, /maxDepth is 0.5; it must be a whole number at least 1/],
@@ -144,12 +144,12 @@ describe('mistakes', () => {
     expect(() => explore<unknown, string>({ initial: [state], next: () => {} })).toThrow(message);
   });
 
-  it('refuses a property that forgets to return, which would seem to hold', () => {
+  it('rejects a property that returns undefined instead of a boolean', () => {
     const model: Model<number> = { initial: [0], next: () => {}, properties: [always('mutex', (() => {}) as never)] };
     expect(() => explore(model)).toThrow('the result of the property mutex is undefined; it must be true or false');
   });
 
-  it('refuses async functions, whose steps would come too late', () => {
+  it('rejects an async `next` function', () => {
     const next = (async () => {}) as never;
     expect(() => explore({ initial: [0], next })).toThrow(
       'next is a function; it must be a function that is not async',
@@ -165,7 +165,7 @@ describe('mistakes', () => {
     expect(() => explore<object, string>({ initial: [{ a: 1, b: 2 }, state], next() {} })).toThrow('instead of a, b');
   });
 
-  it('refuses a model that takes another step when it is asked again', () => {
+  it('rejects a nondeterministic model', () => {
     let calls = 0;
     const model: Model<number> = {
       initial: [0],
@@ -175,7 +175,7 @@ describe('mistakes', () => {
     expect(() => explore(model)).toThrow('must be deterministic');
   });
 
-  it('catches a model that changes a state, when states are frozen', () => {
+  it('throws with `freeze` when a model mutates a state', () => {
     const model: Model<{ list: number[] }> = {
       initial: [{ list: [] }],
       next: (state, to) => {

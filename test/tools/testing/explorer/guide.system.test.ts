@@ -15,13 +15,13 @@ afterAll(() => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-/** The block of TypeScript of a guide in which `text` is. */
+/** Returns the guide's TypeScript code block that contains `text`. */
 function block(guide: string, text: string): string {
   const blocks = readFileSync(resolve('docs/guide', guide), 'utf8').matchAll(/^```ts\n([^]*?)^```$/gm);
   return [...blocks].map(([, code]) => code!).find((code) => code.includes(text))!;
 }
 
-/** What the program prints that explores the machine of the core guide. */
+/** Runs the explorer guide's program on the given machine source, and returns its output. */
 async function print(machine: string): Promise<string> {
   writeFileSync(join(folder, 'highest.ts'), machine);
   const program = join(folder, 'program.ts');
@@ -31,11 +31,11 @@ async function print(machine: string): Promise<string> {
 }
 
 describe('the machine of the core guide, explored as the guide says', () => {
-  it('has the states that the guide names, and violates nothing', async () => {
+  it('has the documented number of states and no violation', async () => {
     expect(await print(block('core.md', 'class Highest'))).toBe('94 true undefined');
   });
 
-  it('is found out when it does not write', async () => {
+  it('violates a property when its write is removed', async () => {
     const forgetful = block('core.md', 'class Highest').replace('this.write(value);', '');
     expect(await print(forgetful)).toMatch(/false what was told is not forgotten$/);
   });

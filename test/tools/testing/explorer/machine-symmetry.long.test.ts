@@ -17,7 +17,7 @@ function orders<T>(items: readonly T[]): readonly (readonly T[])[] {
   return items.flatMap((item, i) => orders(items.toSpliced(i, 1)).map((rest) => [item, ...rest]));
 }
 
-/** A state in which the node that was called `id` is called `names.get(id)`, everywhere. */
+/** Renames every occurrence of each node `id` in a state to `names.get(id)`. */
 function renamed(model: NaiveModel, state: Plain, names: ReadonlyMap<NodeId, NodeId>): Plain {
   const symmetry = model.symmetry as Symmetry;
   const rename = renameBy(names);
@@ -46,7 +46,7 @@ function renamed(model: NaiveModel, state: Plain, names: ReadonlyMap<NodeId, Nod
   };
 }
 
-/** The state with the least text of all those that differ in names only: every order of the names is tried. */
+/** Tries every permutation of the node ids and returns the state with the smallest canonical string. */
 function least(model: NaiveModel, state: Plain): Plain {
   const [group = []] = model.symmetry!.groups;
   const all = orders(group).map((order) => renamed(model, state, new Map(group.map((id, i) => [id, order[i]!]))));
@@ -68,22 +68,22 @@ const models: readonly (readonly [string, NaiveModel, number])[] = [
 ];
 
 describe.each(models.slice(budget(-2, 0)))('symmetry of %s', (_, model, maxDepth) => {
-  it('leaves one state of each group', () => {
+  it('keeps exactly one state per equivalence class', () => {
     const { states } = naiveMachines(model, maxDepth);
     const groups = new Set([...states.values()].map(({ state }) => canonical(least(model, state))));
     expect(exploreMachines(model, { maxDepth }).distinct).toBe(groups.size);
     expect(groups.size).toBeLessThan(states.size / 1.5);
   });
 
-  it('counts the transitions that the naive explorer counts', () => {
+  it('counts the same transitions as the naive explorer', () => {
     const { states, generated } = naiveMachines(model, maxDepth, (state) => least(model, state));
     expect(exploreMachines(model, { maxDepth })).toMatchObject({ distinct: states.size, generated });
   });
 });
 
-describe('verdicts with symmetry', () => {
+describe('symmetry reduction', () => {
   const orders = [{ order: 'breadth-first' }, { order: 'depth-first' }] as const;
-  it.each(orders.slice(0, budget(1, 2)))('are those without, %j', (options) => {
+  it.each(orders.slice(0, budget(1, 2)))('gives the same verdicts as a full search, with %j', (options) => {
     const model = raft({ elections: 1 });
     const [all, some] = [model, { ...model, symmetry: serversSymmetry() }].map((one) => exploreMachines(one, options));
     expect(some!.properties.map(({ outcome }) => outcome)).toEqual(all!.properties.map(({ outcome }) => outcome));
@@ -100,13 +100,13 @@ describe('verdicts with symmetry', () => {
     },
   });
 
-  it.runIf(isThorough)('find a bug in as few steps as without', () => {
+  it.runIf(isThorough)('finds a bug in as few steps as a full search', () => {
     const { violation } = exploreMachines({ ...forgetful, symmetry: serversSymmetry() });
     expect(violation!.path).toHaveLength(exploreMachines(forgetful).violation!.path!.length);
     expect(formatPath(violation!.path!)).toMatch(/crash and restart/);
   });
 
-  it('lead there by real steps', () => {
+  it('reports a counterexample made of real transitions', () => {
     const { path } = exploreMachines({ ...forgetful, symmetry: serversSymmetry() }).violation!;
     const model = asNaive(forgetful);
     const states = path!.map(({ state }) => {
@@ -119,12 +119,12 @@ describe('verdicts with symmetry', () => {
 });
 
 describe('a symmetry that does not hold', () => {
-  it('is refused for clients that ask different servers', () => {
+  it('is refused when clients use different servers', () => {
     const model = { ...singleCopyRegister(2, 2), symmetry: clientsSymmetry(2) };
     expect(() => exploreMachines(model)).toThrow(/symmetry does not hold/);
   });
 
-  it('is refused when lists stay in the order of the old names', () => {
+  it('is refused when lists are not re-sorted after renaming', () => {
     const model = { ...raft({ elections: 1 }), symmetry: { groups: serversSymmetry().groups } };
     expect(() => exploreMachines(model)).toThrow(/symmetry does not hold/);
   });

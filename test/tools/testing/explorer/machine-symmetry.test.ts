@@ -9,7 +9,7 @@ import {
 } from '../../../../src/entries/testing.js';
 import { renameBy } from '../../../../src/tools/testing/explorer/machine-symmetry.js';
 
-/** Nodes that hand a token round for ever, unless one keeps it. */
+/** The state of a node that passes a token around until some node keeps it. */
 interface Token {
   has: boolean;
   kept: boolean;
@@ -52,19 +52,19 @@ function tokenModel(options: Partial<TokenModel> = {}): TokenModel {
 }
 
 describe('a symmetry that does not hold', () => {
-  it('is refused when nodes begin differently', () => {
+  it('is refused when nodes have different initial states', () => {
     const model = tokenModel({ initialState: (id) => ({ has: id === 'a', kept: false }) });
     expect(() => exploreMachines(model)).toThrow(/symmetry does not hold:\n1. an initial state\n/);
   });
 
-  it('is refused when one node may do what another may not', () => {
+  it('is refused when nodes accept different commands', () => {
     const commands: TokenModel['commands'] = (id, { has }) => (has ? [id === 'a' ? 'keep' : 'pass'] : []);
     expect(() => exploreMachines(tokenModel({ commands }))).toThrow(
       /with renamed nodes, which leads to different states/,
     );
   });
 
-  it('is refused when the boundary prefers a node', () => {
+  it('is refused when `within` treats one node differently', () => {
     const within: TokenModel['within'] = ({ nodes }) => !nodes['b']!.state.kept;
     expect(() => exploreMachines(tokenModel({ within }))).toThrow(/which leads to different states/);
   });
@@ -76,7 +76,7 @@ describe('a symmetry that does not hold', () => {
     expect(() => exploreMachines(tokenModel({ symmetry: { groups } }))).toThrow(message);
   });
 
-  it('is refused when there are too many orders', () => {
+  it('is refused when there are too many permutations', () => {
     const nodes = Array.from({ length: 9 }, (_, i) => `n${i}`);
     const eight = { nodes, symmetry: { groups: [nodes.slice(1)] } };
     expect(() => exploreMachines(tokenModel(eight))).toThrow(/groups of 7 nodes at most/);
@@ -85,7 +85,7 @@ describe('a symmetry that does not hold', () => {
   });
 });
 
-/** Two nodes, one of which sends the other a message that they return for ever. */
+/** Two nodes that bounce one message back and forth forever. */
 function echo(): MachineModel<'token', 'go', never, never, null> {
   const create = (id: NodeId): Machine<'token', 'go', never, never, null> => {
     let messages: { to: NodeId; message: 'token'; after: number }[] = [];
@@ -106,8 +106,8 @@ function echo(): MachineModel<'token', 'go', never, never, null> {
 
 it.each([
   ['', echo(), 4],
-  [', which differ in names only', { ...echo(), symmetry: { groups: [['a', 'b']] } }, 3],
-])('sees that a run may go round in a circle of states%s', (_, model, distinct) => {
+  [', with symmetry reduction', { ...echo(), symmetry: { groups: [['a', 'b']] } }, 3],
+])('finds a cycle of states that violates `eventually`%s', (_, model, distinct) => {
   const properties = [
     eventually<MachinesState<'token', null, null>>('the token is lost', ({ messages, commands }) => {
       return commands === 1 && messages.length === 0;
@@ -119,7 +119,7 @@ it.each([
   expect(violation!.loopsTo).toBe(1);
 });
 
-it('groups may be several, or none', () => {
+it('supports zero, one or several symmetry groups', () => {
   const count = (groups: readonly (readonly NodeId[])[]): number => {
     return exploreMachines(tokenModel({ nodes: ['a', 'b', 'c', 'd'], maxCommands: 1, symmetry: { groups } })).distinct;
   };
@@ -141,18 +141,18 @@ describe('renaming', () => {
     ]),
   );
 
-  it('finds ids in values, lists, fields, Sets and Maps', () => {
+  it('renames ids in values, arrays, keys, Sets and Maps', () => {
     expect(rename({ a: 1, x: ['a', 'c'], y: { b: 'b' } })).toEqual({ b: 1, x: ['b', 'c'], y: { a: 'a' } });
     expect(rename(new Set(['a', 1]))).toEqual(new Set(['b', 1]));
     expect(rename(new Map([['a', 'b']]))).toEqual(new Map([['b', 'a']]));
   });
 
-  it('leaves alone ids inside of texts, and bytes', () => {
+  it('does not rename ids inside longer strings or byte arrays', () => {
     const value = { text: 'a b', bytes: Uint8Array.of(97) };
     expect(rename(value)).toBe(value);
   });
 
-  it('passes on what does not change', () => {
+  it('reuses unchanged objects instead of copying them', () => {
     const part = { deep: [1, null, { c: 'c' }] };
     expect(rename({ a: part })).toEqual({ b: part });
     expect((rename({ a: part }) as unknown as { b: unknown }).b).toBe(part);
@@ -208,7 +208,7 @@ const renameMarked = (name: string, rename: Rename): string => `#${rename(name.s
 it.each([
   ['by default', '', {}],
   [
-    'by the functions of the model',
+    "with the model's own functions",
     '#',
     {
       state: ({ name }: { name: string }, rename: Rename) => ({ name: renameMarked(name, rename) }),

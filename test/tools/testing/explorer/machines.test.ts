@@ -33,19 +33,19 @@ describe.each(orders)('published counts, %j', (options) => {
     ['ping-pong to 1, lossy and duplicating', pingPong(1), 14],
     ['ping-pong to 5, unordered', pingPong(5, {}), 11],
     ['ping-pong to 5, ordered', pingPong(5, { ordered: true }), 11],
-  ])('%s', (_, model, distinct) => {
+  ])('matches the published state count for %s', (_, model, distinct) => {
     expect(exploreMachines(model, options)).toMatchObject({ distinct, complete: true, violation: null });
   });
 
-  it('a register with one server, two clients', () => {
+  it('matches the published state count for a register with one server and two clients', () => {
     expect(exploreMachines(singleCopyRegister(2), options)).toMatchObject({ distinct: 93, violation: null });
   });
 
-  it.runIf(isThorough)('ping-pong to 5, lossy and duplicating', () => {
+  it.runIf(isThorough)('matches the published state count for ping-pong to 5, lossy and duplicating', () => {
     expect(exploreMachines(pingPong(5), options)).toMatchObject({ distinct: 4094, complete: true, violation: null });
   });
 
-  it.runIf(isThorough)('a register on Paxos, three servers, two clients', () => {
+  it.runIf(isThorough)('matches the published state count for a Paxos register with 3 servers and 2 clients', () => {
     expect(exploreMachines(paxosRegister(2), options)).toMatchObject({ distinct: 16_668, violation: null });
   });
 });
@@ -59,7 +59,7 @@ it('finds that a register with two servers is not linearizable, in readable step
   expect(violation!.path).toHaveLength(5);
 });
 
-/** Two nodes; `a` sends 1 and 2 to `b`, which keeps what it gets and ignores 0. */
+/** Two nodes: `a` sends `messages` to `b`, which records every message except 0. */
 function pair(
   network: MachineModel<number, never, never, never, ActorState<readonly number[]>>['network'],
   messages = [1, 2],
@@ -79,7 +79,7 @@ function pair(
   };
 }
 
-/** Every list that `b` can end up with, or be on its way with. */
+/** Every sequence of messages that `b` has received in some reachable state. */
 function received(model: ReturnType<typeof pair>): string[] {
   const seen = new Set<string>();
   exploreMachines({
@@ -94,7 +94,7 @@ function received(model: ReturnType<typeof pair>): string[] {
   return [...seen].sort();
 }
 
-/** One node that gets one command, and remembers nothing. */
+/** A stateless node that receives one command and produces effects through `react`. */
 function reacting(
   react: (input: Input<unknown, 'go'>, random: RandomState) => Partial<Effects<unknown, unknown, never>>,
 ): MachineModel<unknown, 'go', unknown, never, { random: RandomState }> {
@@ -114,22 +114,22 @@ function reacting(
   };
 }
 
-describe('networks', () => {
-  it('deliver in any order, each message once', () => {
+describe('network models', () => {
+  it('by default, delivers each message once, in any order', () => {
     expect(received(pair(undefined))).toEqual(['', '1', '12', '2', '21']);
     expect(received(pair({}, [1, 1]))).toEqual(['', '1', '11']);
   });
 
-  it('deliver in order', () => {
+  it('an ordered network delivers messages in send order', () => {
     expect(received(pair({ ordered: true }))).toEqual(['', '1', '12']);
   });
 
-  it('lose messages', () => {
+  it('a lossy network drops messages', () => {
     expect(received(pair({ ordered: true, lossy: true }))).toEqual(['', '1', '12', '2']);
     expect(exploreMachines(pair({ lossy: true }))).toMatchObject({ distinct: 10, complete: true });
   });
 
-  it('lose as many messages as they may', () => {
+  it('drops at most `lossy` messages', () => {
     expect(received(pair({ ordered: true, lossy: 1 }))).toEqual(['', '1', '12', '2']);
     expect(exploreMachines(pair({ lossy: 1 }, [1]))).toMatchObject({ distinct: 3, complete: true });
     const most = sometimes<{ losses: number }>('two are lost', ({ losses }) => losses > 1);
@@ -137,39 +137,39 @@ describe('networks', () => {
     expect(() => exploreMachines(pair({ lossy: 16 }))).toThrow(/network.lossy is 16/);
   });
 
-  it('repeat as many messages as they may', () => {
+  it('duplicates at most `duplicating` messages', () => {
     expect(received(pair({ duplicating: 1 }, [1]))).toEqual(['', '1', '11']);
     expect(received(pair({ duplicating: 2 }, [1]))).toEqual(['', '1', '11', '111']);
     expect(received(pair({ ordered: true, duplicating: 1 }))).toEqual(['', '1', '11', '112', '12', '122']);
     expect(() => exploreMachines(pair({ duplicating: -1 }))).toThrow(/network.duplicating is -1/);
   });
 
-  it('repeat messages', () => {
+  it('`duplicating: true` repeats messages without limit', () => {
     expect(received(pair({ duplicating: true }, [1]))).toEqual(['', '1', '11', '111', '1111']);
     expect(received(pair({ ordered: true, duplicating: true })).filter((list) => list.length === 3)).toEqual(
       ['111', '112', '122', '222'].filter((list) => list.startsWith('1')),
     );
   });
 
-  it('have no step for a message that is ignored, unless others wait behind it', () => {
+  it('adds no transition for an ignored message, unless it blocks an ordered queue', () => {
     expect(exploreMachines(pair({}, [0, 1]))).toMatchObject({ distinct: 2, generated: 2 });
     expect(exploreMachines(pair({ ordered: true }, [0, 1]))).toMatchObject({ distinct: 3, generated: 3 });
   });
 
-  it('drop messages to nodes outside the model', () => {
+  it('drops messages to nodes outside the model', () => {
     expect(exploreMachines({ ...pair({ maxInFlight: 0 }), nodes: ['a'] }).distinct).toBe(1);
   });
 
-  it('drop only the messages that do nothing, if the model is monotonic', () => {
+  it('drops only messages without effect when the model is monotonic', () => {
     const model = { ...pair({ maxInFlight: 2 }, [1, 0, 0, 2]), monotonic: true };
     expect(received(model)).toEqual(['', '1', '12', '2', '21']);
   });
 
   it.each([
     ['an output', { outputs: [{ output: 1, after: 0 }] }, 'holds'],
-    ['answers without end', { messages: [{ to: 'n', message: 1, after: 0 }] }, 'holds'],
-    ['an answer that is ignored', { messages: [{ to: 'n', message: 0, after: 0 }] }, 'violated'],
-  ])('of a monotonic model judge a message that causes only %s', (_, effects, outcome) => {
+    ['endless replies', { messages: [{ to: 'n', message: 1, after: 0 }] }, 'holds'],
+    ['an ignored reply', { messages: [{ to: 'n', message: 0, after: 0 }] }, 'violated'],
+  ])('a monotonic model decides whether to keep a message that causes only %s', (_, effects, outcome) => {
     const model = reacting((input) => {
       if (input.type === 'command') return { messages: [{ to: 'n', message: 1, after: 0 }] };
       return input.type === 'message' && input.message === 1 ? effects : {};
@@ -182,7 +182,7 @@ describe('networks', () => {
     expect(properties).toMatchObject([{ outcome }]);
   });
 
-  it('hold a limited number of messages', () => {
+  it('limits in-flight messages to `maxInFlight`', () => {
     expect(() => exploreMachines(pair({ maxInFlight: 1 }))).toThrow(
       /within is false; it must be true for at least one/,
     );
@@ -190,7 +190,7 @@ describe('networks', () => {
   });
 });
 
-/** A machine with two timers: each may ring once. `both` is drawn when the second rings. */
+/** A machine with two one-shot timers. It flips a coin when the second timer fires. */
 interface Alarm {
   timers: Record<string, number>;
   random: RandomState;
@@ -253,18 +253,18 @@ function ends(model: ReturnType<typeof alarm>): string[] {
   return seen.sort();
 }
 
-describe('timers and draws', () => {
-  it('lets any armed timer come due, whatever its deadline', () => {
+describe('timers and random draws', () => {
+  it('fires armed timers in any order, regardless of their deadlines', () => {
     expect(ends(alarm())).toEqual(['early,late tails', 'late,early tails']);
   });
 
-  it('lets only those come due that the model allows', () => {
+  it('fires only the timers that `mayFire` allows', () => {
     expect(ends({ ...alarm(), mayFire: (_, timer, { rung }) => timer === 'early' || rung.length > 0 })).toEqual([
       'early,late tails',
     ]);
   });
 
-  it('wakes a machine that has no named timers when it wants', () => {
+  it('wakes a machine without named timers at its `wakeAt`', () => {
     const machine = (state: { at: number; wakes: number }): Machine<never, never, never, never, typeof state> => ({
       wakeAt: state.at,
       step: (_, now) => {
@@ -284,7 +284,7 @@ describe('timers and draws', () => {
     expect(exploreMachines({ ...model, mayFire: (_, timer) => timer !== 'wake' }).distinct).toBe(1);
   });
 
-  it('tries every value that a draw may have', () => {
+  it('tries every value in `draws`', () => {
     expect(ends(alarm([0, 0.9]))).toEqual([
       'early,late heads',
       'early,late tails',
@@ -298,7 +298,7 @@ describe('timers and draws', () => {
     ['bigint', (drawn: number) => BigInt(drawn)],
     ['Set', (drawn: number) => new Set([drawn])],
     ['Map', (drawn: number) => new Map([['drawn', drawn]])],
-  ])('follows each pair of draws that shows only in a %s of a message', (_, wrap) => {
+  ])('explores each pair of draws that affects only a %s inside a message', (_, wrap) => {
     const model = reacting(({ type }, random) => {
       const draw = () => wrap(Math.round(nextRandom(random)));
       return type === 'command' ? { messages: [{ to: 'n', message: [draw(), draw()], after: 0 }] } : {};
@@ -306,7 +306,7 @@ describe('timers and draws', () => {
     expect(exploreMachines({ ...model, draws: [0.1, 0.9] })).toMatchObject({ distinct: 5, generated: 5 });
   });
 
-  it('makes the generator draw what it is told', () => {
+  it('`scriptedRandom` returns the scripted values and counts the draws', () => {
     for (const [first, second] of [
       [0, 0.5],
       [0.999, 0],
@@ -321,14 +321,14 @@ describe('timers and draws', () => {
   });
 });
 
-/** Adds numbers up: a command is written down, and told once it is durable. */
+/** Keeps a running total. Each command is written to storage, and the total is output once the write is durable. */
 interface Sum {
   total: number;
   writes: number;
 }
 
 interface SumOptions {
-  /** Tells before it is durable. */
+  /** Outputs the total before the write is durable. */
   readonly hasty?: boolean;
 }
 
@@ -396,14 +396,14 @@ function sum(options: SumOptions & Partial<SumModel> = {}): SumModel {
 }
 
 describe('storage and crashes', () => {
-  it('holds back what waits for a write, and loses or keeps writes under way', () => {
+  it('delays outputs until their write is durable, and may lose pending writes in a crash', () => {
     const result = exploreMachines(sum());
     expect(result.properties.map(({ outcome }) => outcome)).toEqual(['holds', 'holds', 'holds', 'holds']);
     expect(result.complete).toBe(true);
     expect(formatPath(result.properties[2]!.path!)).toMatch(/n: crash and restart, \d of 2 pending writes kept/);
   });
 
-  it('catches a machine that tells too early', () => {
+  it('catches a machine that outputs a value before it is durable', () => {
     const { violation } = exploreMachines(sum({ hasty: true }));
     expect(violation!.path!.map(({ action }) => action)).toEqual([
       'start',
@@ -412,14 +412,14 @@ describe('storage and crashes', () => {
     ]);
   });
 
-  it('is blind to that when writes are durable at once', () => {
+  it('does not catch a premature output when writes are durable immediately', () => {
     expect(exploreMachines(sum({ hasty: true, storage: 'atOnce', properties: [] })).complete).toBe(true);
     const { properties } = sum();
     const result = exploreMachines(sum({ hasty: true, storage: 'atOnce', properties: properties!.slice(0, 2) }));
     expect(result.violation).toBeNull();
   });
 
-  it('takes states that differ in write numbers for one when it can renumber them', () => {
+  it('normalizes write sequence numbers when the model has `renumber`', () => {
     const { renumber: _renumber, ...plain } = sum({ crashes: 0, properties: [], storage: 'atOnce', maxCommands: 1 });
     const reset: SumModel = { ...plain, normalize: (state) => void (state.total = 0) };
     expect(exploreMachines(reset).distinct).toBe(2);
@@ -435,7 +435,7 @@ describe('storage and crashes', () => {
     ).toBeNull();
   });
 
-  it('answers outputs within the step', () => {
+  it('feeds the commands from `answer` back within the same step', () => {
     const model = sum({ crashes: 0, storage: 'atOnce', maxCommands: 1, properties: [] });
     const totals: number[] = [];
     exploreMachines({
@@ -447,8 +447,8 @@ describe('storage and crashes', () => {
   });
 });
 
-describe('mistakes', () => {
-  it('refuses wrong models', () => {
+describe('model validation', () => {
+  it('rejects invalid model options', () => {
     expect(() => exploreMachines({ ...sum(), nodes: [] })).toThrow(
       /nodes is an array; it must be at least one node id/,
     );
@@ -460,19 +460,19 @@ describe('mistakes', () => {
     expect(() => exploreMachines({ ...sum(), network: { maxInFlight: -1 } })).toThrow(/network.maxInFlight is -1/);
   });
 
-  it('says when take never returns NOTHING', () => {
+  it('throws when `take` never returns NOTHING', () => {
     const create: SumModel['create'] = (_, state) =>
       Object.assign(new SumMachine(state, {}), { take: () => ({ ...NOTHING }) });
     expect(() => exploreMachines(sum({ create }))).toThrow(/n keeps producing effects/);
   });
 
-  it('says when a machine does not come to rest', () => {
+  it('throws when `answer` keeps a machine producing effects forever', () => {
     expect(() => exploreMachines(sum({ storage: 'atOnce', answer: () => [1] }))).toThrow(/n keeps producing effects/);
   });
 });
 
-describe.runIf(isThorough)('a protocol whose nodes only ever move on', () => {
-  /** What can become of three nodes, whatever is still under way. */
+describe.runIf(isThorough)('a monotonic protocol', () => {
+  /** Collects the reachable states of three nodes, ignoring in-flight messages. */
   function reached(monotonic: boolean): { readonly states: ReadonlySet<string>; readonly distinct: number } {
     const model = paxosMachines({ ballots: 1, crashes: 1, network: { lossy: 1, duplicating: 1 } });
     const states = new Set<string>();
@@ -483,7 +483,7 @@ describe.runIf(isThorough)('a protocol whose nodes only ever move on', () => {
     return { states, distinct };
   }
 
-  it('comes to the same states of its nodes when messages that do nothing are taken away', () => {
+  it('reaches the same node states when messages without effect are pruned', () => {
     const [all, fewer] = [reached(false), reached(true)];
     expect(fewer.states).toEqual(all.states);
     expect(fewer.distinct).toBeLessThan(all.distinct / 3);

@@ -11,7 +11,7 @@ import { sorted, type Held, type NaiveModel } from './naive-node.js';
 import { canonical } from './naive.js';
 import { tableModel, tableOptions, tables } from './table-machine.js';
 
-/** The text of a state, in the order that the naive explorer gives to what has none. */
+/** Serializes a state, sorting its unordered collections as the naive explorer does. */
 function textOf(model: NaiveModel, state: Plain): string {
   const nodes = Object.entries(state.nodes).map(([id, node]) => {
     return [id, { ...node, held: sorted(model, node.held as Held[]) }];
@@ -19,7 +19,7 @@ function textOf(model: NaiveModel, state: Plain): string {
   return canonical({ ...state, nodes: Object.fromEntries(nodes), messages: settled(model, [...state.messages]) });
 }
 
-/** The texts of all states that the explorer visits, with what it counts. */
+/** Returns the serialized states that the explorer visits, and its counts. */
 function visited(model: NaiveModel, maxDepth: number): { texts: string[]; distinct: number; generated: number } {
   const texts: string[] = [];
   const note = always<Plain>('note', (state) => {
@@ -37,20 +37,20 @@ function expectSame(model: NaiveModel, maxDepth: number): NaiveMachines {
   return naive;
 }
 
-/** How deep the first state is in which a property does not hold; `null` for none. */
+/** The depth of the shallowest state that violates a property, or `null` if there is none. */
 function firstViolation({ states }: NaiveMachines, { holds }: Property<Plain>): number | null {
   const depths = [...states.values()].filter(({ state }) => !holds(state)).map(({ depth }) => depth);
   return depths.length === 0 ? null : Math.min(...depths);
 }
 
-/** Wrong now and then. */
+/** A property that some of the generated models violate. */
 const modest = always<Plain>('no two nodes come to 2, and none twice', ({ nodes, crashes }) => {
   const values = Object.values(nodes).map(({ state }) => (state as unknown as { value: number }).value);
   return values.some((value) => value < 2) || crashes > 0;
 });
 
-describe('the naive explorer of machines', () => {
-  it('finds the same states, transitions and violations with machines of every kind', () => {
+describe('exploreMachines compared with the naive explorer', () => {
+  it('finds the same states, transitions and violations for randomly generated machines', () => {
     let violations = 0;
     const check = fc.property(
       tables,
@@ -85,7 +85,7 @@ describe('the naive explorer of machines', () => {
     ['Raft, elections', raft({ elections: 1 }), 7],
     ['Raft, slow disks and crashes', raft({ elections: 1, crashes: 1, storage: 'later' }), 6],
     ['Raft, ordered and lossy', raft({ elections: 1, nodes: 2, network: { ordered: true, lossy: true } }), Infinity],
-  ])('agrees on %s', (_, model, maxDepth) => {
+  ])('visits the same states for %s', (_, model, maxDepth) => {
     const { properties: __, ...plain } = model as MachineModel<unknown, unknown, unknown, unknown, object, unknown>;
     expect(expectSame(plain as unknown as NaiveModel, maxDepth).states.size).toBeGreaterThan(50);
   });

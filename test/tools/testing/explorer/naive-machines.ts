@@ -3,13 +3,13 @@ import type { Envelope, MachinesState } from '../../../../src/entries/testing.js
 import { runNode, type Action, type NaiveModel, type Node, type Outcome, type State } from './naive-node.js';
 import { canonical } from './naive.js';
 
-// The explorer of machines as plainly as possible: states are cloned and kept by their texts; nothing is shared, interned
-// or remembered.
+// A deliberately simple reference for `exploreMachines`. States are cloned and keyed by their canonical strings.
+// Nothing is shared, interned or cached.
 
-/** A state of all machines. */
+/** The combined state of all machines and the network. */
 export type Plain = MachinesState<unknown, State, unknown>;
 
-/** The different outcomes of a step, one for each way that its first two draws can go. */
+/** The distinct outcomes of a step, over all combinations of its first two random draws. */
 function outcomesOf(model: NaiveModel, id: NodeId, node: Node, action: Action): Outcome[] {
   const { draws = [0.5] } = model;
   const first = runNode(model, id, node, action, [draws[0]!, draws[0]!]);
@@ -24,7 +24,10 @@ function born(model: NaiveModel, state: State): Node {
   return { state, durable, pending: [], held: [], written: 0, stored: 0 };
 }
 
-/** The messages under way in their normal form: sorted, by pair only when they are ordered; a set when they repeat. */
+/**
+ * Normalizes in-flight messages by sorting them. An ordered network sorts only by sender and receiver. An unordered,
+ * duplicating network also drops duplicates.
+ */
 export function settled<Message>(
   model: Pick<NaiveModel, 'network'>,
   messages: Envelope<Message>[],
@@ -38,7 +41,7 @@ export function settled<Message>(
     : sorted;
 }
 
-/** The state after an outcome at a node; `received` is the message that it took in. */
+/** Applies a node's outcome to the state. `received` is the message that the node consumed. */
 function after(
   model: NaiveModel,
   state: Plain,
@@ -76,7 +79,7 @@ export function successors(model: NaiveModel, state: Plain): Plain[] {
         ? other.from === envelope.from && other.to === envelope.to
         : canonical(other) === canonical(envelope);
     };
-    if (state.messages.findIndex(same) < i) return; // only the first of a pair, or of equal ones
+    if (state.messages.findIndex(same) < i) return; // only the first message on an ordered link, or the first of several equal messages
     const { from, to, message } = envelope;
     const without = { ...state, messages: state.messages.toSpliced(i, 1) };
     const spared = { ...state, duplications: state.duplications + 1 };
@@ -122,7 +125,10 @@ export function successors(model: NaiveModel, state: Plain): Plain[] {
   return found;
 }
 
-/** What {@link naiveMachines} found: each state by its text, with its depth; and all transitions with the initial states. */
+/**
+ * The result of {@link naiveMachines}: each state and its depth, keyed by canonical string, and the number of
+ * transitions plus initial states.
+ */
 export interface NaiveMachines {
   readonly states: ReadonlyMap<string, { readonly state: Plain; readonly depth: number }>;
   readonly generated: number;

@@ -3,28 +3,27 @@ import type { Envelope, ExploredNode, MachineModel } from '../../../../src/entri
 import { drawsTaken, scriptedRandom } from '../../../../src/tools/testing/explorer/scripted-random.js';
 import { canonical } from './naive.js';
 
-/** The state of a machine, as far as the explorer knows it. */
+/** The fields of a machine's state that the explorer understands. */
 export type State = { timers?: Record<string, number>; random?: ReturnType<typeof scriptedRandom> } | null;
 /** A node between two steps. */
 export type Node = { -readonly [Key in keyof ExploredNode<State>]: ExploredNode<State>[Key] };
-/** What leaves a node. */
+/** A message or output that a node emits. */
 export type Event = { type: 'sent'; envelope: Envelope<unknown> } | { type: 'output'; output: unknown };
-/** What waits for a write. */
+/** An event that is held back until write number `after` is durable. */
 export interface Held {
   readonly after: number;
   readonly event: Event;
 }
 
-/** Where a step leads. */
+/** The result of one step: the new node, its events and the number of random draws. */
 export type Outcome = { node: Node; events: Event[]; drawn: number };
 /** A model of the naive explorer. */
 export type NaiveModel = MachineModel<unknown, unknown, unknown, unknown, State, unknown>;
-/** What may happen to a node. */
+/** An action that can be applied to a node. */
 export type Action = Input<unknown, unknown> | { type: 'start' | 'store' } | { type: 'timer'; timer: string };
 
 /**
- * One step of a node, as plainly as possible: everything is cloned, and nothing is remembered. Runs a machine from `before`
- * until it rests.
+ * Performs one step: runs the machine from `before` until it has no more effects. Clones everything and caches nothing.
  */
 export function runNode(model: NaiveModel, id: NodeId, before: Node, action: Action, draws: [number, number]): Outcome {
   const node = structuredClone(before);
@@ -77,7 +76,10 @@ export function runNode(model: NaiveModel, id: NodeId, before: Node, action: Act
   return { node, events, drawn: finish(model, node) };
 }
 
-/** Outputs that wait as they are, then messages in the order of their texts unless someone notices their order. */
+/**
+ * Normalizes held events: outputs first in their original order, then sorted messages. Keeps the order if the network
+ * or the history can observe it.
+ */
 export function sorted(model: NaiveModel, held: readonly Held[]): Held[] {
   if (model.network?.ordered === true || model.history?.sent !== undefined) return [...held];
   const of = (type: string): Held[] => held.filter(({ event }) => event.type === type);

@@ -1,15 +1,15 @@
 import type { Model } from '../../../../src/entries/testing.js';
 
-/** What {@link naiveExplore} counts. */
+/** The result of {@link naiveExplore}. */
 export interface NaiveCounts {
   readonly distinct: number;
   readonly generated: number;
   readonly depth: number;
-  /** For each state, by its canonical text, the number of states on the shortest path to it. */
+  /** The number of states on the shortest path to each state, keyed by canonical string. */
   readonly depths: ReadonlyMap<string, number>;
 }
 
-/** A canonical text: equal for equal structure. */
+/** Serializes a value so that structurally equal values give the same string. */
 export function canonical(value: unknown): string {
   if (typeof value !== 'object' || value === null)
     return typeof value === 'string' ? JSON.stringify(value) : String(value);
@@ -24,7 +24,10 @@ export function canonical(value: unknown): string {
   return `{${fields.sort().join()}}`;
 }
 
-/** The explorer, written as plainly as possible: a map of canonical texts, a queue, nothing shared or interned. */
+/**
+ * A deliberately simple reference for `explore`: a queue and a map of canonical strings, with nothing shared or
+ * interned.
+ */
 export function naiveExplore<State, Action>(
   model: Model<State, Action>,
   representative: (state: State) => State = (state) => state,

@@ -8,14 +8,14 @@ import {
   type MachinesState,
 } from '../../../../src/entries/testing.js';
 
-/** A server of one lock, and its clients. */
+/** The state of a lock server or of one of its clients. */
 interface Lock {
-  /** On the server: who has the lock. */
+  /** Server only: the client that holds the lock. */
   holder: NodeId | null;
-  /** On a client: whether it has asked, and whether it has the lock. */
+  /** Client only: whether it has requested the lock, and whether it holds the lock. */
   asked: boolean;
   has: boolean;
-  /** Who is there, as far as it was told. */
+  /** The peers that are connected, according to the notifications received. */
   present: NodeId[];
 }
 
@@ -23,7 +23,7 @@ type LockMessage = 'ask' | 'granted';
 type LockModel = MachineModel<LockMessage, never, never, never, Lock>;
 type LockState = MachinesState<LockMessage, Lock, null>;
 
-/** With `trusting` the server takes the lock from a client that it hears has gone. */
+/** With `trusting`, the server revokes the lock when notified that its holder has disconnected. */
 class LockMachine implements Machine<LockMessage, never, never, never, Lock> {
   readonly #isServer: boolean;
   readonly #trusting: boolean;
@@ -92,26 +92,26 @@ function lock(options: Partial<LockModel>, trusting = true): LockModel {
 
 const present = ({ nodes }: LockState): string => nodes['server']!.state.present.join();
 
-describe('notices of peers', () => {
-  it('are not given unless asked for', () => {
+describe('peer notifications', () => {
+  it('sends no notifications unless `peerNotices` is set', () => {
     expect(exploreMachines(lock({}))).toMatchObject({ complete: true, violation: null });
   });
 
-  it('show a machine that takes a hint for a proof', () => {
+  it('exposes a machine that treats a disconnect as proof of failure', () => {
     const { violation } = exploreMachines(lock({ peerNotices: 1 }));
     const actions = violation!.path!.map(({ action }) => action);
     expect(actions).toHaveLength(6);
     expect(actions).toContain('server: notices that c1 disconnected');
   });
 
-  it('are those that the model allows', () => {
+  it('sends only the notifications that `mayNotice` allows', () => {
     const arrivals = lock({ peerNotices: 1, mayNotice: (_, __, up) => up });
     expect(exploreMachines(arrivals).violation).toBeNull();
     const ofOthers = lock({ peerNotices: 1, mayNotice: (_, peer, __, { holder }) => peer !== holder });
     expect(exploreMachines(ofOthers).violation).toBeNull();
   });
 
-  it('are about every other node, that it came and that it went', () => {
+  it('offers both connect and disconnect notifications for every other node', () => {
     const told = new Set<string>();
     const mayNotice: LockModel['mayNotice'] = (id, peer, up) => told.add(`${id} ${peer} ${up}`) !== told;
     exploreMachines(lock({ nodes: ['server', 'c1'], properties: [], peerNotices: 1, mayNotice }));
@@ -119,19 +119,19 @@ describe('notices of peers', () => {
     expect([...told].sort()).toEqual(expected);
   });
 
-  it('are no more than the model says', () => {
+  it('sends at most `peerNotices` notifications', () => {
     const seen = new Set<number>();
     const note = always<LockState>('note', ({ notices }) => seen.add(notices) === seen);
     expect(exploreMachines(lock({ peerNotices: 2, properties: [note] }, false)).complete).toBe(true);
     expect([...seen]).toEqual([0, 1, 2]);
   });
 
-  it('are no step when they change nothing', () => {
+  it('adds no transition for a notification that changes nothing', () => {
     const deaf = { peerNotices: 5, mayNotice: (id: NodeId) => id !== 'server' };
     expect(exploreMachines(lock(deaf)).generated).toBe(exploreMachines(lock({})).generated);
   });
 
-  it('are forgotten in a crash, and may be given again as long as there are some left', () => {
+  it('can repeat a notification lost in a crash, within the `peerNotices` budget', () => {
     const restarted = ({ crashes }: LockState): boolean => crashes === 1;
     const properties = [
       sometimes<LockState>('forgotten', (state) => restarted(state) && state.notices === 1 && present(state) === ''),
@@ -143,7 +143,7 @@ describe('notices of peers', () => {
     expect(result.properties.map(({ outcome }) => outcome)).toEqual(['holds', 'holds', 'holds', 'holds']);
   });
 
-  it('have a limit', () => {
+  it('rejects a `peerNotices` value that is out of range', () => {
     expect(() => exploreMachines(lock({ peerNotices: -1 }))).toThrow(/peerNotices is -1/);
     expect(() => exploreMachines(lock({ peerNotices: 1024 }))).toThrow(/peerNotices is 1024/);
   });

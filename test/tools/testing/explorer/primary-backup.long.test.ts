@@ -50,7 +50,7 @@ const byHand: Options = {
   goals: ['another member takes over and commits an update', 'another member takes over after an update is committed'],
 };
 
-describe('a primary and its backups, every order of events', () => {
+describe('exhaustive exploration of primary-backup', () => {
   const cases: [string, Options][] = [
     ['a set that shrinks and grows while the store times out', changingSet],
     ['asynchronous mode', asynchronous],
@@ -62,7 +62,7 @@ describe('a primary and its backups, every order of events', () => {
     ['a handover, and a promotion by hand', byHand],
   ];
 
-  it.each(cases.slice(0, budget(2, cases.length)))('keep every rule and reach every goal: %s', (_, options) => {
+  it.each(cases.slice(0, budget(2, cases.length)))('keeps every invariant and reaches every goal: %s', (_, options) => {
     const result = exploreMachines(primaryBackup(options));
     expect(result.properties.filter(({ outcome }) => outcome !== 'holds').map(({ name }) => name)).toEqual([]);
     expect(result.complete).toBe(true);
@@ -188,8 +188,8 @@ function mutantOf({ name, file, find, replace }: Bug): Mutant {
   return { name: `explored primary - ${name}`, suite, file, find, replace };
 }
 
-describe.runIf(isThorough)('the explorer finds a member that', () => {
-  it.each(bugs)('$name', async (bug) => {
+describe.runIf(isThorough)('planted primary-backup bugs', () => {
+  it.each(bugs)('finds a member that $name', async (bug) => {
     onTestFinished(() => uproot(mutantOf(bug)));
     const { create } = (await import(
       `${plant(mutantOf(bug))}services/primary-backup/machine.ts`

@@ -8,21 +8,21 @@ import { expectAllToHold } from './outcomes.js';
 
 const network = { maxInFlight: 2, lossy: true };
 
-describe('a small model keeps its invariants in every order of events', () => {
-  it('Raft: three servers, an election and a command', () => {
+describe('exhaustive exploration of small models', () => {
+  it('Raft keeps its invariants with three servers, an election and a command', () => {
     expectAllToHold(exploreMachines({ ...raft({ elections: 1, network }), symmetry: serversSymmetry() }));
   });
 
-  it('Zab: an update is refused between two others', () => {
+  it('Zab keeps its invariants when an update is refused between two others', () => {
     const model = zab({ servers: 2, epochs: 1, updates: 3, window: 1, network });
     expectAllToHold(exploreMachines({ ...model, symmetry: zabSymmetry(2) }));
   });
 
-  it('the election of Zab: the best history of the servers that run', () => {
+  it('Zab elects the running server with the most recent history', () => {
     expectAllToHold(exploreMachines(zabElection({ ...differentHistories, down: ['n1'] })));
   });
 
-  it('primary-backup: an update and a failover', () => {
+  it('primary-backup keeps its invariants through an update and a failover', () => {
     const goals = ['another member takes over after an update is committed'] as const;
     expectAllToHold(exploreMachines(primaryBackup({ members: 2, timeouts: 1, requests: ['update'], goals })));
   });

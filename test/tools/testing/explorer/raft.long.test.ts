@@ -19,7 +19,7 @@ function outcomes(options: RaftModelOptions): readonly string[] {
   return exploreMachines(raft(options)).properties.map(({ outcome }) => outcome);
 }
 
-describe('the Raft machine, every order of events', () => {
+describe('exhaustive exploration of Raft', () => {
   it('elects and replicates safely: three nodes, one election each, one command', () => {
     const result = exploreMachines(raft({ elections: 1 }));
     const { distinct, generated } = result;
@@ -50,14 +50,14 @@ describe('the Raft machine, every order of events', () => {
 const three = { maxInFlight: 3, lossy: 1 };
 const two = { maxInFlight: 2, lossy: true };
 
-describe('the Raft machine, asked for more than commands', () => {
+describe('exploring Raft with faults, membership changes and reads', () => {
   it.each<[string, RaftModelOptions]>([
-    ['a loss, a repeated message and a crash', { elections: 1, crashes: 1, network: { ...three, duplicating: 1 } }],
-    ['members that become fewer, in one step or in two', { elections: 2, ask: changing, network: three }],
-    ['a member that is added', { elections: 2, founders: 2, heartbeats: 1, ask: adding, network: three }],
-    ['leadership that is handed over', { elections: 1, requests: 2, crashes: 1, ask: handingOver, network: two }],
-    ['reads elsewhere, with a crash between', { elections: 1, requests: 3, crashes: 1, ask: reading, network: three }],
-  ])('keeps what it must: %s', (_, options) => {
+    ['a lost message, a duplicate and a crash', { elections: 1, crashes: 1, network: { ...three, duplicating: 1 } }],
+    ['removing members in one or two steps', { elections: 2, ask: changing, network: three }],
+    ['adding a member', { elections: 2, founders: 2, heartbeats: 1, ask: adding, network: three }],
+    ['a leadership transfer', { elections: 1, requests: 2, crashes: 1, ask: handingOver, network: two }],
+    ['follower reads with a crash in between', { elections: 1, requests: 3, crashes: 1, ask: reading, network: three }],
+  ])('keeps its invariants: %s', (_, options) => {
     const symmetry = options.ask === reading ? { symmetry: serversSymmetry() } : {};
     const result = exploreMachines({ ...raft(options), ...symmetry }, budget({ maxStates: 1500 }, {}));
     expect(result.violation).toBeNull();
@@ -95,7 +95,7 @@ describe('the Raft machine with a planted bug', () => {
     expect(violation!.path!.at(-1)!.state.history.problem).toMatch(/n\d and n\d lead in term 2/);
   });
 
-  it.runIf(isThorough)('reads what is old when an answer to a question of an earlier run is taken', () => {
+  it.runIf(isThorough)('serves a stale read when it accepts a response meant for an earlier incarnation', () => {
     const create: ExploredRaft['create'] = (options, state) => raftModule.create({ ...options, incarnation: 0 }, state);
     const module: ExploredRaft = { ...raftModule, create };
     const network = { maxInFlight: 4, lossy: 1 };
@@ -120,14 +120,17 @@ describe('the Raft machine with a planted bug', () => {
   };
   afterAll(() => [separately, tooEarly].forEach(uproot));
 
-  it.runIf(isThorough)('has two open configurations when a change does not wait for the step before', async () => {
-    const module = (await import(`${plant(separately)}entries/raft.ts`)) as ExploredRaft;
-    const { violation } = exploreMachines(raft({ elections: 2, ask: changing, network: three, module }));
-    expect(violation!.name).toBe('a leader has one configuration of its term that is not committed');
-  });
+  it.runIf(isThorough)(
+    'has two uncommitted configurations when a change does not wait for the previous step',
+    async () => {
+      const module = (await import(`${plant(separately)}entries/raft.ts`)) as ExploredRaft;
+      const { violation } = exploreMachines(raft({ elections: 2, ask: changing, network: three, module }));
+      expect(violation!.name).toBe('a leader has one configuration of its term that is not committed');
+    },
+  );
 
   it.runIf(isThorough)(
-    'loses what was committed when members change too early (Ongaro, raft-dev, 2015)',
+    'loses committed entries when membership changes too early (Ongaro, raft-dev, 2015)',
     { timeout: 240_000 },
     async () => {
       const module = (await import(`${plant(tooEarly)}entries/raft.ts`)) as ExploredRaft;

@@ -22,14 +22,14 @@ const plain: fc.Arbitrary<unknown> = fc.letrec((tie) => ({
 })).value;
 
 describe('TupleTable', () => {
-  it('numbers tuples as a map of texts does', () => {
+  it('assigns the same ids as a Map keyed by strings', () => {
     fc.assert(
       fc.property(fc.array(words, { maxLength: 400 }), (tuples) => {
         const table = new TupleTable();
         const twin = new Map<string, number>();
         for (const tuple of tuples) {
           const key = tuple.join();
-          const buffer = Uint32Array.from([...tuple, 99]); // more than the tuple: only its length counts
+          const buffer = Uint32Array.from([...tuple, 99]); // the extra word beyond the given length must be ignored
           expect(table.has(buffer, tuple.length)).toBe(twin.has(key));
           if (!twin.has(key)) twin.set(key, twin.size);
           expect(table.add(buffer, tuple.length)).toBe(twin.get(key));
@@ -43,7 +43,7 @@ describe('TupleTable', () => {
     );
   });
 
-  it('finds all of many again after it has grown', () => {
+  it('still finds existing tuples after growing to 20,000 entries', () => {
     const table = new TupleTable();
     const all = Array.from({ length: 20_000 }, (_, i) => i);
     const add = (i: number): number => table.add(Uint32Array.of(i, i * 7), 2);
@@ -54,7 +54,7 @@ describe('TupleTable', () => {
 });
 
 describe('FingerprintSet', () => {
-  it('tells tuples apart as a set of texts does', () => {
+  it('detects duplicate tuples like a Set of strings', () => {
     fc.assert(
       fc.property(fc.array(words, { maxLength: 400 }), (tuples) => {
         const set = new FingerprintSet();
@@ -69,7 +69,7 @@ describe('FingerprintSet', () => {
     );
   });
 
-  it('keeps many apart, in little memory', () => {
+  it('stores 100,000 tuples without collisions in under 22 bytes each', () => {
     const set = new FingerprintSet();
     const add = (i: number): boolean => set.add(Uint32Array.of(i >> 8, i & 255, 0));
     const all = Array.from({ length: 100_000 }, (_, i) => i);
@@ -80,7 +80,7 @@ describe('FingerprintSet', () => {
 });
 
 describe('Interner', () => {
-  it('gives values the same number exactly when their canonical texts are equal', () => {
+  it('gives two values the same id exactly when they are structurally equal', () => {
     fc.assert(
       fc.property(fc.array(plain, { maxLength: 30 }), (values) => {
         const interner = new Interner(false);
@@ -98,7 +98,7 @@ describe('Interner', () => {
     );
   });
 
-  it('does not care about the order of fields, members and keys', () => {
+  it('ignores the order of object fields and Set members', () => {
     const interner = new Interner(true);
     expect(interner.id({ b: 2, a: [1] })).toBe(interner.id({ a: [1], b: 2 }));
     expect(interner.id(new Set([1, 'x']))).toBe(interner.id(new Set(['x', 1])));
@@ -108,7 +108,7 @@ describe('Interner', () => {
 });
 
 describe('compareValues', () => {
-  it('is a total order, and 0 exactly for equal structure', () => {
+  it('is a total order that returns 0 only for structurally equal values', () => {
     fc.assert(
       fc.property(plain, plain, plain, (a, b, c) => {
         expect(Math.sign(compareValues(a, b))).toBe(-Math.sign(compareValues(b, a)) + 0);

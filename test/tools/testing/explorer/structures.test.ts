@@ -18,7 +18,7 @@ it('orders plain data by structure', () => {
   );
 });
 
-it('interns different values apart, and their copies with them', () => {
+it('`Interner` gives distinct values distinct ids, and copies the same id', () => {
   const interner = new Interner(false);
   const values = [...ASCENDING, new Uint8Array(999).fill(1), new Uint8Array(999).fill(1, 0, 998)];
   const ids = values.map((value) => interner.id(value));
@@ -26,7 +26,7 @@ it('interns different values apart, and their copies with them', () => {
   expect(clonePlain(values).map((value) => interner.id(value))).toEqual(ids);
 });
 
-it('ignores the order of fields, members and keys', () => {
+it('interning and comparison ignore the order of fields, Set members and Map keys', () => {
   const entries = Object.entries({ b: 1, a: 1, c: 0 });
   const [one, other] = [entries, entries.toReversed()].map((list) => [
     Object.fromEntries(list),
@@ -38,7 +38,7 @@ it('ignores the order of fields, members and keys', () => {
   expect(compareValues(one, other)).toBe(0);
 });
 
-it.each([Uint8Array.of(1), Buffer.of(1)])('a copy shares no %o with the original', (bytes) => {
+it.each([Uint8Array.of(1), Buffer.of(1)])('`clonePlain` copies %o instead of sharing it', (bytes) => {
   const copy = clonePlain({ list: [bytes], set: new Set([bytes]), map: new Map([[bytes, bytes]]) });
   const copies = [...copy.list, ...copy.set, ...copy.map.keys(), ...copy.map.values()];
   expect(copies).toStrictEqual([bytes, bytes, bytes, bytes]);
@@ -46,7 +46,7 @@ it.each([Uint8Array.of(1), Buffer.of(1)])('a copy shares no %o with the original
   expect(bytes[0]).toBe(1);
 });
 
-it('an ordered network keeps the order of each pair of nodes, and offers the first message of each', () => {
+it('an ordered network keeps FIFO order per link, and delivers only the head of each link', () => {
   const networks = new Networks({ ordered: true }, (envelope) => envelope % 3);
   const sent = Array.from({ length: 70 }, (_, at) => 70 - at);
   const network = sent.reduce((all, envelope) => networks.with(all, envelope), networks.empty());

@@ -13,7 +13,7 @@ function permutations(size: number): readonly (readonly number[])[] {
   );
 }
 
-/** The least text of all renamings: which group a state belongs to, told in the plainest way. */
+/** Identifies a state's equivalence class by brute force: the smallest canonical string over all permutations. */
 function group<State>(symmetry: Symmetry<State>, state: State): string {
   return permutations(symmetry.size)
     .map((permutation) => canonical(symmetry.permute(state, permutation)))
@@ -39,7 +39,7 @@ function suite<State>(model: Model<State>, symmetry: Symmetry<State>, groups: nu
   let all: readonly State[];
   beforeAll(() => void (all = states(model)));
 
-  it('explores one state of each group', () => {
+  it('explores one state per equivalence class', () => {
     const expected = new Set(all.map((state) => group(symmetry, state))).size;
     expect(expected).toBe(groups);
     expect(explore({ ...model, symmetry })).toMatchObject({ distinct: expected, complete: true, violation: null });
@@ -47,7 +47,7 @@ function suite<State>(model: Model<State>, symmetry: Symmetry<State>, groups: nu
     expect(explore({ ...model, symmetry: keyless }).distinct).toBe(expected);
   });
 
-  it('has one representative for all members of a group', () => {
+  it('picks the same representative for all states of an equivalence class', () => {
     for (const state of all.filter((_, i) => i % 97 === 0)) {
       const members = permutations(symmetry.size).map((permutation) => symmetry.permute(state, permutation));
       const texts = members.map((member) => canonical(representative(symmetry, member)));
@@ -57,7 +57,7 @@ function suite<State>(model: Model<State>, symmetry: Symmetry<State>, groups: nu
   });
 }
 
-it('leads to what it finds by real steps', () => {
+it('a counterexample found with symmetry consists of real transitions', () => {
   const model = { ...paxos({ ballots: 2 }), symmetry: acceptorsSymmetry(3) };
   const accepted = always<PaxosState>('no two ballots', (state) =>
     state.accepted.some((bits) => (bits & (bits - 1)) === 0),
@@ -71,7 +71,7 @@ it('leads to what it finds by real steps', () => {
   }
 });
 
-it.runIf(isThorough)('needs far fewer states, and finds the same examples', () => {
+it.runIf(isThorough)('symmetry reduction needs far fewer states and still finds the shortest example', () => {
   const symmetric = explore({ ...twoPhaseCommit(5), symmetry: managersSymmetry(5) });
   expect(symmetric.distinct).toBe(314);
   const example = sometimes<TwoPhaseState>(

@@ -26,12 +26,12 @@ it.each([
   expect(explore(counters(size, (count) => count % keys))).toMatchObject({ distinct, violation: null });
 });
 
-it('keeps the numbers of the parts along a counterexample', () => {
+it('keeps component indexes consistent along a counterexample', () => {
   const { violation } = explore({ ...counters(3, () => 0), always: { low: (counts) => !counts.includes(2) } });
   expect(violation!.path!.map(({ state }) => state.join(''))).toEqual(['000', '100', '200']);
 });
 
-it('sees that a run may go round in a circle of states that differ in names only', () => {
+it('finds a cycle between symmetric states that violates `eventually`', () => {
   const token: Model<{ at: number; kept: boolean }> = {
     initial: [0, 1].map((at) => ({ at, kept: false })),
     next: ({ at, kept }, to) => {

@@ -10,29 +10,32 @@ import {
 } from '../../../../src/entries/core.js';
 import type { NaiveModel } from './naive-node.js';
 
-/** What a {@link TableMachine} does on an input: everything that a machine can do, in small. */
+/** A {@link TableMachine}'s response to one input. It covers every kind of effect on a small scale. */
 interface Reaction {
-  /** What its value becomes; a draw may add one. */
+  /** The machine's next value. A random draw may add 1. */
   readonly value: number;
   readonly draws: boolean;
   readonly writes: readonly number[];
-  /** Messages to the node so many places further, and whether each waits for all writes. */
+  /**
+   * Messages to send. `step` is the receiver's index relative to the sender, and `waits` holds the message until all
+   * writes are durable.
+   */
   readonly sends: readonly { readonly step: number; readonly message: number; readonly waits: boolean }[];
   readonly outputs: readonly { readonly output: number; readonly waits: boolean }[];
-  /** The timers that are armed afterwards; `null` leaves them. */
+  /** The timers that are armed afterwards, or `null` to leave the timers unchanged. */
   readonly timers: readonly ('a' | 'b')[] | null;
 }
 
 interface TableState {
   value: number;
   writes: number;
-  /** Changes all the time and means nothing. */
+  /** A meaningless counter that changes on every step, to exercise `normalize`. */
   noise: number;
   timers: Record<'a' | 'b', number>;
   random: RandomState;
 }
 
-/** Reactions by the kind of the input and the value: whatever is not in it is ignored. */
+/** Reactions, indexed by input kind and current value. Inputs without an entry are ignored. */
 export type Table = Readonly<Record<string, readonly (Reaction | null)[]>>;
 
 const VALUES = 3;
@@ -40,7 +43,7 @@ const VALUES = 3;
 /** The command with which the host answers the output 1. */
 const ANSWER = 1;
 
-/** A machine that does what a table says, so that a property test can try machines of every kind. */
+/** A table-driven machine, so that property tests can generate arbitrary machines. */
 class TableMachine implements Machine<unknown, unknown, unknown, unknown, TableState> {
   readonly #table: Table;
   readonly #place: number;
@@ -62,7 +65,7 @@ class TableMachine implements Machine<unknown, unknown, unknown, unknown, TableS
   step(input: Input<unknown, unknown>, now: number): void {
     this.#state.noise++;
     if (input.type === 'message') this.#react(`message ${String(input.message)}`);
-    // Answers of the host and of the disk lead to no more of them, so that it comes to rest.
+    // Replies from the host and the disk cause no writes or outputs, so every step terminates.
     else if (input.type === 'command') this.#react(`command ${String(input.command)}`, input.command === ANSWER);
     else if (input.type === 'stored') this.#react('stored', true);
     else if (input.type === 'peer') this.#react(`peer ${input.up ? 'up' : 'down'}`);
@@ -139,7 +142,7 @@ export const tables: fc.Arbitrary<Table> = fc.record({
   'peer down': reactions,
 });
 
-/** What may be switched on in a {@link tableModel}. */
+/** The features to enable in a {@link tableModel}. */
 export interface TableOptions {
   readonly nodes: number;
   readonly network: NonNullable<NaiveModel['network']>;
@@ -155,7 +158,7 @@ export interface TableOptions {
   readonly picky: boolean;
 }
 
-/** All combinations of what a model may allow. */
+/** Generates all combinations of model options. */
 export const tableOptions: fc.Arbitrary<TableOptions> = fc.record({
   nodes: fc.integer({ min: 1, max: 2 }),
   network: fc.record({
@@ -202,7 +205,7 @@ export function tableModel(table: Table, options: TableOptions): NaiveModel {
   return model;
 }
 
-/** The last thing of each kind. */
+/** A history that keeps the latest received message, sent message and output. */
 const history: NonNullable<NaiveModel['history']> = {
   initial: {},
   received: (known, { to, message }) => ({ ...(known as object), received: [to, message] }),

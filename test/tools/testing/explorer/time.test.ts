@@ -1,36 +1,36 @@
 import { describe, expect, it } from 'vitest';
 import { eventually, explore, type ExploreOptions, type Model } from '../../../../src/entries/testing.js';
 
-/** A clock that moves when work is done. */
+/** A fake clock that the model advances to simulate work. */
 class Work {
   ms = 0;
   readonly limit = { maxMs: 100, now: (): number => this.ms };
 }
 
-/** Goes on for ever. */
+/** A model with infinitely many states. */
 const endless = { initial: [0], next: (n: number, to: (action: string, n: number) => void) => to('add', n + 1) };
 
-describe.each(['breadth-first', 'depth-first'] as const)('a search that may take 100 ms, %s,', (order) => {
+describe.each(['breadth-first', 'depth-first'] as const)('a %s search with `maxMs: 100`', (order) => {
   const search = <State>(work: Work, model: Model<State>, options: ExploreOptions = {}): unknown => {
     const { stopped, complete } = explore(model, { order, ...work.limit, ...options });
     return [stopped, complete];
   };
 
-  it('ends in time when each state takes long', () => {
+  it('stops on time when every state is slow to expand', () => {
     const work = new Work();
     const next: (typeof endless)['next'] = (n, to) => ((work.ms += 10), endless.next(n, to));
     expect(search(work, { ...endless, next })).toEqual(['maxMs', false]);
     expect(work.ms).toBeLessThan(150);
   });
 
-  it('ends soon when states begin to take long late', () => {
+  it('stops soon when states become slow late in the search', () => {
     const work = new Work();
     const next: (typeof endless)['next'] = (n, to) => ((work.ms += n > 1100 ? 10 : 0.0001), endless.next(n, to));
     expect(search(work, { ...endless, next })).toEqual(['maxMs', false]);
     expect(work.ms).toBeLessThan(1000);
   });
 
-  it('ends in time when one state leads to very many', () => {
+  it('stops on time when one state has thousands of successors', () => {
     const work = new Work();
     const wide: Model<number> = {
       initial: [0],
@@ -40,10 +40,10 @@ describe.each(['breadth-first', 'depth-first'] as const)('a search that may take
       within: () => (work.ms += 1) > 0,
     };
     expect(search(work, wide)).toEqual(['maxMs', false]);
-    expect(work.ms).toBeLessThan(5000 + 300); // all that it leads to, and nothing is done with it
+    expect(work.ms).toBeLessThan(5000 + 300); // all successors are generated, but not processed
   });
 
-  it('ends in time while it looks for runs that never come to something', () => {
+  it('stops on time while checking an `eventually` property', () => {
     const work = new Work();
     const counter: Model<number> = {
       initial: [0],
@@ -57,8 +57,8 @@ describe.each(['breadth-first', 'depth-first'] as const)('a search that may take
   });
 });
 
-describe('parts that are interchangeable', () => {
-  /** A list of parts that nothing happens to. */
+describe('permuting symmetric components', () => {
+  /** A model of interchangeable components without any transitions. */
   const still = (parts: readonly number[], tried: () => void): Model<readonly number[]> => ({
     initial: [parts],
     next: () => {},
@@ -69,14 +69,14 @@ describe('parts that are interchangeable', () => {
   });
   const numbers = (count: number): number[] => Array.from({ length: count }, (_, i) => i);
 
-  it('are not tried in more orders than there is time for', () => {
+  it('stops trying permutations at `maxMs`', () => {
     const work = new Work();
     const model = still(numbers(10), () => (work.ms += 0.2));
     expect(explore(model, work.limit)).toMatchObject({ distinct: 0, stopped: 'maxMs', complete: false });
     expect(work.ms).toBeLessThan(150);
   });
 
-  it('are refused when one state would have ten million orders', () => {
+  it('rejects a state that would need over ten million permutations', () => {
     let tried = 0;
     expect(() => explore(still(numbers(11), () => tried++))).toThrow(
       'symmetry.key is undefined; it must be a function that gives different parts different keys: 11 parts of one state have the same key',
@@ -84,7 +84,7 @@ describe('parts that are interchangeable', () => {
     expect(tried).toBeLessThan(100);
   });
 
-  it('are tried in one order where they are the same', () => {
+  it('does not permute identical components among themselves', () => {
     let tried = 0;
     const parts = [...numbers(20).fill(7), 1, 2];
     expect(explore(still(parts, () => tried++))).toMatchObject({ distinct: 1, complete: true });

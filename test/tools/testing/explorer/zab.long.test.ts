@@ -15,14 +15,17 @@ function symmetric(options: ZabModelOptions): ZabModel {
   return { ...zab(options), symmetry: zabSymmetry(options.servers) };
 }
 
-/** The steps that violate one invariant. The others are left out, since one of them may be violated earlier. */
+/**
+ * Returns the formatted counterexample for one invariant. The other invariants are disabled, because they might be
+ * violated first.
+ */
 function stepsAgainst(name: keyof typeof invariants, model: ZabModel): string {
   const { violation } = exploreMachines({ ...model, properties: model.properties!.filter((one) => one.name === name) });
   expect(violation?.name).toBe(name);
   return formatPath(violation!.path!);
 }
 
-describe('Zab with an oracle for its election, every order of events', () => {
+describe('exhaustive exploration of Zab with an election oracle', () => {
   const small: [string, ZabModelOptions][] = [
     ['two servers, two epochs, two updates', { servers: 2, epochs: 2, updates: 2, network: two }],
     ['three servers that all want one epoch', { servers: 3, epochs: 1, updates: 0, network: three }],
@@ -45,12 +48,12 @@ describe.runIf(isThorough)('Zab with a planted bug', () => {
     expect(stepsAgainst('one established leader an epoch', model)).toMatch(/crash and restart/);
   });
 
-  it('has two leaders in an epoch when it is promised to two servers', () => {
+  it('has two leaders when the same epoch is promised to two servers', () => {
     const model = symmetric({ servers: 3, epochs: 1, updates: 0, network: three, bug: broadcastBugs.promisedTwice });
     expect(stepsAgainst('one established leader an epoch', model)).toMatch(/(ackEpoch {"newEpoch":2[^]*){2}/);
   });
 
-  /** `n1` leads first and `n2` next: far fewer states. */
+  /** Fixing the leaders to `n1` and then `n2` greatly reduces the state space. */
   const inTurn = {
     servers: 3,
     epochs: 2,
@@ -64,7 +67,7 @@ describe.runIf(isThorough)('Zab with a planted bug', () => {
     expect(steps).toMatch(/ackEpoch {"newEpoch":3,"epoch":2/);
   });
 
-  it('loses what was delivered when NEWLEADER is acknowledged before it is durable', () => {
+  it('loses delivered updates when NEWLEADER is acknowledged before it is durable', () => {
     const steps = stepsAgainst('prefix', zab({ ...inTurn, ...slowDisk, bug: broadcastBugs.earlyAck }));
     expect(steps).toMatch(/crash and restart, 0 of 1 pending writes kept/);
   });
@@ -75,7 +78,7 @@ describe.runIf(isThorough)('Zab with a planted bug', () => {
     expect(stepsAgainst('local primary order', model)).toMatch(/"epoch":2,"id":3/);
   });
 
-  it('delivers an update of an old turn in a later epoch when the order is not checked', () => {
+  it("delivers an old epoch's update in a later epoch when the order is not checked", () => {
     const model = symmetric({ servers: 2, epochs: 2, updates: 2, network: two, bug: broadcastBugs.orderNotChecked });
     expect(stepsAgainst('global primary order', model)).toMatch(/"newEpoch":3[^]*command .*"epoch":2,"id":2/);
   });
@@ -102,27 +105,27 @@ describe('the invariants that no planted bug violates', () => {
         [b, a],
       ],
     ],
-  ])('%s refuses %s', (name, _, sequences) => {
+  ])('the %s invariant rejects %s', (name, _, sequences) => {
     const broadcasts = [a, b].map((update) => ({ ...update, basis: [] }));
     expect(invariants[name]({ leaders: {}, broadcasts, sequences })).toBe(false);
   });
 });
 
-describe('fast leader election, every order of events', () => {
+describe('exhaustive exploration of fast leader election', () => {
   it.each<[string, ElectionModelOptions]>([
-    ['the later epoch before the longer history', differentHistories],
-    ['the longer history of one epoch', { histories: [[2], [2, 2], []], ranking: ['n3', 'n1', 'n2'] }],
-    ['the greatest id of equal histories', { histories: [[2], [2], []], ranking: ['n3', 'n1', 'n2'] }],
-  ])('elects from a quiet start %s', (_, options) => {
+    ['the later epoch over the longer history', differentHistories],
+    ['the longer history within an epoch', { histories: [[2], [2, 2], []], ranking: ['n3', 'n1', 'n2'] }],
+    ['the highest id among equal histories', { histories: [[2], [2], []], ranking: ['n3', 'n1', 'n2'] }],
+  ])('without faults, elects %s', (_, options) => {
     expectAllToHold(exploreMachines(zabElection(options)));
   });
 
-  it('settles for a reason when messages are lost and overtaken', () => {
+  it('keeps its invariants when messages are lost and reordered', () => {
     const trouble = isThorough ? { rounds: 2, network: two } : { rounds: 1, network: two };
     expectAllToHold(exploreMachines(zabElection({ ...differentHistories, trouble })));
   });
 
-  it.runIf(isThorough)('settles without a majority when a vote of an earlier round counts', () => {
+  it.runIf(isThorough)('elects without a majority when a planted bug counts votes from an earlier round', () => {
     const trouble = { rounds: 2, network: two };
     const model = zabElection({ ...differentHistories, trouble, bug: electionBugs.oldRoundCounted });
     expect(exploreMachines(model).violation?.name).toMatch(/^a server settles on a majority/);

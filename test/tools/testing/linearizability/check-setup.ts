@@ -11,7 +11,7 @@ import {
 } from '../../../../src/entries/testing.js';
 import { isSame } from '../../../../src/tools/testing/linearizability/canonical.js';
 
-/** A model without partitions and without knowing its reads, so that nothing is simpler than it must be. */
+/** Strips a model's optimization hints, such as partitions and read-only operations, to force a plain search. */
 export function whole<State, Input, Output>(
   model: SequentialModel<State, Input, Output>,
 ): SequentialModel<State, Input, Output> {
@@ -31,7 +31,7 @@ const shortQueue: typeof queue = {
   input: (random, _caller, number) => (random() < 0.4 ? { op: 'enqueue', value: number } : { op: 'dequeue' }),
 };
 
-/** Writes of few different values, also of such as are no text, and none of which tells where it ends. */
+/** A workload with few distinct values, some of them not strings, and with appends whose boundaries are ambiguous. */
 const fewTexts: Kind<KeyValueInput, KeyValueOutput> = {
   subject() {
     let value: unknown;
@@ -63,7 +63,10 @@ export const kinds = {
   lock: [lock, lockModel()],
 } as unknown as Record<string, [Kind<unknown, unknown>, SequentialModel<unknown, unknown, unknown>]>;
 
-/** Gives one operation the output of another of its kind: often a violation, and sometimes not. */
+/**
+ * Replaces one operation's output with the output of another operation of the same type. This often causes a violation,
+ * but not always.
+ */
 export function corrupted(history: History<unknown, unknown>, from: number, to: number): History<unknown, unknown> {
   const observations = history.flatMap((operation) =>
     operation.outcome === 'ok' && operation.output !== undefined ? [operation] : [],

@@ -23,7 +23,7 @@ const longer = fc.record({
 
 const swaps = fc.array(fc.tuple(fc.nat(), fc.nat()), { maxLength: 3 });
 
-/** In whole numbers, so that many moments are the same. */
+/** Rounds times outwards to integers, so that many timestamps coincide. */
 function rounded(history: History<unknown, unknown>): History<unknown, unknown> {
   return history.map((one) => {
     const calledAt = Math.floor(one.calledAt);
@@ -34,7 +34,7 @@ function rounded(history: History<unknown, unknown>): History<unknown, unknown> 
 }
 
 describe.each(Object.entries(kinds))('checkLinearizability of a %s', (name, [kind, model]) => {
-  it('agrees on longer histories with a search that knows nothing of the model', () => {
+  it('agrees with an unoptimized search on longer histories', () => {
     let violations = 0;
     fc.assert(
       fc.property(longer, swaps, fc.boolean(), (drawn, outputs, isRounded) => {
@@ -47,7 +47,7 @@ describe.each(Object.entries(kinds))('checkLinearizability of a %s', (name, [kin
         expect(result.verdict).toBe(plain.verdict);
         if (result.verdict !== 'violation' || plain.verdict !== 'violation') return;
         violations++;
-        if (name === 'queue of few values') return; // to find the first culprit may take too long
+        if (name === 'queue of few values') return; // finding the first culprit may take too long
         expect(history[result.culprit]!.returnedAt).toBe(history[plain.culprit]!.returnedAt);
       }),
       { numRuns: budget(15, 300) },
@@ -68,13 +68,13 @@ describe.each([
       simulateHistory({ ...kind, seed, callers: 10, operations: 100, unknown: 0.02 }),
     );
 
-    it('is found linearizable in less than a hundred steps for each operation, with ten callers at a time', () => {
+    it('is found linearizable in under 100 steps per operation with ten concurrent callers', () => {
       const results = histories.map((history) => checkLinearizability(history, model));
       expect(new Set(results.map(({ verdict }) => verdict))).toEqual(new Set(['ok']));
       expect(results.reduce((sum, { steps }) => sum + steps, 0)).toBeLessThan(histories.length * 100 * 100);
     });
 
-    it('is decided in well under the default budget where it is wrong', () => {
+    it('is decided well within the default step budget when corrupted', () => {
       const results = histories.map((history, i) =>
         checkLinearizability(corrupted(corrupted(history, i, 3 * i), i, 5 * i + 1), model),
       );

@@ -23,8 +23,8 @@ const size = fc.record({
 });
 
 describe.each(Object.entries(kinds))('checkLinearizability of a %s', (name, [kind, model]) => {
-  it('finds an order in whatever is linearizable by construction', () => {
-    const times = name === 'queue of few values' ? 3 : 10; // the hardest of these: little tells which value is meant
+  it('finds a valid order for histories that are linearizable by construction', () => {
+    const times = name === 'queue of few values' ? 3 : 10; // repeated values make this model the hardest
     let undecided = 0;
     fc.assert(
       fc.property(size, ({ unknown, operations, ...drawn }) => {
@@ -41,7 +41,7 @@ describe.each(Object.entries(kinds))('checkLinearizability of a %s', (name, [kin
     expect(undecided).toBeLessThan(budget(4, 10));
   });
 
-  it('agrees with trying all orders, also on how far one can get', () => {
+  it('agrees with a brute-force search on the verdict and the longest valid prefix', () => {
     let violations = 0;
     fc.assert(
       fc.property(size, fc.nat(), fc.nat(), fc.boolean(), (drawn, from, to, plain) => {
@@ -68,7 +68,10 @@ describe.each(Object.entries(kinds))('checkLinearizability of a %s', (name, [kin
 const read = { op: 'read' } as const;
 const write = (value: unknown): RegisterInput => ({ op: 'write', value });
 
-/** Writes of different values, all at the same time, and then a read of what nobody wrote. */
+/**
+ * A history that is expensive to refute: concurrent writes of distinct values, then a read of a value that was never
+ * written.
+ */
 function hard(key: string, writes: number): History<KeyValueInput, KeyValueOutput> {
   const puts = Array.from({ length: writes }, (_, i) =>
     ok<KeyValueInput, KeyValueOutput>(i, [i / 1000, 50], { op: 'put', key, value: i }, undefined),
@@ -77,7 +80,7 @@ function hard(key: string, writes: number): History<KeyValueInput, KeyValueOutpu
 }
 
 describe('checkLinearizability', () => {
-  it('explains a violation by the longest prefix, the operation that does not fit, and the state before it', () => {
+  it("reports a violation's longest prefix, offending operation and preceding state", () => {
     const history = [
       ok(1, [0, 2], write('a'), undefined),
       ok(2, [1, 5], write('b'), undefined),
@@ -96,7 +99,7 @@ describe('checkLinearizability', () => {
     });
   });
 
-  it('lets operations that touch in time come in either order', () => {
+  it('allows either order when one operation starts exactly as another returns', () => {
     const history = [ok(1, [0, 1], read, 'a'), ok(2, [1, 2], write('a'), undefined)];
     expect(checkLinearizability(history, registerModel()).verdict).toBe('ok');
     const apart = [ok(1, [0, 1], read, 'a'), ok(2, [1.001, 2], write('a'), undefined)];
@@ -117,7 +120,7 @@ describe('checkLinearizability', () => {
     expect(checkLinearizability(early, registerModel('before')).verdict).toBe('violation');
   });
 
-  it('learns nothing from a read that timed out, and nothing from what failed', () => {
+  it('ignores timed-out reads and failed writes', () => {
     const history = [
       ok(1, [0, 1], write('a'), undefined),
       failed(2, [2, 3], write('b')),
@@ -130,12 +133,12 @@ describe('checkLinearizability', () => {
     expect(checkLinearizability(seen, registerModel())).toMatchObject({ verdict: 'violation', culprit: 4 });
   });
 
-  it('accepts an empty history, and one without anything that returned', () => {
+  it('accepts an empty history and a history with no completed operation', () => {
     expect(checkLinearizability([], registerModel())).toEqual({ verdict: 'ok', steps: 0, orders: new Map() });
     expect(checkLinearizability([unknown(1, 0, write(1))], registerModel()).verdict).toBe('ok');
   });
 
-  it('tries as many equal writes of unknown outcome as there are in a row, not in every choice', () => {
+  it('treats equal writes of unknown outcome as interchangeable instead of trying every subset', () => {
     const writes = Array.from({ length: 40 }, (_, i) => unknown(i, i, write(i % 2)));
     const reads = Array.from({ length: 20 }, (_, i) => ok(1000, [1000 + i, 1000.5 + i], read, i % 2));
     const result = checkLinearizability([...writes, ...reads], registerModel());
@@ -144,7 +147,7 @@ describe('checkLinearizability', () => {
     expect(checkLinearizability(more, registerModel())).toMatchObject({ verdict: 'violation', culprit: 60 });
   });
 
-  it('answers unknown when its steps run out, and always after the same number', () => {
+  it('deterministically returns `unknown` when `maxSteps` runs out', () => {
     const history = hard('k', 30);
     const result = checkLinearizability(history, keyValueModel(), { maxSteps: 10_000 });
     expect(result).toMatchObject({ verdict: 'unknown', undecided: ['k'] });
@@ -153,7 +156,7 @@ describe('checkLinearizability', () => {
     expect(checkLinearizability(history, keyValueModel(), { maxSteps: 10_000 })).toEqual(result);
   });
 
-  it('leaves the keys undecided for which no steps are left', () => {
+  it('reports the keys left undecided when `maxSteps` runs out', () => {
     const history = [...'abcd'].map((key) => ok(1, [0, 1], { op: 'delete', key } as const, undefined));
     expect(checkLinearizability(history, keyValueModel(), { maxSteps: 2 })).toEqual({
       verdict: 'unknown',
@@ -167,7 +170,7 @@ describe('checkLinearizability', () => {
     expect(checkLinearizability(history, registerModel(), { maxSteps: 3 }).verdict).toBe('ok');
   });
 
-  it('tells equal calls apart by outputs that are not plain data', () => {
+  it('distinguishes equal calls by outputs that are not plain data', () => {
     const history = [2, 1, 0].map((time, at) => ok(at, [0, 1 + at], 'tick', new Date(time)));
     const result = checkLinearizability<number, string, Date>(history, {
       init: () => 0,
@@ -177,18 +180,18 @@ describe('checkLinearizability', () => {
     expect(result).toMatchObject({ verdict: 'ok', orders: new Map([['', [2, 1, 0]]]) });
   });
 
-  it('refuses a get whose found is not a boolean', () => {
+  it('rejects a `get` whose `found` is not a boolean', () => {
     const get = ok(1, [0, 1], { op: 'get', key: 'k' } as const, { found: 0 as never });
     expect(() => checkLinearizability([get], keyValueModel())).toThrow('history[0].output');
   });
 
-  it('answers unknown when its memory runs out', () => {
+  it('returns `unknown` when `maxMemoryBytes` is exceeded', () => {
     const result = checkLinearizability(hard('k', 30), keyValueModel(), { maxMemoryBytes: 1_000_000 });
     expect(result).toMatchObject({ verdict: 'unknown', undecided: ['k'] });
     expect(result.steps).toBeLessThan(200_000);
   });
 
-  it('is not kept by a hard key from refuting another', () => {
+  it('finds a violation on one key even if another key is too expensive to decide', () => {
     const easy = [
       ok<KeyValueInput, KeyValueOutput>(1, [0, 1], { op: 'put', key: 'b', value: 1 }, undefined),
       ok<KeyValueInput, KeyValueOutput>(1, [2, 3], { op: 'get', key: 'b' }, { found: false }),
@@ -196,7 +199,7 @@ describe('checkLinearizability', () => {
     const result = checkLinearizability([...hard('a', 30), ...easy], keyValueModel());
     expect(result).toMatchObject({ verdict: 'violation', partition: 'b', culprit: 32 });
     expect(result.steps).toBeLessThan(2000);
-    // Refuting this one takes more than one turn, and both get theirs.
+    // Refuting key b takes several rounds, and both keys get a share of each round.
     const middling = checkLinearizability([...hard('a', 30), ...hard('b', 8)], keyValueModel());
     expect(middling).toMatchObject({ verdict: 'violation', partition: 'b' });
     expect(middling.steps).toBeGreaterThan(3000);
@@ -215,7 +218,7 @@ describe('checkLinearizability', () => {
     [ok(1, [0, null as never], read, null), 'history[0].returnedAt'],
     [ok(1, [NaN, 1], read, null), 'history[0].calledAt'],
     [ok(1, [0, Infinity], read, null), 'history[0].returnedAt'],
-  ])('refuses times that make no sense', (operation, name) => {
+  ])('rejects invalid call and return times', (operation, name) => {
     expect(() => checkLinearizability([operation], registerModel())).toThrow(name);
   });
 });

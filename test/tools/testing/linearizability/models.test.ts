@@ -22,7 +22,7 @@ import {
 } from '../../../../src/entries/testing.js';
 import { ok, unknown } from './operations.js';
 
-/** A history in which one operation follows the other. */
+/** Builds a history of non-overlapping operations. */
 function inTurn<Input, Output>(...steps: readonly (readonly [Input, Output])[]): HistoryOperation<Input, Output>[] {
   return steps.map(([input, output], i) => ok(1, [10 * i, 10 * i + 5], input, output));
 }
@@ -40,7 +40,7 @@ const read = { op: 'read' } as const;
 describe('registerModel', () => {
   const write = (value: unknown) => ({ op: 'write', value }) as const;
 
-  it('returns what was written last, compared by content', () => {
+  it('expects a read to return the last written value, compared structurally', () => {
     const model = registerModel({ a: 0 });
     expect(
       verdict(
@@ -56,7 +56,7 @@ describe('registerModel', () => {
     ).toBe('violation by 2');
   });
 
-  it('does not let time run backwards: the new value, and then the old one', () => {
+  it('rejects a read of the old value after a read of the new value', () => {
     const history = [ok(1, [0, 100], write(1), undefined), ok(2, [10, 20], read, 1), ok(3, [30, 40], read, null)];
     expect(verdict(registerModel(), history)).toBe('violation by 2');
   });
@@ -65,7 +65,7 @@ describe('registerModel', () => {
 describe('casRegisterModel', () => {
   const cas = (from: unknown, to: unknown) => ({ op: 'cas', from, to }) as const;
 
-  it('takes a compare-and-set that found another value as an observation', () => {
+  it('checks an unsuccessful compare-and-set against the current value', () => {
     const model = casRegisterModel(0);
     expect(verdict(model, inTurn<CasRegisterInput, unknown>([cas(0, 1), true], [cas(0, 2), false], [read, 1]))).toBe(
       'ok',
@@ -76,12 +76,12 @@ describe('casRegisterModel', () => {
     );
   });
 
-  it('lets only one of two succeed', () => {
+  it('allows only one of two competing compare-and-sets to succeed', () => {
     const both = [ok(1, [0, 10], cas(0, 1), true), ok(2, [1, 11], cas(0, 2), true)];
     expect(verdict(casRegisterModel(0), both)).toBe('violation by 1');
   });
 
-  it('allows for one whose outcome is unknown', () => {
+  it('allows a compare-and-set of unknown outcome to have taken effect', () => {
     const history = [unknown(1, 0, cas(0, 1)), ok(2, [5, 6], cas(1, 2), true), ok(2, [7, 8], read, 2)];
     expect(verdict(casRegisterModel(0), history)).toBe('ok');
     expect(verdict(casRegisterModel(0), [...history, ok(2, [9, 10], cas(0, 1), false)])).toBe('ok');
@@ -94,7 +94,7 @@ describe('keyValueModel', () => {
   const put = (key: string, value: unknown) => ({ op: 'put', key, value }) as const;
   const append = (key: string, value: string) => ({ op: 'append', key, value }) as const;
 
-  it('keeps keys apart, and says what is absent', () => {
+  it('tracks keys independently, and distinguishes a missing key from null', () => {
     const history = inTurn<KeyValueInput, KeyValueOutput>(
       [get('a'), { found: false, value: null }],
       [put('a', null), undefined],
@@ -128,14 +128,14 @@ describe('queueModel', () => {
   const enqueue = (value: unknown) => ({ op: 'enqueue', value }) as const;
   const dequeue = { op: 'dequeue' } as const;
 
-  it('gives out in the order of putting in', () => {
+  it('requires FIFO order', () => {
     const begin = [ok(1, [0, 1], enqueue('a'), undefined), ok(1, [2, 3], enqueue('b'), undefined)];
     expect(verdict(queueModel(), [...begin, ok(1, [4, 5], dequeue, { value: 'a' })])).toBe('ok');
     expect(verdict(queueModel(), [...begin, ok(1, [4, 5], dequeue, { value: 'b' })])).toBe('violation by 2');
     expect(verdict(queueModel(), [...begin, ok(1, [4, 5], dequeue, null)])).toBe('violation by 2');
   });
 
-  it('gives each value to one taker', () => {
+  it('allows each value to be dequeued only once', () => {
     const begin = [ok(1, [0, 1], enqueue('a'), undefined), ok(1, [2, 9], dequeue, { value: 'a' })];
     expect(verdict(queueModel(), [...begin, ok(2, [3, 8], dequeue, { value: 'a' })])).toBe('violation by 1');
     expect(verdict(queueModel(), [...begin, ok(2, [3, 8], dequeue, null)])).toBe('ok');
@@ -149,8 +149,8 @@ describe('queueModel', () => {
   });
 });
 
-describe('a violation of a model with hindsight', () => {
-  it('shows the state itself, also where nothing was seen of it', () => {
+describe('violations in models that use hindsight', () => {
+  it('reports the real state even if no operation observed it', () => {
     const history = inTurn<KeyValueInput, KeyValueOutput>(
       [{ op: 'put', key: 'k', value: 'unread' }, undefined],
       [
@@ -171,7 +171,7 @@ describe('lockModel', () => {
   const acquire = (owner: string) => ({ op: 'acquire', owner }) as const;
   const release = (owner: string) => ({ op: 'release', owner }) as const;
 
-  it('has one holder at a time, and tokens that grow', () => {
+  it('requires one holder at a time and increasing tokens', () => {
     const begin = inTurn<LockInput, LockOutput>(
       [acquire('a'), 3],
       [acquire('b'), null],
@@ -186,7 +186,7 @@ describe('lockModel', () => {
     expect(verdict(lockModel(), [...again, ok(1, [102, 103], acquire('a'), null)])).toBe('violation by 6');
   });
 
-  it('allows for an acquisition whose outcome is unknown, whose token is then at least one more', () => {
+  it('counts an acquire of unknown outcome as using a token if it took effect', () => {
     const begin = [ok(1, [0, 1], acquire('a'), 1), ok(1, [2, 3], release('a'), true), unknown(2, 4, acquire('b'))];
     const held = [...begin, ok(1, [5, 6], acquire('a'), null), ok(2, [7, 8], release('b'), true)];
     expect(verdict(lockModel(), held)).toBe('ok');
@@ -194,84 +194,90 @@ describe('lockModel', () => {
     expect(verdict(lockModel(), [...held, ok(1, [9, 10], acquire('a'), 2)])).toBe('violation by 5');
   });
 
-  it('lets a lease run out that is recorded as a release of unknown outcome', () => {
+  it('models lease expiry as a release of unknown outcome', () => {
     const leased = [ok(1, [0, 1], acquire('a'), 1), unknown(1, 1, release('a')), ok(2, [5, 6], acquire('b'), 2)];
     expect(verdict(lockModel(), leased)).toBe('ok');
     expect(verdict(lockModel(), [...leased, ok(1, [7, 8], release('a'), true)])).toBe('violation by 3');
   });
 });
 
-describe('a history that is written in another way than a model wants', () => {
+describe('malformed histories', () => {
   const single = (input: unknown, output: unknown): History<never, never> => [ok(1, [0, 1], input, output)] as never;
 
   it.each<[string, SequentialModel<never, never, never>, unknown, unknown, string]>([
     [
-      'a register',
+      'an unknown register operation',
       registerModel() as never,
       { op: 'set', value: 1 },
       undefined,
       'input.op is "set"; it must be \'read\' or',
     ],
     [
-      'a compare-and-set',
+      'a non-boolean compare-and-set result',
       casRegisterModel() as never,
       { op: 'cas', from: 1, to: 2 },
       'ok',
       'output is "ok"; it must be true',
     ],
     [
-      'a map that returns values',
+      'a `get` that returns a bare value',
       keyValueModel() as never,
       { op: 'get', key: 'k' },
       'v',
       'output is "v"; it must be { found',
     ],
-    ['a map that returns null', keyValueModel() as never, { op: 'get', key: 'k' }, null, 'output is null'],
-    ['a map without found', keyValueModel() as never, { op: 'get', key: 'k' }, { value: 1 }, 'output is an object'],
+    ['a `get` that returns null', keyValueModel() as never, { op: 'get', key: 'k' }, null, 'output is null'],
     [
-      'a map without keys',
+      'a `get` result without `found`',
+      keyValueModel() as never,
+      { op: 'get', key: 'k' },
+      { value: 1 },
+      'output is an object',
+    ],
+    [
+      'a `put` without a key',
       keyValueModel() as never,
       { op: 'put', k: 'k', value: 1 },
       undefined,
       'input.key is undefined',
     ],
-    ['a queue that is pushed to', queueModel() as never, { op: 'push', value: 1 }, undefined, 'input.op is "push"'],
+    ['an unknown queue operation', queueModel() as never, { op: 'push', value: 1 }, undefined, 'input.op is "push"'],
     [
-      'a queue that returns values',
+      'a `dequeue` that returns a bare value',
       queueModel() as never,
       { op: 'dequeue' },
       1,
       'output is 1; it must be { value }, or null',
     ],
-    ['a lock that returns true', lockModel() as never, { op: 'acquire', owner: 'a' }, true, 'output is true'],
-    ['a lock of nobody', lockModel() as never, { op: 'acquire' }, 1, 'input.owner is undefined'],
-    ['an input that is a name', registerModel() as never, 'read', 1, 'input.op is undefined'],
+    ['an `acquire` that returns true', lockModel() as never, { op: 'acquire', owner: 'a' }, true, 'output is true'],
+    ['an `acquire` without an owner', lockModel() as never, { op: 'acquire' }, 1, 'input.owner is undefined'],
+    ['an input that is a string', registerModel() as never, 'read', 1, 'input.op is undefined'],
     ['no input', registerModel() as never, undefined, 1, 'input.op is undefined'],
-  ])('is refused: %s', (_, model, input, output, message) => {
+  ])('rejects a history with %s', (_, model, input, output, message) => {
     const check = (): unknown => checkLinearizability(single(input, output), model);
     expect(check).toThrow(expect.objectContaining({ code: 'invalid-option' }));
     expect(check).toThrow(`history[0].${message}`);
   });
 
-  it('is refused when an outcome is none, which would fit to everything', () => {
+  it('rejects an unrecognized `outcome`', () => {
     const history = [{ ...ok(1, [0, 1], read, 7), outcome: 'success' }] as never;
     expect(() => checkLinearizability(history, registerModel())).toThrow('history[0].outcome is "success"');
   });
 
-  it('is refused when it is no list, or there is no model', () => {
+  it('rejects a history that is not an array, and an invalid model', () => {
     expect(() => checkLinearizability('[]' as never, registerModel())).toThrow('history is "[]"; it must be a list');
     expect(() => checkLinearizability([], registerModel as never)).toThrow('model is a function; it must be a model');
   });
 });
 
-it('an enqueue that returned null has put its value in all the same', () => {
+it('does not mistake an enqueue that returned null for an empty dequeue', () => {
   const enqueue = (value: string) => ({ op: 'enqueue', value }) as const;
   const puts = [ok(1, [5, 12], enqueue('a'), null), ok(2, [4, 12], enqueue('b'), null)];
   expect(verdict(queueModel(), [...puts, ok(3, [7, 17], { op: 'dequeue' } as const, null)])).toBe('ok');
 });
 
-describe('a model of the user', () => {
-  it('needs three functions', () => {
+describe('a custom model', () => {
+  it('works with only `init`, `step` and `key`', () => {
     const counter: SequentialModel<number, 'add', number> = {
       init: () => 0,
       step: (state, _input, output) => (output === undefined || output === state + 1 ? state + 1 : null),
@@ -284,7 +290,7 @@ describe('a model of the user', () => {
 });
 
 describe('canonicalText', () => {
-  it('is equal for equal data only', () => {
+  it('returns equal strings only for equal data', () => {
     const values = [
       null,
       undefined,
@@ -308,12 +314,12 @@ describe('canonicalText', () => {
     expect(canonicalText({ b: 1, a: [-0], c: undefined })).toBe(canonicalText({ a: [0], b: 1 }));
   });
 
-  it('is the same for data of another realm, such as the bytes of a TextEncoder where tests have a realm of their own', () => {
+  it('returns the same string for data from another realm', () => {
     const foreign: unknown = runInNewContext('({ a: new Uint8Array([1, 2]) })');
     expect(canonicalText(foreign)).toBe(canonicalText({ a: Uint8Array.of(1, 2) }));
   });
 
-  it.each([[new Map()], [() => 0], [Symbol('s')], [new Date(0)]])('refuses what is not plain data', (value) => {
+  it.each([[new Map()], [() => 0], [Symbol('s')], [new Date(0)]])('rejects values that are not plain data', (value) => {
     expect(() => canonicalText(value)).toThrow('not plain data');
   });
 });

@@ -1,14 +1,20 @@
 import type { History, HistoryOperation, SequentialModel } from '../../../../src/entries/testing.js';
 
-/** What trying all orders has found. */
+/** The result of the brute-force check. */
 export interface NaiveResult {
   readonly linearizable: boolean;
-  /** How many operations can be placed in the order of their returns, and how many in all beside that many. */
+  /**
+   * The best prefix found: `returned` counts the leading operations, in return order, that it covers, and `placed` is
+   * its total length.
+   */
   readonly returned: number;
   readonly placed: number;
 }
 
-/** Tries every order of every choice of open operations, and remembers nothing: the definition, as it stands. */
+/**
+ * Checks linearizability straight from the definition: tries every order with every subset of the pending operations,
+ * without memoization.
+ */
 export function checkNaively<State, Input, Output>(
   history: History<Input, Output>,
   model: SequentialModel<State, Input, Output>,
@@ -36,7 +42,7 @@ function endOf({ outcome, returnedAt }: HistoryOperation<unknown, unknown>): num
   return outcome === 'ok' ? returnedAt : Infinity;
 }
 
-/** Whether an order keeps to the model and to which operation returned before which was called. */
+/** Whether an order satisfies both the model and the real-time order of the operations. */
 export function isOrder<State, Input, Output>(
   history: History<Input, Output>,
   model: SequentialModel<State, Input, Output>,

@@ -10,7 +10,7 @@ export function ok<Input, Output>(
   return { process, input, calledAt, outcome: 'ok', output, returnedAt };
 }
 
-/** An operation of which nobody knows whether it happened. */
+/** An operation whose outcome is unknown. */
 export function unknown<Input>(process: number, calledAt: number, input: Input): HistoryOperation<Input, never> {
   return { process, input, calledAt, outcome: 'unknown', returnedAt: null };
 }

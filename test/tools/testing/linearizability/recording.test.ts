@@ -10,7 +10,7 @@ import {
 } from '../../../../src/entries/testing.js';
 
 describe('HistoryRecorder', () => {
-  it('numbers what happens, and leaves open what has not returned', () => {
+  it('numbers events in sequence, and marks calls that never returned as unknown', () => {
     const recorder = new HistoryRecorder<string, number>();
     const [a, b, c] = [recorder.call(1, 'a'), recorder.call('two', 'b'), recorder.call(3, 'c')];
     recorder.ok(b, 7);
@@ -26,7 +26,7 @@ describe('HistoryRecorder', () => {
     expect(c).toBe(2);
   });
 
-  it('takes times from a clock, and pulls equal ones apart', () => {
+  it('reads times from a clock and breaks ties', () => {
     const clock = new VirtualClock();
     const recorder = new HistoryRecorder<string, number>({ clock });
     recorder.ok(recorder.call(1, 'a'), 1);
@@ -37,7 +37,7 @@ describe('HistoryRecorder', () => {
     expect(times[3]).toBeGreaterThan(10);
   });
 
-  it('tells from an error whether the call had an effect', async () => {
+  it('classifies an error as `failed` or `unknown`', async () => {
     const recorder = new HistoryRecorder<RegisterInput, unknown>();
     const attempt = (make: () => Promise<unknown>) => recorder.record(1, { op: 'read' }, make).catch(() => 'rejected');
     expect(await attempt(async () => 5)).toBe(5);
@@ -47,7 +47,7 @@ describe('HistoryRecorder', () => {
     expect(recorder.history().map(({ outcome }) => outcome)).toEqual(['ok', 'unknown', 'failed', 'unknown']);
   });
 
-  it('has a limit', () => {
+  it('throws when `maxOperations` is exceeded', () => {
     const recorder = new HistoryRecorder<string, number>({ maxOperations: 2 });
     recorder.call(1, 'a');
     recorder.call(1, 'b');
@@ -68,7 +68,7 @@ describe('parseKeyValueHistory', () => {
     '{"type":"call","id":10,"timeNs":7000000,"op":"get","process":70,"key":"a","replica":"n1"}',
   ];
 
-  it('tells a call that failed from one whose outcome is unknown', () => {
+  it("keeps a failed call's outcome as `failed`", () => {
     const failed = '{"type":"return","id":7,"timeNs":3000000,"outcome":"failed"}';
     expect(parseKeyValueHistory([lines[0]!, failed])).toMatchObject([{ outcome: 'failed' }]);
   });
@@ -98,7 +98,7 @@ describe('parseKeyValueHistory', () => {
     expect(checkLinearizability(history, keyValueModel()).verdict).toBe('ok');
   });
 
-  it.each([-5, 0, 1e9, 2 ** 52, 1.7e18, 1e300])('pulls equal times apart, also around %d', (timeNs) => {
+  it.each([-5, 0, 1e9, 2 ** 52, 1.7e18, 1e300])('breaks ties between equal timestamps at %d ns', (timeNs) => {
     const same = [1, 2, 3, 4].map((id) =>
       JSON.stringify({ type: 'call', id, timeNs, op: 'get', process: id, key: 'k' }),
     );

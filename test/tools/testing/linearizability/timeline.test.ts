@@ -22,7 +22,7 @@ function pageOf(history: History<RegisterInput, unknown>): string {
   return renderTimeline(history, checkLinearizability(history, registerModel()));
 }
 
-/** The place and size of the bar whose text ends in this. */
+/** The position and width of the bar whose label ends with `text`. */
 function bar(page: string, text: string): { x: number; y: number; width: number } {
   const timeline = page.slice(page.indexOf('class="lanes"'));
   const group = timeline.split('<g').find((part) => part.includes(`${text}</text></g>`)) ?? '';
@@ -50,7 +50,7 @@ describe('renderTimeline', () => {
     expect(page).not.toMatch(/<script|https?:\/\/(?!www\.w3\.org\/2000\/svg)/);
   });
 
-  it('draws bars in the order of time, a lane for each process, and another row where one overlaps itself', () => {
+  it('draws bars in time order with a lane per process, adding rows for overlapping calls', () => {
     const page = pageOf(violation);
     const [a, b] = [bar(page, 'write &quot;a&quot;'), bar(page, 'write &quot;b&quot;')];
     const [c, e] = [bar(page, 'write &quot;c&quot;'), bar(page, 'read → &quot;e&quot;')];
@@ -65,7 +65,7 @@ describe('renderTimeline', () => {
     expect(bar(twice, 'write &quot;b&quot;').y).toBeGreaterThan(bar(twice, 'write &quot;a&quot;').y);
   });
 
-  it('says of a history without violation what explains it, and of an undecided one that it is', () => {
+  it('renders linearizable, undecided and empty histories', () => {
     const good = violation.slice(0, 4);
     expect(pageOf(good)).toContain('<h1>Linearizable</h1>');
     const result = checkLinearizability(violation, registerModel(), { maxSteps: 1 });
@@ -73,7 +73,7 @@ describe('renderTimeline', () => {
     expect(pageOf([])).toContain('<svg');
   });
 
-  it('shows the partition of a violation, and nothing else', () => {
+  it('shows only the partition that contains the violation', () => {
     const history: History<KeyValueInput, KeyValueOutput> = [
       ok(1, [0, 1], { op: 'put', key: '<good>', value: 1 }, undefined),
       ok(1, [2, 3], { op: 'put', key: '<bad>', value: { deep: [1] } }, undefined),
@@ -86,7 +86,7 @@ describe('renderTimeline', () => {
     expect(page).not.toContain('good');
   });
 
-  it('shows of a long history what is around the violation', () => {
+  it('shows only the operations around the violation in a long history', () => {
     const history = simulateHistory<CasRegisterInput, unknown>({
       ...casRegister,
       seed: 1,
@@ -115,7 +115,7 @@ it.each([
   expect(page).toContain(`>5 → ${text}</text>`);
 });
 
-it('draws only the first operations of a correct history, and overlaps those that touch in time', () => {
+it('draws only the first `maxOperations` of a valid history, and overlaps touching calls', () => {
   const history = [3, 2, 1].map((at) => ok(at, [at, at + 1], write(at), undefined));
   const page = renderTimeline(history, checkLinearizability(history, registerModel()), { maxOperations: 2 });
   const first = bar(page, 'write 1');

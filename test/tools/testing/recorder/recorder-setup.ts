@@ -24,7 +24,7 @@ export function openNode(
   return Node.open({ transport, journal, stateMachine, members, newCluster: true, clock, seed: 7, ...options });
 }
 
-/** Three nodes for some seconds, proposals and a crash of one of the others among them. */
+/** Records one of three nodes for eight seconds, with proposals and a temporary disconnect from a peer. */
 export async function recordedRun(recorded: NodeId, Node?: typeof ZabNode): Promise<Recording> {
   const clock = new VirtualClock();
   const network = new MemoryNetwork({ latencyMs: 3, clock });
@@ -44,7 +44,7 @@ export async function recordedRun(recorded: NodeId, Node?: typeof ZabNode): Prom
   return recording;
 }
 
-/** Replays against a node that is new. */
+/** Replays a recording against a fresh node. */
 export async function replayed(recording: Recording, options: Partial<RaftNodeOptions> = {}): Promise<ReplayResult> {
   const clock = new VirtualClock();
   const network = new MemoryNetwork();
@@ -56,7 +56,7 @@ export async function replayed(recording: Recording, options: Partial<RaftNodeOp
   return result;
 }
 
-/** A fresh node has another journal, and says so; what is said of that is left out. */
+/** Drops introduction messages, because a fresh node announces a different journal identity. */
 export function withoutIdentity(message: unknown): unknown {
   return String((message as { type?: unknown }).type).startsWith('introduction') ? undefined : message;
 }

@@ -26,7 +26,7 @@ function isAppend(message: unknown): boolean {
 }
 
 describe('a recording', () => {
-  it('finds a node that does something else', async () => {
+  it('reports a mismatch when the replayed node behaves differently', async () => {
     const recording = follower([await recordedRun('b'), await recordedRun('c')]);
     const impatient = await replayed(recording, { electionTimeoutMs: 150 });
     expect(impatient.mismatch).toMatch(/expected .*, got /);
@@ -37,11 +37,11 @@ describe('a recording', () => {
   });
 });
 
-/** A journal whose appends never end: its node cannot answer what needs the disk. */
+/** Makes a journal's appends hang, so its node cannot send replies that depend on a write. */
 function stuck(journal: Journal): Journal {
   let appended = 0;
   const append: Journal['append'] = (records) => {
-    return appended++ === 0 ? journal.append(records) : new Promise(() => {}); // the first founds the cluster
+    return appended++ === 0 ? journal.append(records) : new Promise(() => {}); // the first append bootstraps the cluster
   };
   return new Proxy(journal, {
     get(target, name) {
@@ -52,7 +52,7 @@ function stuck(journal: Journal): Journal {
   });
 }
 
-describe('the rules for Zab', () => {
+describe('zabReplayRules', () => {
   async function replayedOnZab(recording: Recording, options: Partial<RaftNodeOptions> = {}): Promise<ReplayResult> {
     const [clock, network] = [new VirtualClock(), new MemoryNetwork()];
     const transport = network.transport('a');
@@ -63,14 +63,14 @@ describe('the rules for Zab', () => {
     return await result;
   }
 
-  it('accept a follower whose election timer fires at other times', async () => {
-    const recording = await recordedRun('a', ZabNode); // of equal histories the greatest id leads
+  it('accepts a follower whose election timer fires at different times', async () => {
+    const recording = await recordedRun('a', ZabNode); // with equal histories the highest id wins, so a is a follower
     const { mismatch, compared } = await replayedOnZab(recording, { seed: 8, electionTimeoutMs: 400 });
     expect(mismatch).toBeNull();
     expect(compared).toBeGreaterThan(10);
   });
 
-  it('find a follower that does not promise the epoch', async () => {
+  it('detects a follower that does not acknowledge the new epoch', async () => {
     const recording = await recordedRun('a', ZabNode);
     const events = recording.events.filter((event) => !JSON.stringify(event).includes('leaderInfo'));
     const { mismatch } = await replayedOnZab({ ...recording, events });
@@ -78,12 +78,12 @@ describe('the rules for Zab', () => {
   });
 });
 
-describe('a transport that is recorded', () => {
+describe('RecordingTransport conformance', () => {
   const clock = new VirtualClock();
   const network = (): { open: (id: NodeId) => Transport } => {
     const memory = new MemoryNetwork({ maxQueuedMessages: 300 });
     return { open: (id) => new RecordingTransport(memory.transport(id), { clock }) };
   };
-  const left = new Set(['bounds the queue of a peer, and counts what it drops']); // base64 of 20 MB
+  const left = new Set(['bounds the queue of a peer, and counts what it drops']); // it would encode 20 MB as base64
   runCases(transportCases({ network }, memorySupports).filter(({ name }) => !left.has(name)));
 });

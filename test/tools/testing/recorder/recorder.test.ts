@@ -17,7 +17,7 @@ import { openTcpTransport } from '../../../../src/entries/transport/tcp.js';
 import { recordedRun, replayed, withoutIdentity } from './recorder-setup.js';
 
 describe('a recording', () => {
-  it('replays against a fresh node, which does the same', async () => {
+  it('replays against a fresh node without a mismatch', async () => {
     for (const id of ['b', 'c']) {
       const recording = await recordedRun(id);
       const sent = recording.events.filter((event) => {
@@ -28,7 +28,7 @@ describe('a recording', () => {
     }
   });
 
-  it('survives its text', async () => {
+  it('round-trips through `formatRecording` and `parseRecording`', async () => {
     const recording = await recordedRun('b');
     expect(parseRecording(formatRecording(recording))).toEqual(recording);
     const message = {
@@ -44,7 +44,7 @@ describe('a recording', () => {
     expect(parseRecording(formatRecording(own))).toEqual(own);
   });
 
-  it('passes addresses, channel options and size limits through', async () => {
+  it('forwards addresses, channel options and size limits to the wrapped transport', async () => {
     const inner = new MemoryNetwork().transport('a');
     const limited = Object.assign(inner.channel('c'), { maxBytesTo: (to: NodeId) => to.length });
     const channel = vi.spyOn(inner, 'channel').mockReturnValue(limited);
@@ -57,7 +57,7 @@ describe('a recording', () => {
     expect(setAddress).toHaveBeenCalledWith('b', 'there');
   });
 
-  it('counts time from its start, and notes a message that was not taken', async () => {
+  it('records times relative to its start, and marks a dropped message', async () => {
     const clock = new VirtualClock();
     clock.advance(100);
     await using transport = new RecordingTransport(new MemoryNetwork().transport('a'), { clock });
@@ -66,7 +66,7 @@ describe('a recording', () => {
     expect(transport.recording().events).toMatchObject([{ at: 7, taken: false }]);
   });
 
-  it('is cut at its limits, and says so', async () => {
+  it('stops at `maxEvents` or `maxCharacters` and sets `cut`', async () => {
     const network = new MemoryNetwork();
     const clock = new VirtualClock();
     const few = new RecordingTransport(network.transport('a'), { clock, maxEvents: 3 });
@@ -107,7 +107,7 @@ describe('parseRecording', () => {
     expect(() => parseRecording(text)).toThrow(problem);
   });
 
-  it('reads a script as editors save it', () => {
+  it('accepts a byte-order mark, UTF-16, comments and any line ending', () => {
     const lines = [header, '  # a comment', '', '{"type":"send","channel":"c","peer":"b","message":"größer"}'];
     const expected = parseRecording(lines.join('\n'));
     expect(expected.events).toHaveLength(1);
@@ -119,7 +119,7 @@ describe('parseRecording', () => {
     }
   });
 
-  it('takes messages as deep as the codec does, and refuses deeper ones by the same error', () => {
+  it('accepts messages nested up to 64 levels and rejects deeper ones', () => {
     const nested = (depth: number): string => {
       const message = '['.repeat(depth - 1) + '1' + ']'.repeat(depth - 1);
       return `${header}\n{"type":"send","channel":"c","peer":"b","message":${message}}`;
@@ -130,7 +130,7 @@ describe('parseRecording', () => {
 });
 
 describe('replayRecording', () => {
-  it('plays peers over sockets, in turn with the answers of the node', async () => {
+  it('replays peers over TCP, waiting for each reply from the node', async () => {
     const script = parseRecording(`{"recording":1,"node":"a"}
 # the node answers each question by its number and the time
 {"type":"receive","channel":"c","peer":"b","message":1}
@@ -160,7 +160,7 @@ describe('replayRecording', () => {
     expect((await replayRecording(script, { ...options, timeoutMs: 50 })).mismatch).toMatch('got nothing within 50 ms');
   });
 
-  it('ends when its signal aborts, and refuses wrong options', async () => {
+  it('rejects when its signal aborts or its options are invalid', async () => {
     const recording: Recording = {
       node: 'a',
       events: [{ type: 'send', at: 0, channel: 'c', peer: 'b', message: 1, taken: true }],
@@ -175,7 +175,10 @@ describe('replayRecording', () => {
   });
 });
 
-/** What a node of one's own, which answers as `act` says, makes of the lines of a script, and when it was told what. */
+/**
+ * Replays a script against a mock node that responds through `act`. `toldAt` lists the times at which the node received
+ * messages.
+ */
 async function played(
   lines: readonly string[],
   act: (message: number, send: (message: unknown) => void, clock: VirtualClock) => void,
@@ -206,29 +209,29 @@ const tell = (message: number, at = 0): string =>
 const say = (message: unknown, at = 0): string =>
   JSON.stringify({ type: 'send', channel: 'c', peer: 'b', message, at });
 
-describe('the rules of a replay', () => {
+describe('replay rules', () => {
   const covers = (later: unknown, earlier: unknown): boolean => (later as number) > (earlier as number);
   const gathered = [tell(1), tell(2), say(2), tell(3), say(3)];
   const single = [tell(1), tell(2), say(1), say(2), tell(3), say(3)];
 
-  it('let a message be covered by a later one, or come although the recorded one was gathered', async () => {
+  it('`covers` allows coalesced messages in either the recording or the replay', async () => {
     const each = await played(gathered, (message, send) => send(message), { covers });
     const few = await played(single, (message, send) => message > 1 && send(message), { covers });
     expect(each.mismatch).toBeNull();
     expect(few.mismatch).toBeNull();
   });
 
-  it('let nothing be covered unless they say so', async () => {
+  it('requires an exact match when `covers` is not set', async () => {
     const { mismatch } = await played(gathered, (message, send) => send(message), {});
     expect(mismatch).toMatch('message 1 to b on channel c (at 0 ms): expected 2, got 1');
   });
 
-  it('let no message cover what it cannot know of yet', async () => {
+  it('rejects a covering message that is sent before the input it acknowledges', async () => {
     const { mismatch } = await played(single, (_message, send) => send(3), { covers });
     expect(mismatch).toMatch('message 1 to b on channel c (at 0 ms): expected 1, got 3');
   });
 
-  it('let messages of different streams overtake each other, and no others', async () => {
+  it('allows reordering between streams but not within a stream', async () => {
     const swap = (message: number, send: (message: unknown) => void): void => {
       send(`slow ${message}`);
       send(`fast ${message}`);
@@ -243,7 +246,7 @@ describe('the rules of a replay', () => {
     expect((await played(script, swap, {})).mismatch).toMatch('expected "fast 1", got "slow 1"');
   });
 
-  it('leave out what the peers need not send again', async () => {
+  it('skips the peer messages that `plays` rejects', async () => {
     const plays = (message: unknown): boolean => message !== 2;
     const script = [tell(1), say(1), tell(2), tell(3), say(3)];
     const { mismatch, played: sent } = await played(script, (message, send) => send(message), { plays });
@@ -254,17 +257,17 @@ describe('the rules of a replay', () => {
 describe('a replay', () => {
   const echo = (message: number, send: (message: unknown) => void): void => send(message);
 
-  it.each(['time', 'answers'] as const)('paced by %s reports a missing message in any stream', async (pace) => {
+  it.each(['time', 'answers'] as const)('reports a missing message in any stream when paced by %s', async (pace) => {
     const { mismatch } = await played([tell(1), say(1), say(2)], echo, { pace, stream: String, timeoutMs: 70 });
     expect(mismatch).toMatch('expected 2, got nothing within 70 ms');
   });
 
-  it.each([{}, { stream: String }])('reports a message too many, with the rules %o', async (rules) => {
+  it.each([{}, { stream: String }])('reports an unexpected extra message with the rules %o', async (rules) => {
     const { mismatch } = await played([tell(1), say(1), tell(2, 10), tell(3, 20)], echo, { pace: 'time', ...rules });
     expect(mismatch).toBe('expected no more messages to b on channel c, got 2');
   });
 
-  it('ignores what the node sends after the end of the recording', async () => {
+  it('ignores messages sent after the end of the recording', async () => {
     const result = await played(
       [tell(1), say(1)],
       (message, send, clock) => clock.after(5, () => [message, 2].forEach(send)),
@@ -273,7 +276,7 @@ describe('a replay', () => {
     expect(result).toMatchObject({ mismatch: null, compared: 1 });
   });
 
-  it('does not wait for messages that were not taken, or that the rules leave out', async () => {
+  it('does not wait for dropped messages or messages that `normalise` removes', async () => {
     const dropped = JSON.stringify({ type: 'send', channel: 'c', peer: 'b', message: 5, taken: false });
     const normalise = (message: unknown): unknown => (message === 9 ? undefined : message);
     expect(await played([dropped, say(9), tell(1), say(1)], echo, { normalise })).toMatchObject({
@@ -282,7 +285,7 @@ describe('a replay', () => {
     });
   });
 
-  it('opens each channel with its codec, and closes its peers when it is aborted while it waits', async () => {
+  it('opens each channel with its codec, and closes its peers when aborted', async () => {
     const clock = new VirtualClock();
     const peer = new MemoryNetwork().transport('b');
     const channel = vi.spyOn(peer, 'channel');
@@ -305,7 +308,7 @@ describe('a replay', () => {
   });
 });
 
-describe('a replay with both paces', () => {
+describe('a replay with `pace: both`', () => {
   it('waits for answers, and keeps the recorded time between messages', async () => {
     const script = [tell(1, 100), say(1, 100), tell(2, 150), say(2, 150), tell(3, 400), say(3, 400)];
     const slow = (message: number, send: (message: unknown) => void, clock: VirtualClock): void => {
@@ -317,35 +320,35 @@ describe('a replay with both paces', () => {
   });
 });
 
-describe('the rules for Raft', () => {
+describe('raftReplayRules', () => {
   const { normalise, stream, covers, plays } = raftReplayRules();
   const ack = { type: 'appendEntriesReply', success: true, term: 2, matchIndex: 7, round: 0 };
 
-  it('leave campaigns out, and compare the appends of a leader', () => {
+  it("ignores vote requests and compares a leader's appends", () => {
     expect(normalise!({ type: 'preVote', term: 2 }, 'raft', 'b')).toBeUndefined();
     expect(normalise!({ type: 'requestVote', term: 2 }, 'raft', 'b')).toBeUndefined();
     expect(normalise!({ type: 'appendEntries', term: 2 }, 'raft', 'b')).toBeDefined();
   });
 
-  it('compare the answer to a heartbeat but for how far the disk was', () => {
+  it('ignores `matchIndex` when comparing heartbeat replies', () => {
     const [early, late] = [3, 7].map((matchIndex) => ({ ...ack, matchIndex, round: 5 }));
     expect(normalise!(early, 'raft', 'b')).toEqual(normalise!(late, 'raft', 'b'));
     expect(normalise!({ ...late, round: 6 }, 'raft', 'b')).not.toEqual(normalise!(late, 'raft', 'b'));
     expect(normalise!({ ...late, term: 3 }, 'raft', 'b')).not.toEqual(normalise!(late, 'raft', 'b'));
   });
 
-  it('let an acknowledgement cover those of less in its term, and nothing else', () => {
+  it('lets an acknowledgement cover only lower acknowledgements in the same term', () => {
     expect(covers!({ ...ack, matchIndex: 8 }, ack)).toBe(true);
     expect(covers!(ack, { ...ack, matchIndex: 8 })).toBe(false);
     expect(covers!({ ...ack, term: 3, matchIndex: 8 }, ack)).toBe(false);
     expect(covers!(ack, { type: 'requestVoteReply', term: 2, voteGranted: true })).toBe(false);
   });
 
-  it('let answers that wait for the disk fall behind those to heartbeats', () => {
+  it('lets heartbeat replies overtake acknowledgements that wait for the disk', () => {
     expect(stream!(ack, 'raft', 'b')).not.toBe(stream!({ ...ack, round: 1 }, 'raft', 'b'));
   });
 
-  it('compare an acknowledgement whole, and keep each kind of answer in its own order', () => {
+  it('compares acknowledgements in full, and puts each reply type in its own stream', () => {
     expect(normalise!(ack, 'raft', 'b')).toEqual(ack);
     const answers = [ack, { ...ack, success: false }, { type: 'requestVoteReply' }];
     expect(answers.map((answer) => stream!(answer, 'raft', 'b'))).toEqual([
@@ -355,12 +358,12 @@ describe('the rules for Raft', () => {
     ]);
   });
 
-  it('play what peers ask, and not what they answer', () => {
+  it('replays the requests of peers but not their replies', () => {
     expect(plays!({ type: 'requestVote' }, 'raft', 'b')).toBe(true);
     expect(plays!({ type: 'requestVoteReply' }, 'raft', 'b')).toBe(false);
   });
 
-  it('leave other channels as they are', () => {
+  it('leaves messages on other channels unchanged', () => {
     expect(normalise!('hello', 'c', 'b')).toBe('hello');
     expect([covers!('hello', ack), covers!(ack, null)]).toEqual([false, false]);
     expect(plays!('hello', 'c', 'b')).toBe(true);
@@ -368,7 +371,7 @@ describe('the rules for Raft', () => {
   });
 });
 
-it('the rules for Zab play the offer of an epoch and compare its answer, but no election', () => {
+it('`zabReplayRules` replays `leaderInfo`, compares `ackEpoch` and ignores the election', () => {
   const { normalise, plays } = zabReplayRules('g');
   const types = ['notification', 'followerInfo', 'observerInfo', 'leaderInfo', 'ackEpoch', 'introduction'];
   expect(types.filter((type) => plays!({ type }, 'g/zab', 'b'))).toEqual(['leaderInfo', 'introduction']);

@@ -15,7 +15,7 @@ function replace(on: Disk, checkpoint: string, keepFrom: number, ...carry: reado
   on.completeNext();
 }
 
-it('says that an append is done when it is durable, and not before', () => {
+it('completes an append only once it is durable', () => {
   const on: Disk = new SimulatedDisk(() => {});
   let done = 0;
   on.append([1, 2], () => done++);
@@ -24,13 +24,13 @@ it('says that an append is done when it is durable, and not before', () => {
   expect([done, on.records, on.pending(), on.idle]).toEqual([1, [1, 2], [], true]);
 });
 
-it('replaces by a checkpoint the records that it does not keep', () => {
+it('a checkpoint replaces the records that `keep` rejects', () => {
   const on = disk(1, 2, 3, 4);
   replace(on, 'up to 2', 3, 100);
   expect([on.checkpoint, on.records]).toEqual(['up to 2', [100, 3, 4]]);
 });
 
-it('appends after a checkpoint what was asked for after it', () => {
+it('applies a checkpoint and a later append in order', () => {
   const on = disk(1, 2);
   on.replace({ checkpoint: 'up to 1', keep: (record) => record > 1, carry: [] }, () => {});
   on.append([3], () => {});
@@ -39,7 +39,7 @@ it('appends after a checkpoint what was asked for after it', () => {
   expect([on.checkpoint, on.records]).toEqual(['up to 1', [2, 3]]);
 });
 
-it('has the checkpoint and all that is older, or neither, after a crash', () => {
+it('applies a checkpoint entirely or not at all in a crash', () => {
   const seen = new Set<string>();
   for (let draw = 0; draw < 1; draw += 0.05) {
     const on = disk(1, 2);
@@ -50,7 +50,7 @@ it('has the checkpoint and all that is older, or neither, after a crash', () => 
   expect([...seen].sort()).toEqual(['["up to 1",[2]]', '[null,[1,2]]']);
 });
 
-it('tells what reached it in a crash', () => {
+it('reports how many pending operations and records survived a crash', () => {
   const on = disk();
   on.append([1, 2, 3, 4], () => {});
   expect(on.crash(() => 0.9)).toEqual({ operations: 1, records: 0 });
@@ -60,7 +60,7 @@ it('tells what reached it in a crash', () => {
   expect(on.records).toEqual([1, 2, 3, 4, 5]);
 });
 
-it('keeps nothing that was asked for after what a crash loses', () => {
+it('a crash that loses one append also loses all later appends', () => {
   const on = disk(1);
   on.append([2], () => {});
   on.append([3], () => {});
@@ -76,7 +76,7 @@ it('has no checkpoint and no records when it is wiped', () => {
   expect([on.checkpoint, on.records]).toEqual([null, []]);
 });
 
-it('cuts a torn end off once, and keeps what is written in its place', () => {
+it('truncates a torn tail once, and keeps records appended afterwards', () => {
   const on = disk(1, 2);
   on.flipBits(1);
   on.open();
@@ -85,27 +85,27 @@ it('cuts a torn end off once, and keeps what is written in its place', () => {
   expect([on.open(), on.records]).toEqual([true, [1, 3]]);
 });
 
-it('still refuses a bad record in the middle when the last one is hit too', () => {
+it('refuses to open with a corrupt middle record, even if the last record is corrupt too', () => {
   const on = disk(1, 2, 3);
   on.flipBits(0.5);
   on.flipBits(1);
   expect(on.open()).toBe(false);
 });
 
-it('cannot read a record whose bits have flipped, and can read the others', () => {
+it('a bit flip makes only the affected record unreadable', () => {
   const on = disk(1, 2, 3);
   on.flipBits(0.5);
   expect([on.readable([1]), on.readable([1, 2]), on.readable([3])]).toEqual([true, false, true]);
   expect(on.checkpointReadable).toBe(true);
 });
 
-it('has nothing to hit when there is only the last record', () => {
+it('still opens after a bit flip when the disk holds a single record', () => {
   const on = disk(1);
   on.flipBits(0);
   expect(on.open()).toBe(true);
 });
 
-it('refuses to open with a checkpoint whose bits have flipped, until another one takes its place', () => {
+it('refuses to open with a corrupt checkpoint until the checkpoint is replaced', () => {
   const on = disk(1, 2);
   replace(on, 'up to 1', 2);
   on.flipBits(0);
@@ -114,7 +114,7 @@ it('refuses to open with a checkpoint whose bits have flipped, until another one
   expect([on.checkpointReadable, on.open()]).toEqual([true, true]);
 });
 
-it('opens again when the bad record was dropped behind a checkpoint', () => {
+it('opens again once a checkpoint has dropped the corrupt record', () => {
   const on = disk(1, 2, 3);
   on.flipBits(0);
   expect(on.open()).toBe(false);
@@ -122,14 +122,14 @@ it('opens again when the bad record was dropped behind a checkpoint', () => {
   expect([on.open(), on.records]).toEqual([true, [2, 3]]);
 });
 
-it('still refuses when the bad record was kept behind a checkpoint, though it is the last one now', () => {
+it('refuses to open when a checkpoint keeps a corrupt record, even as the last record', () => {
   const on = disk(7, 8, 1);
   on.flipBits(0.5);
   replace(on, 'checkpoint', 8, 100);
   expect([on.records, on.open()]).toEqual([[100, 8], false]);
 });
 
-it('does not take a corrupt checkpoint without records for a torn write', () => {
+it('does not mistake a corrupt checkpoint without records for a torn write', () => {
   const on = disk(1);
   replace(on, 'up to 1', 2);
   on.flipBits(1);

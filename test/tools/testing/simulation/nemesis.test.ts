@@ -27,11 +27,11 @@ function faults(weights: Partial<NemesisWeights>, durationMs = 100_000, seed = 1
   return nemesis({ seed, nodes, durationMs, weights: { ...never, ...weights } }).map(({ fault }) => fault);
 }
 
-it('draws nothing when nothing is to happen', () => {
+it('generates no faults when all fault types are disabled', () => {
   expect(faults({})).toEqual([]);
 });
 
-it('draws equal faults for equal seeds, and others for others', () => {
+it('generates the same faults for the same seed, and different faults for another seed', () => {
   const drawn = [1, 1, 2].map((seed) => JSON.stringify(nemesis({ seed, nodes, durationMs: 10_000 })));
   expect(drawn[0]).toBe(drawn[1]);
   expect(drawn[0]).not.toBe(drawn[2]);
@@ -45,21 +45,21 @@ it.each([
   ['stallEveryMs', 'stall'],
   ['diskFailureEveryMs', 'diskFailure'],
   ['clockJumpEveryMs', 'clockJump'],
-] as const)('%s is the mean time between two of %s, and nothing else happens', (weight, type) => {
+] as const)('%s sets the mean interval between %s faults, and causes no other type', (weight, type) => {
   const drawn = faults({ [weight]: 100 });
   expect(new Set(drawn.map((fault) => fault.type))).toEqual(new Set([type]));
   expect(drawn.length).toBeGreaterThan(900);
   expect(drawn.length).toBeLessThan(1100);
 });
 
-it('keeps durations within their ranges', () => {
+it('keeps fault durations within the configured range', () => {
   for (const fault of faults({ pauseEveryMs: 100, pauseMs: [20, 30] })) {
     expect((fault as Fault & { type: 'pause' }).ms).toBeGreaterThanOrEqual(20);
     expect((fault as Fault & { type: 'pause' }).ms).toBeLessThan(30);
   }
 });
 
-it('spreads crashes over the steps, as far as runs go', () => {
+it('schedules a crash every `crashEverySteps` steps on average', () => {
   const drawn = nemesis({ seed: 1, nodes, durationMs: 1000, weights: { ...never, crashEverySteps: 100 } });
   const steps = drawn.map((timed) => ('afterStep' in timed ? timed.afterStep : NaN));
   expect(steps.every((step, i) => step > (steps[i - 1] ?? 0))).toBe(true);
@@ -67,7 +67,7 @@ it('spreads crashes over the steps, as far as runs go', () => {
   expect(steps.at(-1)! / steps.length).toBeLessThan(110);
 });
 
-it('never loses so many disks that no majority is left, and never flips the last record', () => {
+it('loses only a minority of the disks, and never corrupts the last record', () => {
   for (const seed of seedsFor(20, 200)) {
     const drawn = faults({ lostDiskEveryMs: 100 }, 10_000, seed);
     const lost = drawn.filter((fault) => fault.type === 'bitFlip' || fault.type === 'diskFailure');
@@ -77,7 +77,7 @@ it('never loses so many disks that no majority is left, and never flips the last
   }
 });
 
-it('counts wiped disks with the lost ones', () => {
+it('counts wiped disks towards the limit on lost disks', () => {
   for (const seed of seedsFor(20, 200)) {
     const drawn = faults({ lostDiskEveryMs: 2000, wipeEveryMs: 100 }, 10_000, seed);
     const gone = drawn.flatMap((fault) => (fault.type === 'crash' || !('node' in fault) ? [] : fault.node));
@@ -86,23 +86,23 @@ it('counts wiped disks with the lost ones', () => {
   }
 });
 
-describe('cuts', () => {
+describe('generated partitions', () => {
   const cuts = faults({ cutEveryMs: 10 }, 20_000).map((fault) => (fault as Fault & { type: 'cut' }).links);
   const asText = (links: readonly (readonly [string, string])[]): Set<string> =>
     new Set(links.map((link) => link.join()));
   const touched = (links: readonly (readonly [string, string])[]): Set<string> => new Set(links.flat());
 
-  it('take one node off in both directions', () => {
+  it('sometimes isolates a single node in both directions', () => {
     const alone = cuts.filter((links) => links.length === 8 && touched(links).size === 5);
     const isolating = alone.filter((links) => nodes.some((id) => links.every((link) => link.includes(id))));
     expect(isolating.length).toBeGreaterThan(100);
   });
 
-  it('split two from three', () => {
+  it('sometimes splits five nodes into groups of two and three', () => {
     expect(cuts.filter((links) => links.length === 12 && touched(links).size === 5).length).toBeGreaterThan(100);
   });
 
-  it('go in one direction only', () => {
+  it('sometimes cuts links in one direction only', () => {
     const oneWay = cuts.filter((links) => {
       const all = asText(links);
       return links.length > 0 && links.every(([from, to]) => !all.has(`${to},${from}`));
@@ -110,12 +110,12 @@ describe('cuts', () => {
     expect(oneWay.length).toBeGreaterThan(100);
   });
 
-  it('leave a bridge: one node that still reaches both sides', () => {
+  it('sometimes leaves a bridge node that reaches both sides', () => {
     const bridges = cuts.filter((links) => links.length === 8 && touched(links).size === 4);
     expect(bridges.length).toBeGreaterThan(50);
   });
 });
 
-it('refuses a duration below zero, by name', () => {
+it('rejects a negative `durationMs`', () => {
   expect(() => nemesis({ seed: 1, nodes, durationMs: -1 })).toThrow(/durationMs/);
 });

@@ -3,8 +3,8 @@ import { Probes } from './probe.js';
 
 const texts = Array.from({ length: 1000 }, (_, i) => `${i}`);
 
-describe('conditions of the network', () => {
-  it('delivers everything once and in order when nothing is wrong', () => {
+describe('network conditions', () => {
+  it('delivers every message once and in order without faults', () => {
     const probes = new Probes();
     probes.send('a', 'b', ...texts);
     probes.simulation.run(10);
@@ -12,7 +12,7 @@ describe('conditions of the network', () => {
     expect(probes.texts('c')).toEqual([]);
   });
 
-  it('keeps messages on their way as long as the latency says', () => {
+  it('delivers messages within the `latencyMs` range', () => {
     const probes = new Probes({}, { latencyMs: [3, 8] });
     probes.send('a', 'b', ...texts);
     probes.simulation.run(100);
@@ -23,7 +23,7 @@ describe('conditions of the network', () => {
     expect(Math.max(...times)).toBeGreaterThan(7.9);
   });
 
-  it('loses the share that it is told to lose', () => {
+  it('drops the fraction of messages set by `loss`', () => {
     const probes = new Probes({}, { loss: 0.3 });
     probes.send('a', 'b', ...texts);
     probes.simulation.run(10);
@@ -31,7 +31,7 @@ describe('conditions of the network', () => {
     expect(probes.texts('b').length).toBeLessThan(750);
   });
 
-  it('changes while it runs, and keeps what is not named', () => {
+  it('`setConditions` takes effect mid-run and keeps the unspecified conditions', () => {
     const probes = new Probes({}, { latencyMs: [3, 3] });
     probes.simulation.setConditions({ loss: 1 });
     probes.send('a', 'b', 'lost');
@@ -43,7 +43,7 @@ describe('conditions of the network', () => {
     expect(probes.times('b', 'message')).toEqual([13]);
   });
 
-  it('repeats the share that it is told to repeat', () => {
+  it('duplicates the fraction of messages set by `duplication`', () => {
     const probes = new Probes({}, { duplication: 0.2 });
     probes.send('a', 'b', ...texts);
     probes.simulation.run(10);
@@ -52,7 +52,7 @@ describe('conditions of the network', () => {
     expect(probes.texts('b').length).toBeLessThan(1250);
   });
 
-  it('lets others overtake the share that it is told to delay', () => {
+  it('delays the fraction of messages set by `delayed`', () => {
     const probes = new Probes({}, { delayed: 0.1, delayMs: [50, 60] });
     probes.send('a', 'b', ...texts);
     probes.simulation.run(40);
@@ -65,7 +65,7 @@ describe('conditions of the network', () => {
 });
 
 describe('cut links', () => {
-  it('lose what is sent in one direction only, and let it pass afterwards', () => {
+  it('drops messages in the cut direction only, until the cut ends', () => {
     const probes = new Probes();
     probes.simulation.fault({ type: 'cut', links: [['a', 'b']], ms: 10 });
     probes.send('a', 'b', 'lost');
@@ -76,7 +76,7 @@ describe('cut links', () => {
     expect([probes.texts('a'), probes.texts('b')]).toEqual([['passes'], ['later']]);
   });
 
-  it('lose what was on its way', () => {
+  it('drops messages that were already in flight', () => {
     const probes = new Probes();
     probes.send('a', 'b', 'on its way');
     probes.simulation.run(0.5);
@@ -85,7 +85,7 @@ describe('cut links', () => {
     expect(probes.texts('b')).toEqual([]);
   });
 
-  it('stay cut until the last of several cuts ends', () => {
+  it('keeps a link cut until the last of several overlapping cuts ends', () => {
     const probes = new Probes();
     for (const ms of [10, 20]) probes.simulation.fault({ type: 'cut', links: [['a', 'b']], ms });
     probes.simulation.run(15);
@@ -96,7 +96,7 @@ describe('cut links', () => {
     expect(probes.texts('b')).toEqual(['passes']);
   });
 
-  it('are mended by healing, which ends before the cut would have', () => {
+  it('`heal` ends a cut early', () => {
     const probes = new Probes();
     probes.simulation.fault({ type: 'cut', links: [['a', 'b']], ms: 1000 });
     probes.simulation.heal();
@@ -106,10 +106,10 @@ describe('cut links', () => {
   });
 });
 
-describe('mended links', () => {
+describe('restoring links with `mend`', () => {
   const link = [['a', 'b']] as const;
 
-  it('let messages pass though no cut has ended', () => {
+  it('restores a link before its cuts expire', () => {
     const probes = new Probes();
     for (const ms of [1000, Infinity]) probes.simulation.fault({ type: 'cut', links: link, ms });
     probes.simulation.mend(link);
@@ -118,7 +118,7 @@ describe('mended links', () => {
     expect(probes.texts('b')).toEqual(['passes']);
   });
 
-  it('can be cut again, which the end of the first cut does not shorten', () => {
+  it('the expiry of a repaired cut does not end a later cut', () => {
     const probes = new Probes();
     probes.simulation.fault({ type: 'cut', links: link, ms: 10 });
     probes.simulation.mend(link);
@@ -129,7 +129,7 @@ describe('mended links', () => {
     expect(probes.texts('b')).toEqual([]);
   });
 
-  it('deliver at once what a clog held up', () => {
+  it('immediately delivers the messages held by a clog', () => {
     const probes = new Probes();
     probes.simulation.fault({ type: 'clog', links: link, ms: 1000 });
     probes.send('a', 'b', 'held up');
@@ -138,7 +138,7 @@ describe('mended links', () => {
     expect(probes.texts('b')).toEqual(['held up']);
   });
 
-  it('can be clogged again, which the end of the first clog does not shorten', () => {
+  it('the expiry of a repaired clog does not end a later clog', () => {
     const probes = new Probes();
     probes.simulation.fault({ type: 'clog', links: link, ms: 10 });
     probes.simulation.mend(link);
@@ -150,7 +150,7 @@ describe('mended links', () => {
 });
 
 describe('clogged links', () => {
-  it('lose nothing of what they hold up when they are clogged again', () => {
+  it('keeps held messages when a link is clogged a second time', () => {
     const probes = new Probes();
     probes.simulation.fault({ type: 'clog', links: [['a', 'b']], ms: 50 });
     probes.send('a', 'b', 'held up');
@@ -160,7 +160,7 @@ describe('clogged links', () => {
     expect(probes.texts('b')).toEqual(['held up']);
   });
 
-  it('deliver in order and together what they held up', () => {
+  it('delivers held messages together and in order when the clog ends', () => {
     const probes = new Probes();
     probes.simulation.fault({ type: 'clog', links: [['a', 'b']], ms: 50 });
     probes.send('a', 'b', 'one', 'two');
@@ -172,7 +172,7 @@ describe('clogged links', () => {
     expect(probes.times('b', 'message')).toEqual([31, 50, 50, 50]);
   });
 
-  it('lose what they held up when they are cut at that moment', () => {
+  it('drops held messages if the link is cut when the clog ends', () => {
     const probes = new Probes();
     probes.simulation.fault({ type: 'clog', links: [['a', 'b']], ms: 50 });
     probes.send('a', 'b', 'lost');
@@ -182,7 +182,7 @@ describe('clogged links', () => {
     expect(probes.texts('b')).toEqual([]);
   });
 
-  it('let everything go when all heals', () => {
+  it('`heal` releases all held messages', () => {
     const probes = new Probes();
     probes.simulation.fault({ type: 'clog', links: [['a', 'b']], ms: 1000 });
     probes.send('a', 'b', 'one');

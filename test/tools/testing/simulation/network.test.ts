@@ -25,7 +25,7 @@ it('a link is cut in one direction until the last of its cuts ends', () => {
 });
 
 it.each(['restore', 'heal'] as const)(
-  '%s delivers held messages in order, also after a second clog and a cut',
+  '%s delivers held messages in order, even after a second clog and a cut',
   (end) => {
     const { network, arrived } = clogged();
     network.clog(LINK);

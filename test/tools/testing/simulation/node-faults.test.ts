@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { Probes } from './probe.js';
 
 describe('a crash', () => {
-  it('loses what the disk had not stored, and keeps what it had', () => {
+  it('keeps durable writes and may lose pending writes', () => {
     let lost = 0;
     for (let seed = 1; seed <= 100; seed++) {
       const probes = new Probes({ seed });
@@ -21,7 +21,7 @@ describe('a crash', () => {
     expect(lost).toBeLessThan(90);
   });
 
-  it('may leave the first records of an append, the next one torn and cut off', () => {
+  it('may keep any prefix of the records of a pending append', () => {
     const left = new Set<string>();
     for (let seed = 1; seed <= 200; seed++) {
       const probes = new Probes({ seed });
@@ -34,7 +34,7 @@ describe('a crash', () => {
     expect([...left].sort()).toEqual(['', '1', '1,2', '1,2,3']);
   });
 
-  it('loses what the node had not sent and what it was told in the meantime', () => {
+  it('loses unsent messages and messages that arrive while the node is down', () => {
     const probes = new Probes();
     probes.host('a').command({ type: 'send', to: 'b', text: 'never' }, 5);
     probes.simulation.fault({ type: 'crash', node: 'a', downMs: 10 });
@@ -43,7 +43,7 @@ describe('a crash', () => {
     expect([probes.texts('a'), probes.texts('b'), probes.starts.get('a')]).toEqual([[], [], 2]);
   });
 
-  it('with an infinite downtime loses the node for ever', () => {
+  it('loses the node permanently when `downMs` is Infinity', () => {
     const probes = new Probes();
     probes.simulation.fault({ type: 'crash', node: 'a', downMs: Infinity });
     probes.simulation.run(1000);
@@ -51,7 +51,7 @@ describe('a crash', () => {
     expect([probes.host('a').up, probes.host('a').lost]).toEqual([false, true]);
   });
 
-  it('can strike whichever node takes the n-th step', () => {
+  it('hits the node that takes the given step when `node` is null', () => {
     const fault = { type: 'crash', node: null, downMs: 5 } as const;
     const probes = new Probes({ faults: [{ afterStep: 3, fault }] });
     for (const id of ['a', 'b', 'c']) probes.command(id, { type: 'wakeAt', at: Infinity });
@@ -61,7 +61,7 @@ describe('a crash', () => {
 });
 
 describe('a pause', () => {
-  it('keeps what arrives until it is over, in order', () => {
+  it('buffers incoming messages and delivers them in order when the pause ends', () => {
     const probes = new Probes();
     probes.simulation.fault({ type: 'pause', node: 'b', ms: 50 });
     probes.send('a', 'b', 'one', 'two');
@@ -72,7 +72,7 @@ describe('a pause', () => {
     expect(probes.times('b', 'message')).toEqual([50, 50]);
   });
 
-  it('ends with a crash, and what it kept is lost', () => {
+  it('is ended by a crash, which loses the buffered messages', () => {
     const probes = new Probes();
     probes.simulation.fault({ type: 'pause', node: 'b', ms: 50 });
     probes.send('a', 'b', 'lost');
@@ -86,14 +86,14 @@ describe('a pause', () => {
 });
 
 describe('a disk', () => {
-  it('takes the time that the conditions say, one operation after the other', () => {
+  it('runs operations one at a time, each taking `diskMs`', () => {
     const probes = new Probes({}, { diskMs: [5, 5] });
     for (const value of [1, 2]) probes.command('a', { type: 'write', values: [value] });
     probes.simulation.run(20);
     expect(probes.times('a', 'stored')).toEqual([5, 10]);
   });
 
-  it('that stalls answers later, and nothing is lost', () => {
+  it('completes a write late, but does not lose it, after a stall', () => {
     const probes = new Probes();
     probes.simulation.fault({ type: 'stall', node: 'a', ms: 100 });
     probes.command('a', { type: 'write', values: [1] });
@@ -101,7 +101,7 @@ describe('a disk', () => {
     expect(probes.times('a', 'stored')).toEqual([105]);
   });
 
-  it('that fails once ends the incarnation, and the next one works', () => {
+  it('a transient disk failure restarts the node, which can then write again', () => {
     const probes = new Probes();
     probes.simulation.fault({ type: 'diskFailure', node: 'a', downMs: 10 });
     probes.command('a', { type: 'write', values: [1] });
@@ -112,7 +112,7 @@ describe('a disk', () => {
     expect(probes.durable.get('a')).toEqual([2]);
   });
 
-  it('that fails for ever loses the node', () => {
+  it('a permanent disk failure marks the node as lost', () => {
     const probes = new Probes();
     probes.simulation.fault({ type: 'diskFailure', node: 'a', downMs: Infinity });
     probes.command('a', { type: 'write', values: [1] });
@@ -130,7 +130,7 @@ describe('flipped bits', () => {
     return probes;
   }
 
-  it.each([0, 0.5, 0.999])('are noticed at the next start, which is refused: place %d', (where) => {
+  it.each([0, 0.5, 0.999])('a bit flip at position %d is detected at the next start, which fails', (where) => {
     const probes = written(where);
     probes.command('a', { type: 'write', values: [4] });
     probes.simulation.run(20);
@@ -140,14 +140,14 @@ describe('flipped bits', () => {
     expect([probes.host('a').up, probes.host('a').lost]).toEqual([false, true]);
   });
 
-  it('in the last record look like a torn write: it is cut off', () => {
+  it('a corrupt last record is truncated like a torn write', () => {
     const probes = written(1);
     probes.simulation.fault({ type: 'crash', node: 'a', downMs: 1 });
     probes.simulation.run(20);
     expect(probes.host('a').state().values).toEqual([1, 2]);
   });
 
-  it('in what was the last record are no torn write any more when another one follows', () => {
+  it('a corrupt record is no longer treated as a torn write once another record follows', () => {
     const probes = written(1);
     probes.command('a', { type: 'write', values: [4] });
     probes.simulation.run(20);
@@ -156,7 +156,7 @@ describe('flipped bits', () => {
     expect(probes.host('a').lost).toBe(true);
   });
 
-  it('are gone when a running node heals', () => {
+  it('`heal` repairs bit flips on a running node', () => {
     const probes = written(0);
     probes.simulation.heal();
     expect(probes.host('a').disk.open()).toBe(true);
@@ -174,7 +174,7 @@ it('a wiped disk lets the node start as if it were new', () => {
 });
 
 describe('clocks', () => {
-  it('that jump make what was due in between due at once', () => {
+  it('a clock jump immediately fires the timers that it skips over', () => {
     const probes = new Probes();
     probes.command('a', { type: 'wakeAt', at: 100 });
     probes.simulation.run(10);
@@ -183,7 +183,7 @@ describe('clocks', () => {
     expect(probes.times('a', 'wake')[0]).toBeCloseTo(105, 3);
   });
 
-  it('that drift wake nodes earlier or later, by no more than their share', () => {
+  it('drift shifts wake-ups by at most the `clockDrift` fraction', () => {
     const wakes = new Set<number>();
     for (let seed = 1; seed <= 20; seed++) {
       const probes = new Probes({ seed }, { clockDrift: 0.1 });
@@ -200,7 +200,7 @@ describe('clocks', () => {
     expect(wakes.size).toBe(20);
   });
 
-  it('wake a node once for a time that it asked for, and not for one that it took back', () => {
+  it('wakes a node once at its latest `wakeAt`, not at a superseded time', () => {
     const probes = new Probes();
     probes.command('a', { type: 'wakeAt', at: 50 });
     probes.simulation.run(10);

@@ -7,7 +7,7 @@ import {
   type SimulationOptions,
 } from '../../../../src/entries/testing.js';
 
-/** What a {@link Probe} can be told to do. */
+/** The commands that a {@link Probe} accepts. */
 export type ProbeCommand =
   | { readonly type: 'send'; readonly to: NodeId; readonly text: string }
   | { readonly type: 'write'; readonly values: readonly number[] }
@@ -15,12 +15,12 @@ export type ProbeCommand =
   | { readonly type: 'spin' };
 
 export interface ProbeState {
-  /** The durable values that it began with, and those written since. */
+  /** The values restored from disk at startup, followed by the values written since. */
   values: number[];
   inputs: { readonly type: string; readonly now: number; readonly text?: string }[];
 }
 
-/** A machine without a purpose: does what it is told, and remembers what it was given. */
+/** A test machine that executes commands and records its inputs. */
 class Probe implements Machine<string, ProbeCommand, readonly number[], number, ProbeState> {
   wakeAt = Infinity;
   readonly #state: ProbeState;
@@ -68,7 +68,7 @@ class Probe implements Machine<string, ProbeCommand, readonly number[], number, 
 
 type Host = SimulatedHost<ProbeCommand, number, ProbeState, null, string>;
 
-/** A simulation of probes, what they said is durable, and the texts that each was sent. */
+/** A simulation of {@link Probe} nodes that tracks their durable values and received messages. */
 export class Probes implements SimulatedProtocol<
   string,
   ProbeCommand,
@@ -79,11 +79,11 @@ export class Probes implements SimulatedProtocol<
   string
 > {
   readonly simulation;
-  /** The values that each node called durable. */
+  /** The values that each node reported as durable. */
   readonly durable = new Map<NodeId, number[]>();
   /** How often each node has started. */
   readonly starts = new Map<NodeId, number>();
-  /** What is checked after each step. */
+  /** The invariant check that runs after each step. */
   checked: (host: Host) => void = () => {};
 
   constructor(options: Partial<SimulationOptions> = {}, conditions: Partial<Conditions> = {}) {
@@ -125,14 +125,14 @@ export class Probes implements SimulatedProtocol<
     for (const text of texts) this.command(from, { type: 'send', to, text });
   }
 
-  /** The texts that have reached a node, in order. */
+  /** The messages that a node has received, in order. */
   texts(id: NodeId): readonly string[] {
     return this.host(id)
       .state()
       .inputs.flatMap(({ text }) => text ?? []);
   }
 
-  /** When a node took inputs of a type, by its own clock. */
+  /** The local times at which a node received inputs of this type. */
   times(id: NodeId, type: string): readonly number[] {
     return this.host(id)
       .state()

@@ -12,7 +12,7 @@ it.each(NO_DURATION)('a simulation refuses to run for %o', (ms) => {
   expect(simulation.now).toBe(5);
 });
 
-it('a simulation refuses to do something after no number of milliseconds, and does all else', () => {
+it('`after` rejects a NaN delay without affecting other timers', () => {
   const { simulation } = new Probes();
   let done = 0;
   simulation.after(5, () => done++);
@@ -21,7 +21,7 @@ it('a simulation refuses to do something after no number of milliseconds, and do
   expect(done).toBe(1);
 });
 
-it('the time of a simulation never goes back, whatever the delay', () => {
+it("a negative delay does not move the simulation's time backwards", () => {
   const { simulation } = new Probes();
   const times: number[] = [];
   simulation.run(10);
@@ -48,14 +48,11 @@ it.each([
   [{ cutEveryMs: 0 }, 'weights.cutEveryMs is 0; it must be a number from 0.001 to Infinity'],
   [{ crashEveryMs: NaN }, 'weights.crashEveryMs'],
   [{ downMs: 5 }, 'weights.downMs is 5; it must be a minimum and a maximum'],
-] as [Partial<NemesisWeights>, string][])(
-  'nemesis refuses the weights %o, which would never end',
-  (weights, message) => {
-    expect(() => nemesis({ seed: 1, nodes: ['a'], durationMs: 1000, weights })).toThrow(message);
-  },
-);
+] as [Partial<NemesisWeights>, string][])('nemesis rejects the invalid weights %o', (weights, message) => {
+  expect(() => nemesis({ seed: 1, nodes: ['a'], durationMs: 1000, weights })).toThrow(message);
+});
 
-it('takes what is given as undefined for left out', () => {
+it('nemesis treats an undefined weight as omitted', () => {
   const options = { seed: 1, nodes: ['a', 'b'], durationMs: 5000 };
   const weights = { cutEveryMs: undefined } as unknown as Partial<NemesisWeights>;
   expect(nemesis({ ...options, weights })).toEqual(nemesis(options));

@@ -23,7 +23,7 @@ function start(id: NodeId, disk: SimulatedDisk<number, null>): Highest {
   );
 }
 
-/** A scenario with a check that fails once a node that has restarted knows `limit` or more. */
+/** Runs a scenario whose check fails once a restarted node's value reaches `limit`. */
 function runTo(limit: number, options: Partial<SimulateOptions> = {}): SimulateResult {
   return simulate({ nodes, seeds: 5, ...options }, () => {
     const starts = new Map<NodeId, number>();
@@ -55,24 +55,24 @@ describe('simulate with a model', () => {
   const create = (id: NodeId, state: State): Highest => new Highest(nodes.slice(0, nodes.indexOf(id)), state);
   const model = { nodes, initialState, create, replay, durationMs: 3000, seeds: 3 };
 
-  it('asks what the model offers, as often as it offers something', () => {
+  it('issues commands for as long as the model offers any', () => {
     const commands = (_id: NodeId, _state: State, given: number): Command[] =>
       given < 5 ? [{ type: 'raise', value: given }] : [];
     expect(simulate({ ...model, commands }).commands).toBe(15);
   });
 
-  it('names what does not hold', () => {
+  it('names the violated invariant', () => {
     const always = { 'nothing is known': ({ nodes: all }: ClusterState<State>) => all['n1']?.state.highest !== 1 };
     const error = failureOf(() => simulate({ ...model, commands: () => [{ type: 'raise', value: 1 }], always }));
     expect(error.cause).toMatchObject({ message: '"nothing is known" does not hold' });
   });
 
-  it('says in words that a failure needs no fault', () => {
+  it('says in the error message when a failure occurs without any fault', () => {
     const { message } = failureOf(() => simulate({ ...model, always: { never: () => false } }));
     expect(message.split('\n')[1]).toBe('it happens without any fault');
   });
 
-  it('starts nodes on what their disks hold', () => {
+  it('restores restarted nodes from their disks', () => {
     const told = new Map<NodeId, number>();
     const commands = (_id: NodeId, _state: State, given: number): Command[] => [{ type: 'raise', value: given }];
     const always = {
@@ -87,20 +87,20 @@ describe('simulate with a model', () => {
     expect(run).not.toThrow();
   });
 
-  it('shows properties only the nodes that are up', () => {
+  it('passes only running nodes to invariants', () => {
     const seen = new Set<number>();
     const always = { counted: (cluster: ClusterState<State>) => seen.add(Object.keys(cluster.nodes).length).size > 0 };
     simulate({ ...model, always, weights: { crashEveryMs: 200 } });
     expect([...seen].sort().slice(-2)).toEqual([2, 3]);
   });
 
-  it('shows a check all nodes', () => {
+  it('passes all nodes to `check`', () => {
     const seen = new Set<number>();
     simulate(model, () => ({ check: (_host, hosts) => void seen.add(hosts.length) }));
     expect([...seen]).toEqual([3]);
   });
 
-  it('refuses to start nodes of which it knows nothing', () => {
+  it('requires `start` when no model is given', () => {
     expect(() => simulate({ nodes }, () => ({}))).toThrow(
       expect.objectContaining({ code: 'invalid-option', option: 'start' }),
     );
@@ -108,21 +108,21 @@ describe('simulate with a model', () => {
 });
 
 describe('simulate', () => {
-  it('does the same for equal options, and something else for other seeds', () => {
+  it('is deterministic for a seed, and differs between seeds', () => {
     const options = { seed: FIRST_SEED, seeds: 2, durationMs: 3000 };
     const first = runTo(Infinity, options);
     expect(runTo(Infinity, options), `seed ${FIRST_SEED}`).toEqual(first);
     expect(runTo(Infinity, { ...options, seed: FIRST_SEED + 2 }).trace).not.toBe(first.trace);
   });
 
-  it('runs each seed, and counts what happened', () => {
+  it('runs each seed and counts runs, steps and commands', () => {
     const { runs, steps, commands } = runTo(Infinity, { seeds: 3, durationMs: 2000, commandEveryMs: 10 });
     expect(runs).toBe(3);
     expect(commands).toBeGreaterThan(200);
     expect(steps).toBeGreaterThan(commands);
   });
 
-  it('throws what names the seed, the step and the violation, which is the cause', () => {
+  it('throws an error that names the seed and step, with the violation as its cause', () => {
     const error = failureOf(() => runTo(50));
     expect(error).toMatchObject({ code: 'simulation-failed', cause: { message: 'went too far' } });
     expect(error.message).toMatch(`seed ${error.seed}: went too far, after step ${error.step}, at `);
@@ -135,13 +135,13 @@ describe('simulate', () => {
     expect(['crash', 'diskFailure']).toContain(faults[0]!.fault.type);
   });
 
-  it('fails in the same way with the seed and the faults of an error', () => {
+  it("reproduces a failure from the error's seed and faults", () => {
     const { seed, faults, step, at, recent } = failureOf(() => runTo(50));
     const again = failureOf(() => runTo(50, { seed, seeds: 1, faults }));
     expect({ step: again.step, at: again.at, recent: again.recent }).toEqual({ step, at, recent });
   });
 
-  it('reports what a machine throws', () => {
+  it('reports an exception from a machine as the cause', () => {
     class Broken extends Highest {
       override state(): State {
         throw new TypeError('no state today');
@@ -157,7 +157,7 @@ describe('simulate', () => {
     expect(error.faults).toEqual([]);
   });
 
-  it('asks at the end, of nodes that are all up, whether what had to come about has', () => {
+  it('calls `healed` at the end of the run, with all nodes up', () => {
     const seen: boolean[] = [];
     const error = failureOf(() =>
       simulate({ nodes, seed: 3, durationMs: 3000, settleMs: 1000, weights: { crashEveryMs: 100 } }, () => ({
@@ -172,7 +172,7 @@ describe('simulate', () => {
     expect(new Set(seen)).toEqual(new Set([true]));
   });
 
-  it('lets clients ask nothing when there is no command', () => {
+  it('issues no commands when `command` is missing or returns null', () => {
     expect(simulate({ nodes, seeds: 2 }, () => ({ start, command: () => null })).commands).toBe(0);
     expect(simulate({ nodes, seeds: 2 }, () => ({ start })).commands).toBe(0);
   });

@@ -13,7 +13,7 @@ import { catchWarnings } from '../../../support/warnings.js';
 
 type Options = SimulateOptions & ClusterModel<never, bigint, never, bigint, { restored: bigint[] }>;
 
-/** Nodes that write down three commands in all, and read them again after a crash. */
+/** A model whose nodes persist three commands in total, and restore them after a crash. */
 const model: Options = {
   nodes: ['a', 'b', 'c'],
   seed: 4,
@@ -61,11 +61,11 @@ it('adds up the runs of all seeds', () => {
   });
 });
 
-it('gives no commands while the nodes settle', () => {
+it('issues no commands during `settleMs`', () => {
   expect(simulate({ ...model, durationMs: 0 }).commands).toBe(0);
 });
 
-it('restarts nodes from their disks before the last check, and leaves out the lost ones', () => {
+it('restarts crashed nodes from disk before `healed`, and omits lost nodes', () => {
   const seen: unknown[] = [];
   const faults = [crash('b', 0, Infinity), crash('a', 99)];
   simulate({ ...model, nodes: ['a', 'b'], seeds: 1, faults }, () => ({
@@ -94,7 +94,7 @@ it('does not shrink to a failure of another kind', () => {
   expect(error.faults).toEqual([faults[1]]);
 });
 
-it('reports the events before a failure, also those with a bigint', () => {
+it('reports the events before a failure, even if they contain a bigint', () => {
   const { recent } = failureOf(() => simulate({ ...model, nodes: ['a'], always: { never: () => false } }));
   expect(recent).toBe('0.000 a {"type":"start"}\n0.000 a {"type":"command","command":"0"}');
 });

@@ -10,7 +10,7 @@ import {
 import { Probes } from './probe.js';
 import { nodes, NOISY, busyRun } from './simulation-setup.js';
 
-it('tells of every step and fault as it happens', () => {
+it('calls `onEvent` for every step and fault', () => {
   const events: TraceEvent[] = [];
   const { simulation } = busyRun(1, (event) => events.push(event));
   const inputs = ['message', 'command', 'stored', 'peer', 'wake'];
@@ -29,7 +29,7 @@ it('describes the last hundred events, oldest first', () => {
   );
 });
 
-it('stops at the step after which something does not hold', () => {
+it('stops at the first step that violates an invariant', () => {
   const probes = new Probes();
   probes.checked = (host) => {
     if (host.state().inputs.length === 3) throw new InvariantViolation('three are too many');
@@ -39,13 +39,13 @@ it('stops at the step after which something does not hold', () => {
   expect(probes.simulation.steps).toBe(3);
 });
 
-it('finds a machine that never comes to rest', () => {
+it('throws when a machine never stops producing effects', () => {
   const probes = new Probes();
   probes.command('a', { type: 'spin' });
   expect(() => probes.simulation.run(10)).toThrow('a keeps producing effects');
 });
 
-it('lets no fault happen after healing, and starts what is down', () => {
+it('`heal` cancels future faults and restarts crashed nodes', () => {
   const fault = { type: 'crash', node: 'a', downMs: 10 } as const;
   const probes = new Probes({ faults: [{ at: 50, fault }] });
   probes.simulation.fault({ type: 'crash', node: 'b', downMs: 10_000 });
@@ -55,7 +55,7 @@ it('lets no fault happen after healing, and starts what is down', () => {
   expect([probes.starts.get('a'), probes.starts.get('b')]).toEqual([1, 2]);
 });
 
-it('tells of each message when it leaves, and when it will arrive', () => {
+it("calls `onSend` with each message's send and arrival times", () => {
   const sent: SentMessage[] = [];
   const probes = new Probes({ onSend: (message) => sent.push(message) }, { latencyMs: [3, 3] });
   probes.simulation.run(1);
@@ -64,7 +64,7 @@ it('tells of each message when it leaves, and when it will arrive', () => {
   expect(sent).toEqual([{ at: 1, from: 'a', to: 'b', message: 'hello', arrivesAt: 4 }]);
 });
 
-it('tells of messages that are lost at once', () => {
+it('reports `arrivesAt: null` for messages that are dropped on sending', () => {
   const arrivals: (number | null)[] = [];
   const probes = new Probes({ onSend: ({ arrivesAt }) => arrivals.push(arrivesAt) }, { loss: 1 });
   probes.send('a', 'b', 'lost');
@@ -75,14 +75,14 @@ it('tells of messages that are lost at once', () => {
   expect(arrivals).toEqual([null, null]);
 });
 
-it('recovers one node before its time', () => {
+it('`recover` restarts only the given node before its downtime ends', () => {
   const probes = new Probes();
   for (const node of ['a', 'b']) probes.simulation.fault({ type: 'crash', node, downMs: 1000 });
   probes.simulation.recover('a');
   expect([probes.host('a').up, probes.host('b').up]).toEqual([true, false]);
 });
 
-it('leaves a node down for the whole time of its second crash, when it recovered early from the first', () => {
+it('an early recovery from one crash does not shorten the downtime of the next', () => {
   const probes = new Probes();
   probes.simulation.fault({ type: 'crash', node: 'a', downMs: 10 });
   probes.simulation.recover('a');
@@ -98,7 +98,7 @@ it('does not recover a node whose disk is lost', () => {
   expect(probes.host('a').up).toBe(false);
 });
 
-it('gives half of the peers a hint that a node came or went', () => {
+it('notifies a peer of a crash about half of the time', () => {
   let hints = 0;
   for (let seed = 1; seed <= 200; seed++) {
     const probes = new Probes({ seed });
@@ -112,7 +112,7 @@ it('gives half of the peers a hint that a node came or went', () => {
   expect(hints).toBeLessThan(130);
 });
 
-it('gives no hints of peers without peerNotices', () => {
+it('sends no peer notifications when `peerNotices` is false', () => {
   for (let seed = 1; seed <= 20; seed++) {
     const probes = new Probes({ seed, peerNotices: false });
     probes.simulation.fault({ type: 'crash', node: 'a', downMs: 10 });
@@ -121,7 +121,7 @@ it('gives no hints of peers without peerNotices', () => {
   }
 });
 
-it('refuses a seed below zero, by name', () => {
+it('rejects a negative `seed`', () => {
   expect(() => new Probes({ seed: -1 })).toThrow(/seed/);
 });
 
@@ -130,7 +130,7 @@ it('shrinks a list to the elements that a failure needs', () => {
   expect(shrink(items, (some) => some.includes(13) && some.includes(77))).toEqual([13, 77]);
 });
 
-it('gives up shrinking when the budget is used, with a list that fails', () => {
+it('`shrink` returns a list that still fails when its budget runs out', () => {
   const items = Array.from({ length: 100 }, (_, i) => i);
   let calls = 0;
   const fails = (some: readonly number[]): boolean => {
@@ -141,7 +141,7 @@ it('gives up shrinking when the budget is used, with a list that fails', () => {
   expect(calls).toBe(6);
 });
 
-it('reproduces a failure from faults that went through JSON', () => {
+it('produces the same trace after the faults are round-tripped through JSON', () => {
   const faults = nemesis({ seed: 7, nodes, durationMs: 5000, weights: { lostDiskEveryMs: Infinity } });
   const again = JSON.parse(JSON.stringify(faults)) as TimedFault[];
   const traces = [faults, again].map((list) => {
@@ -153,7 +153,7 @@ it('reproduces a failure from faults that went through JSON', () => {
   expect(traces[0]).toBe(traces[1]);
 });
 
-it.each(['cut', 'clog'] as const)('mends each given link of a %s, and no other', (type) => {
+it.each(['cut', 'clog'] as const)('`mend` restores only the given links of a %s', (type) => {
   const probes = new Probes({ nodes: [...'abcd'] });
   const links = [...'bcd'].map((from) => [from, 'a'] as const);
   probes.simulation.fault({ type, links, ms: 50 });
@@ -163,7 +163,7 @@ it.each(['cut', 'clog'] as const)('mends each given link of a %s, and no other',
   expect(probes.texts('a')).toEqual(['c', 'd']);
 });
 
-it('keeps the conditions that a change leaves out, and loses messages to unknown nodes', () => {
+it('`setConditions` keeps unspecified conditions, and messages to unknown nodes are dropped', () => {
   const arrivals: unknown[] = [];
   const probes = new Probes({ onSend: ({ arrivesAt }) => arrivals.push(arrivesAt) }, { delayed: 1, delayMs: [7, 7] });
   probes.simulation.setConditions({ duplication: 1 });

@@ -5,7 +5,7 @@ import { booking, DAY_MS, nextBooking } from './programs.js';
 
 /** The tests that a test cluster passes on each protocol. */
 export function testCluster(protocol: TestClusterOptions): void {
-  it('answers clients and members without moving the clock', async () => {
+  it('serves calls from clients and members without advancing the clock', async () => {
     await using cluster = await openTestCluster(booking, protocol);
     const start = cluster.clock.now();
     for (const { state } of [cluster, cluster.client(), ...cluster.ids.map((id) => cluster.member(id))]) {
@@ -16,7 +16,7 @@ export function testCluster(protocol: TestClusterOptions): void {
     expect(cluster.ids.map((id) => cluster.member(id).local.total())).toEqual([5, 5, 5]);
   });
 
-  it.each(['crash', 'stop'] as const)('goes on after a %s of the leader, which catches up later', async (end) => {
+  it.each(['crash', 'stop'] as const)('keeps working after a %s of the leader, which catches up later', async (end) => {
     await using cluster = await openTestCluster(booking, protocol);
     const leader = cluster.member(await cluster.leader());
     await cluster.state.add();
@@ -27,7 +27,7 @@ export function testCluster(protocol: TestClusterOptions): void {
     expect(leader.local.total()).toBe(2);
   });
 
-  it('is upgraded one member at a time', async () => {
+  it('supports a rolling upgrade', async () => {
     await using cluster = await openTestCluster(booking, protocol);
     await cluster.state.hold('1A', DAY_MS);
     for (const id of cluster.ids) {
@@ -43,9 +43,9 @@ export function testCluster(protocol: TestClusterOptions): void {
   });
 }
 
-/** Those that simulate a long time, or several runs. */
+/** The slower tests, which simulate long periods or several runs. */
 export function testClusterAtLength(protocol: TestClusterOptions): void {
-  it('times out without a majority, and works again with one', async () => {
+  it('times out without a majority, and recovers when the majority returns', async () => {
     await using cluster = await openTestCluster(booking, protocol);
     await cluster.state.add();
     for (const id of cluster.ids) await cluster.crash(id);
@@ -58,7 +58,7 @@ export function testClusterAtLength(protocol: TestClusterOptions): void {
     expect(await cluster.state.total()).toBe(1);
   });
 
-  it('passes an idle month with little work, the same leader and no failure', async () => {
+  it('simulates an idle month with few messages, no leader change and no errors', async () => {
     const onError = vi.fn();
     await using cluster = await openTestCluster(booking, { ...protocol, onError });
     const leader = await cluster.leader();
@@ -72,7 +72,7 @@ export function testClusterAtLength(protocol: TestClusterOptions): void {
     expect(onError).not.toHaveBeenCalled();
   });
 
-  it('repeats a run by its seed, also next to other runs', async () => {
+  it('reproduces a run from its seed, even while other clusters run concurrently', async () => {
     const first = await underFaults(protocol, 7);
     const [again, other] = await Promise.all([underFaults(protocol, 7), underFaults(protocol, 8)]);
     expect(again).toEqual(first);

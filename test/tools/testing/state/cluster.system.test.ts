@@ -6,7 +6,7 @@ import { booking, DAY_MS } from './programs.js';
 describe('a test cluster on Raft', () => testCluster({}));
 
 describe('the faults of a test cluster', () => {
-  it.each(['partition', 'isolate'] as const)('%s cuts the leader off until heal', async (cut) => {
+  it.each(['partition', 'isolate'] as const)('`%s` disconnects the leader until `heal` is called', async (cut) => {
     await using cluster = await openTestCluster(booking, { members: ['x', 'y', 'z'] });
     const old = cluster.member(await cluster.leader());
     if (cut === 'isolate') cluster.isolate(old.id);
@@ -21,7 +21,7 @@ describe('the faults of a test cluster', () => {
     expect(old.local.total()).toBe(1);
   });
 
-  it('keeps a client on the side that it was put on', async () => {
+  it('keeps a client on its assigned side of a partition', async () => {
     await using cluster = await openTestCluster(booking);
     const client = cluster.client();
     cluster.partition(['a', client.id]);
@@ -41,14 +41,14 @@ describe('the faults of a test cluster', () => {
     expect(await cluster.state.total()).toBe(2);
   });
 
-  it('gives a member a wrong wall clock', async () => {
+  it("`setClockOffset` skews a member's wall clock", async () => {
     await using cluster = await openTestCluster(booking, { members: 1 });
     cluster.setClockOffset('a', DAY_MS);
-    await cluster.advance(10_000); // until it is believed
+    await cluster.advance(10_000); // wait until the clock jump is accepted
     expect((await cluster.state.stamp()).time).toBe(cluster.clock.wall() + DAY_MS);
   });
 
-  it('causes every kind of fault', async () => {
+  it('`withFaults` injects every kind of fault', async () => {
     await using cluster = await openTestCluster(booking);
     const types = new Set<string>();
     const workload = async (): Promise<void> => {
@@ -68,7 +68,7 @@ describe('the faults of a test cluster', () => {
     await expect(wrong).rejects.toThrow(/definition is 5/);
   });
 
-  it('can be closed while faults strike', async () => {
+  it('closing the cluster rejects a running `withFaults`', async () => {
     const cluster = await openTestCluster(booking);
     const ended = cluster.withFaults(() => cluster.advance(DAY_MS)).catch((error: unknown) => error);
     await cluster.advance(10_000);

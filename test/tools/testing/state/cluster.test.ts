@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { openTestCluster } from '../../../../src/entries/state/testing.js';
 import { booking } from './programs.js';
 
-it('names only a leader that reaches a majority, and does not wait for the minority to catch up', async () => {
+it('`leader` and `catchUp` ignore members that are cut off from the majority', async () => {
   await using cluster = await openTestCluster(booking, { members: ['w', 'x', 'y', 'z'] });
   const old = await cluster.leader();
   cluster.partition([old]);
@@ -15,7 +15,7 @@ it('names only a leader that reaches a majority, and does not wait for the minor
   await expect(cluster.catchUp()).resolves.toBeUndefined();
 });
 
-it('runs one workload at a time, and repairs the cluster and its disks after one that throws', async () => {
+it('`withFaults` runs one workload at a time, and repairs the cluster if the workload throws', async () => {
   await using cluster = await openTestCluster(booking, { members: 1 });
   const failing = cluster.withFaults(() => cluster.crash('a').then(() => Promise.reject(new Error('mine'))));
   await expect(cluster.withFaults(() => {})).rejects.toThrow('await the earlier withFaults');
@@ -29,7 +29,7 @@ it('runs one workload at a time, and repairs the cluster and its disks after one
   expect(await cluster.withFaults(timeOfCall, { disturbances: {} })).toBe(0);
 });
 
-it('counts a member as running neither while it stops nor while it starts', async () => {
+it('`isRunning` is false while a member is stopping or starting', async () => {
   await using cluster = await openTestCluster(booking, { members: 1 });
   for (const change of ['stop', 'restart'] as const) {
     const changed = cluster[change]('a');
@@ -39,7 +39,7 @@ it('counts a member as running neither while it stops nor while it starts', asyn
   expect(cluster.member('a').isRunning).toBe(true);
 });
 
-it('names wrong input and the remedy', async () => {
+it('rejects invalid arguments with a message that explains the fix', async () => {
   await expect(openTestCluster(booking, { members: 0 })).rejects.toThrow(/members is 0/);
   await expect(openTestCluster(booking, { members: ['a', 'a'] })).rejects.toThrow(/"a".*only once/);
   await using cluster = await openTestCluster(booking);

@@ -3,7 +3,7 @@ import { MemoryJournal, MemoryStore } from '../../../../src/entries/storage/memo
 import { VirtualClock } from '../../../../src/entries/testing.js';
 import { SlowJournal } from '../../../../src/tools/testing/state/disk.js';
 
-it('a crash loses the appends that are under way, and keeps the others', async () => {
+it('a crash loses in-flight appends and keeps completed appends', async () => {
   const [store, clock] = [new MemoryStore(), new VirtualClock()];
   const journal = new SlowJournal(store, clock, () => 10);
   const append = (index: number) => journal.append([{ group: 'g', index, data: new Uint8Array(1) }]);

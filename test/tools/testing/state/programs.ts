@@ -31,7 +31,7 @@ export const nextBooking = defineState(
   booking.queries,
 );
 
-/** Options with which members fail in the background. */
+/** Options that make every background snapshot fail. */
 export const failingSnapshots: TestStateOptions = {
   snapshotEveryEntries: 1,
   openNode(parts) {

@@ -14,29 +14,29 @@ describe('openTestState', () => {
   });
 });
 
-describe('the time of a test', () => {
-  it('lets calls of advance overlap', async () => {
+describe('virtual time in openTestState', () => {
+  it('allows overlapping calls to `advance`', async () => {
     await using seats = await openTestState(booking);
     const start = seats.clock.wall();
     const sleep = (ms: number) => seats.advance(ms).then(() => seats.clock.wall() - start);
     expect(await Promise.all([sleep(DAY_MS), sleep(10), sleep(0)])).toEqual([DAY_MS, 10, 0]);
   });
 
-  it('leaves out the upkeep of an idle month', async () => {
+  it('skips periodic maintenance during an idle month', async () => {
     await using seats = await openTestState(booking);
     await seats.state.add();
     await seats.advance(30 * DAY_MS);
     expect(seats.replica.node.status().lastIndex).toBeLessThan(500);
   });
 
-  it('runs any promise that waits on the clock', async () => {
+  it('`run` advances the clock until the promise settles', async () => {
     await using seats = await openTestState(booking);
     const start = seats.clock.wall();
     await seats.run(pause(seats.clock, 30 * DAY_MS));
     expect(seats.clock.wall() - start).toBe(30 * DAY_MS);
   });
 
-  it('gives up on a promise that never settles, and does not count advance', async () => {
+  it('`run` times out a promise that never settles, excluding time spent in `advance`', async () => {
     await using seats = await openTestState(booking);
     const start = seats.clock.wall();
     const never = seats.run(new Promise(() => {}), { timeoutMs: 1000 }).catch((error: unknown) => error);

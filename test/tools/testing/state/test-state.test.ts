@@ -7,7 +7,7 @@ import { nextTurn } from '../../../support/next-turn.js';
 import { booking, DAY_MS, nextBooking } from './programs.js';
 
 describe('openTestState', () => {
-  it('answers calls, and passes on what commands throw', async () => {
+  it('serves calls and propagates errors thrown by commands', async () => {
     await using seats = await openTestState(booking);
     await seats.state.hold('1A', 60_000);
     await expect(seats.state.hold('1A', 60_000)).rejects.toMatchObject({ code: 'taken' });
@@ -15,7 +15,7 @@ describe('openTestState', () => {
     expect(seats.local.isHeld('1A')).toBe(true);
   });
 
-  it('moves the clock by advance alone, to the millisecond', async () => {
+  it('moves the clock only through `advance`, with millisecond precision', async () => {
     await using seats = await openTestState(booking);
     const start = seats.clock.wall();
     await seats.state.hold('1A', 60_000);
@@ -46,7 +46,7 @@ describe('openTestState', () => {
     expect(await state.isHeld('1A')).toBe(false);
   });
 
-  it('names a function that the running program does not have', async () => {
+  it('rejects a call to a command that the current definition lacks', async () => {
     await using seats = await openTestState(nextBooking);
     await seats.restart(booking);
     await expect(seats.state.release('1A')).rejects.toThrow(/without release; use the handle/);
@@ -64,7 +64,7 @@ describe('openTestState', () => {
     expect(await (await seats.restart()).state.total()).toBe(1);
   });
 
-  it('warns of a mistake in a command', async () => {
+  it('calls `onWarning` when a command throws a TypeError', async () => {
     const state = defineState({ n: counter() }, { slip: (_, text?: string) => text!.length });
     const onWarning = vi.fn();
     await using member = await openTestState(state, { onWarning });
@@ -72,7 +72,7 @@ describe('openTestState', () => {
     expect(onWarning).toHaveBeenCalledWith(expect.objectContaining({ code: 'function-failed' }));
   });
 
-  it('does not run its clock away for a watch, while the test waits for a file', async () => {
+  it('an open watch does not fast-forward the clock while the test waits for real I/O', async () => {
     await using member = await openTestState(defineState({ n: counter() }, {}, { n: ({ n }) => n.value }));
     const watch = member.watch('n');
     const read = async (): Promise<void> => {
@@ -84,7 +84,7 @@ describe('openTestState', () => {
     expect(member.clock.now() - before).toBeLessThanOrEqual(10);
   });
 
-  it('refuses wrong input, and calls after close', async () => {
+  it('rejects invalid arguments, and calls made after close', async () => {
     await expect(openTestState({} as never)).rejects.toThrow(/definition is .*the result of defineState/);
     await expect(openTestState(booking, { members: 3 } as never)).rejects.toThrow(/use openTestCluster/);
     await expect(openTestState(booking, { snapshotEveryEntries: -1 })).rejects.toThrow(/snapshotEveryEntries is -1/);
@@ -99,7 +99,7 @@ describe('openTestState', () => {
   });
 });
 
-describe('the time of a test', () => {
+describe('virtual time in openTestState', () => {
   it('does not move while a long chain of promises can progress', async () => {
     await using seats = await openTestState(booking);
     const start = seats.clock.now();
@@ -109,7 +109,7 @@ describe('the time of a test', () => {
     expect(seats.clock.now()).toBe(start);
   });
 
-  it('rejects with what a timer throws, and what waits at close', async () => {
+  it('`advance` rejects when a timer throws, and `close` rejects a pending `run`', async () => {
     const seats = await openTestState(booking);
     seats.clock.after(5, () => JSON.parse('a mistake') as never);
     await expect(seats.advance(10)).rejects.toThrow(SyntaxError);

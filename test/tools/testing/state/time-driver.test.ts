@@ -7,31 +7,31 @@ function setUp() {
   return { clock: timeline.clock, driver: new TimeDriver(timeline), never: new Promise<never>(() => {}) };
 }
 
-it('rejects a call for which no timer is left, without moving the clock', async () => {
+it('rejects a pending call when no timers remain, without moving the clock', async () => {
   const { clock, driver, never } = setUp();
   await expect(driver.call(never)).rejects.toMatchObject({ code: 'timeout' });
   expect(clock.now()).toBe(0);
 });
 
-it('ends a run at its limit, and does not count the time that advance moves', async () => {
+it('`run` times out at `timeoutMs`, excluding time spent in `advance`', async () => {
   const { clock, driver, never } = setUp();
   const run = driver.run(() => driver.advance(500).then(() => never), { timeoutMs: 70 });
   await expect(run).rejects.toMatchObject({ code: 'timeout', outcome: 'unknown' });
   expect(clock.now()).toBe(570);
 });
 
-it('overlaps advances, and ends each at its own time', async () => {
+it('resolves each of several overlapping `advance` calls at its own time', async () => {
   const { clock, driver } = setUp();
   expect(await Promise.all([30, 10, 20].map((ms) => driver.advance(ms).then(() => clock.now())))).toEqual([30, 10, 20]);
 });
 
-it('moves the clock for a reader while nothing else waits', async () => {
+it('`follow` advances the clock when nothing else is waiting', async () => {
   const { clock, driver } = setUp();
   await driver.follow(new Promise<void>((resolve) => clock.after(7, resolve)));
   expect(clock.now()).toBe(7);
 });
 
-it('rejects every wait when it closes', async () => {
+it('`close` rejects all pending calls', async () => {
   const { driver, never } = setUp();
   const ended = Promise.allSettled([driver.call(never), driver.run(never), driver.advance(5)]);
   driver.close();

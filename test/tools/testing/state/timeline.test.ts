@@ -6,7 +6,7 @@ function runUntil(timeline: Timeline, limit: number): void {
   while (timeline.step(limit, true));
 }
 
-it('leaps over heartbeats, which see no gap', () => {
+it('skips idle time without heartbeat timers observing a gap', () => {
   const timeline = new Timeline(0, 1000);
   const clock = timeline.protocolClock;
   const beats: number[] = [];
@@ -31,7 +31,7 @@ it.each([1, 30_000, 60_000, 60_001, DAY_MS])('fires a job that repeats every %i 
   expect(times).toEqual(Array.from({ length: 21 }, (_, at) => at * everyMs));
 });
 
-it('fires the short rest of a long wait on time', () => {
+it('fires a short timer on time when it is set after a long wait', () => {
   const timeline = new Timeline(0, 1000);
   const { stateClock: clock } = timeline;
   let firedAt = 0;
@@ -40,7 +40,7 @@ it('fires the short rest of a long wait on time', () => {
   expect(firedAt).toBe(DAY_MS + 20_000);
 });
 
-it('moves on for a delay that is too small to add to its time', () => {
+it('advances even for a delay below floating-point precision', () => {
   const timeline = new Timeline(0, 1000);
   runUntil(timeline, DAY_MS);
   timeline.clock.after(1e-12, () => {});
