@@ -5,11 +5,11 @@ import { fileURLToPath } from 'node:url';
 /** A known bug, planted by replacing one passage of one source file. */
 export interface Mutant {
   readonly name: string;
-  /** The test file that must fail, relative to the project. `NAME.` stands for the files of that name in all runs. */
+  /** The test file that must fail, relative to the project. `NAME.` matches that name's files in every suite. */
   readonly suite: string;
   /** Relative to `src/`. */
   readonly file: string;
-  /** The passage, which must be there exactly once. */
+  /** The text to replace. It must occur exactly once. */
   readonly find: string;
   readonly replace: string;
 }
@@ -17,8 +17,8 @@ export interface Mutant {
 const root = new URL('../../', import.meta.url);
 
 /**
- * Copies the sources, plants the bug, and returns the path of the copied `src/`, whose modules a test can use beside the
- * originals. `core` is the real one, unless the bug is there: what both share (the one NOTHING, for instance) is the same.
+ * Copies the sources, plants the bug, and returns the path of the copied `src/`, which a test can import alongside the
+ * originals. Unless the bug is in `core`, that folder is symlinked, so both share singletons such as `NOTHING`.
  */
 export function plant(mutant: Mutant): string {
   const real = new URL('src/', root);
@@ -32,7 +32,10 @@ export function plant(mutant: Mutant): string {
   return fileURLToPath(copy);
 }
 
-/** Copies the sources with the tests and their configuration, so that every suite there meets a bug; returns the folder. */
+/**
+ * Copies the sources, tests and configuration, so that every suite in the copy runs against a planted bug. Returns the
+ * folder.
+ */
 export function copyProject(name: string): string {
   const folder = new URL(`.mutants/${name}/`, root);
   const settings = readdirSync(root).filter((file) => /\.(json|ts|md)$/.test(file));
@@ -45,7 +48,7 @@ export function copyProject(name: string): string {
   return fileURLToPath(folder);
 }
 
-/** Plants the bug in a copy of the project; returns what takes it out again. */
+/** Plants the bug in a copy of the project. Returns a function that restores the file. */
 export function plantIn(folder: string, mutant: Mutant): () => void {
   const file = join(folder, 'src', mutant.file);
   const source = readFileSync(file, 'utf8');
@@ -60,7 +63,7 @@ export function plantIn(folder: string, mutant: Mutant): () => void {
   return () => writeFileSync(file, source);
 }
 
-/** Removes what {@link plant} made. */
+/** Removes the copy that {@link plant} created. */
 export function uproot(mutant: Mutant): void {
   rmSync(folderOf(mutant), { recursive: true, force: true });
 }

@@ -12,23 +12,23 @@ export interface RelayOptions {
 }
 
 /**
- * A bad network on loopback: passes bytes between those that connect to it and a target, later, in other pieces, or not
- * at all. Bytes keep their order, as TCP promises.
+ * A fault-injecting TCP proxy on loopback. It can delay, re-chunk or drop the bytes between its clients and a target,
+ * but never reorders them.
  */
 export class Relay implements AsyncDisposable {
   /** The port to connect to, instead of the target's. */
   readonly port: number;
-  /** Where to connect to, as `host:port`. */
+  /** The relay's `host:port`. */
   readonly address: string;
-  /** All bytes that were passed on, by direction: `up` is to the target. Empty without `record`. */
+  /** The forwarded bytes, by direction: `up` is towards the target. Empty without `record`. */
   readonly passed: Record<Direction, Buffer[]> = { up: [], down: [] };
   /** How many connections were made. */
   connections = 0;
-  /** How long each piece takes, in milliseconds; asked for each. */
+  /** Returns the delay for each chunk, in milliseconds. */
   delayMs: () => number = () => 0;
-  /** The longest piece. */
+  /** Returns the maximum size of each forwarded chunk. */
   pieceBytes: () => number = () => Infinity;
-  /** After how many more bytes to the target the connection that carries them is cut, in the middle of a piece. */
+  /** Drops a connection after this many more bytes to the target, even in the middle of a chunk. */
   cutAfterBytes = Infinity;
   readonly #server: Server;
   readonly #target: { readonly host: string; readonly port: number };
@@ -65,7 +65,7 @@ export class Relay implements AsyncDisposable {
     for (const socket of this.#sockets) socket.destroy();
   }
 
-  /** Passes nothing on until {@link Relay.resume}; connections stay. */
+  /** Pauses forwarding until {@link Relay.resume}. Connections stay open. */
   stall(): void {
     this.#goOn ??= new Promise((resolve) => (this.#release = resolve));
   }
@@ -105,7 +105,7 @@ export class Relay implements AsyncDisposable {
     let last = Promise.resolve();
     from.on('data', (chunk: Buffer) => {
       if (!accepts(chunk)) return;
-      from.pause(); // so that a stalled relay fills up, as a network does
+      from.pause(); // so that a stalled relay exerts backpressure, as a network does
       if (this.#frozen.has(from)) return;
       last = last.then(() => this.#forward(direction, chunk, to)).then(() => void from.resume());
     });

@@ -6,20 +6,20 @@ import { budget, FIRST_SEED } from './budget.js';
 import { isOfGuide } from './suites.js';
 import { catchWarningsOfChildren } from './warnings.js';
 
-// A property runs a fixed number of cases, and the same ones for one seed.
+// Property tests run a fixed number of cases, determined by the seed.
 fc.configureGlobal({ seed: FIRST_SEED, numRuns: budget(25, 200) });
 
-// Also for code that a test gives no `random`: its pauses and choices are the same in each run, and others in each test.
+// Seed `Math.random` per test, so that code without an injected `random` is also reproducible.
 beforeEach(({ task }) => {
   Math.random = seededRandom(1, streamOf(`${task.file.name} ${task.fullTestName}`));
 });
 
-// A process prints a warning once, and files share their process.
+// Each warning is printed once per process, and test files share processes, so reset that state.
 beforeAll(forgetWarnings);
 
-// Outside guides and examples, these would mean that a part blames users for options that are right.
+// The warning codes that fail every test, since they would mean that the library complains about valid options.
 const BLAMES_OPTIONS = ['unknown-option', 'invalid-option'];
-// Tests kill processes at random moments. If one was running a job, the others rightly report that.
+// An expected warning: tests kill processes at random, and the other workers correctly report an interrupted job.
 const OF_KILLED_WORKER = /\[lease-lost\].*its worker died/;
 
 beforeEach(({ task }) => {

@@ -15,7 +15,7 @@ export function suitesOf(name = 'quick'): Suite[] {
   return suites;
 }
 
-/** The suite of a test file, which its name alone decides. */
+/** The suite of a test file, determined by its name. */
 export function suiteOfFile(file: string): Suite {
   return SUITES.find((suite) => file.endsWith(`.${suite}.test.ts`)) ?? 'quick';
 }
@@ -28,15 +28,22 @@ export function testFiles(folder = 'test'): string[] {
     .filter((file) => file.endsWith('.test.ts'));
 }
 
-/** Guides and examples are correct programs, so neither their tests nor the processes that those start may get a warning. */
+/**
+ * Whether a file tests a guide or an example. These are correct programs, so any warning from the test or its child
+ * processes is a failure.
+ */
 export function isOfGuide(file: string): boolean {
   return /^test\/e2e\/examples\/|guide|getting-started|tutorial|-recipe|custom-transports\/recipes/.test(file);
 }
 
-/** Each group has its own worker processes, away from the timers that other files leave running. */
+/**
+ * The worker group of a test file. Each group has its own processes, isolated from timers that other files leave
+ * running.
+ */
 export function groupOf(file: string): string {
-  // `openTestApp` takes over periodic timers. They keep it from skipping idle time, and a test of a second takes a minute.
+  // `openTestApp` takes over periodic timers. Leftover timers stop it from skipping idle time, so a one-second test
+  // takes a minute.
   if (file.startsWith('test/tools/testing/app/')) return ', test apps';
-  // These fail on any warning, even one from another file's client that still retries a stopped server.
+  // Guide tests fail on any warning, even from another file's client that is still retrying a stopped server.
   return isOfGuide(file) ? ', guides' : '';
 }

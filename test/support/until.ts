@@ -2,7 +2,7 @@ import { pauseInBackground } from '../../src/base/waiting/index.js';
 import { systemClock } from '../../src/entries/core.js';
 import { nextTurn } from './next-turn.js';
 
-/** Waits until a server that reports nothing by itself says so when asked. What fails meanwhile is asked again. */
+/** Polls the condition every 20 ms until it holds. A rejection counts as false. */
 export async function until(isSo: () => Promise<boolean>): Promise<void> {
   while (!(await isSo().catch(() => false))) await pauseInBackground(systemClock, 20);
 }

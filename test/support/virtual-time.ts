@@ -1,6 +1,6 @@
 import { VirtualClock } from '../../src/entries/testing.js';
 
-/** Processes of a test that share a clock, which stands still unless the test moves it. */
+/** A virtual clock shared by a test's simulated processes, with helpers that advance it. */
 export class VirtualTime {
   readonly clock: VirtualClock;
 
@@ -8,7 +8,7 @@ export class VirtualTime {
     this.clock = new VirtualClock(0, wallMs);
   }
 
-  /** Moves time until it is so. */
+  /** Advances the clock until the condition holds. */
   async until(isSo: () => boolean): Promise<void> {
     for (let ms = 0; !isSo(); ms += 10) {
       if (ms > 600_000) throw new Error('it never was so');
@@ -16,7 +16,7 @@ export class VirtualTime {
     }
   }
 
-  /** Moves time until a promise is settled. */
+  /** Advances the clock until the promise settles. */
   async settled<Result>(promise: Promise<Result>): Promise<Result> {
     let isSettled = false;
     const settle = (): void => void (isSettled = true);
@@ -25,7 +25,7 @@ export class VirtualTime {
     return promise;
   }
 
-  /** What a call is rejected with. */
+  /** Advances the clock until the call rejects, and returns its error. */
   async rejection(call: Promise<unknown>): Promise<unknown> {
     return this.settled(
       call.then(

@@ -3,14 +3,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { onTestFinished, vi } from 'vitest';
 
-/** A warning of the process. */
+/** A warning passed to `process.emitWarning`. */
 export interface Warning {
   readonly message: string;
   readonly code?: string;
   readonly detail?: string;
 }
 
-/** The library's warnings from now until the end of the test. They are not printed. */
+/** Collects the library's warnings until the end of the test, instead of printing them. */
 export function catchWarnings(): Warning[] {
   const warnings: Warning[] = [];
   const spy = vi.spyOn(process, 'emitWarning').mockImplementation((message, options?: unknown) => {
@@ -21,7 +21,10 @@ export function catchWarnings(): Warning[] {
   return warnings;
 }
 
-/** Collects the library's warnings from processes started from now on. The returned function stops, and returns them. */
+/**
+ * Collects the library's warnings from processes started from now on. The returned function stops collecting and
+ * returns the warnings.
+ */
 export function catchWarningsOfChildren(): () => string[] {
   const folder = mkdtempSync(join(tmpdir(), 'quorate-warnings-'));
   const file = (process.env['NODE_REDIRECT_WARNINGS'] = join(folder, 'warnings'));

@@ -2,7 +2,7 @@ import type { Clock } from '../../src/entries/core.js';
 
 export const YEAR_MS = 365 * 86_400_000;
 
-/** A clock whose wall is off by `aheadMs`, which a test sets at any time. */
+/** Wraps a clock so that its wall time is skewed by `aheadMs`, which a test can change at any time. */
 export function wrongWall(clock: Clock): Clock & { aheadMs: number } {
   const wrong = {
     aheadMs: 0,

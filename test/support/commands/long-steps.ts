@@ -3,7 +3,7 @@ import { ENGINES } from '../../stress/soak/workloads.js';
 import { testFiles } from '../suites.js';
 import { simulations } from './simulations.js';
 
-/** The scripts of package.json that the long run calls, in its order. */
+/** The package.json scripts that `npm run test:long` runs, in order. */
 export const LONG_SCRIPTS = [
   'test:thorough',
   'sim',
@@ -34,9 +34,9 @@ const SOAKS = [
 ];
 
 /**
- * The steps of the long run.
+ * Lists the steps of `npm run test:long`.
  *
- * @param folder - below `test`, such as `services/jobs`; all by default
+ * @param folder - limits the steps to a folder under `test`, such as `services/jobs`
  */
 export function longSteps(seed: number, folder?: string): LongStep[] {
   const path = folder === undefined ? '' : `${folder}/`;
@@ -66,7 +66,7 @@ function hasWork(script: LongStep['script'], folder: string | undefined): boolea
   return script !== 'mutants' || Object.keys(mutantsIn(folder)).length > 0;
 }
 
-/** A step as it is typed in a shell. */
+/** Formats a step as a shell command. */
 export function commandOf({ script, args, env = {} }: LongStep): string {
   const variables = Object.entries(env).map(([name, value]) => `${name}=${value}`);
   return [...variables, 'npm run', script, ...(args.length > 0 ? ['--', ...args] : [])].join(' ');

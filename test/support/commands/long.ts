@@ -7,7 +7,7 @@ import { commandOf, LONG_SCRIPTS, longSteps, type LongStep } from './long-steps.
 
 const INTERRUPTED = 130;
 
-/** Takes `services/jobs`, also behind `src/` or `test/`. */
+/** Parses a folder such as `services/jobs`, with an optional `src/` or `test/` prefix. */
 function folderOf(text: string): string {
   const folder = text.replace(/^(\.\/)?((src|test)\/)?|\/+$/g, '');
   if (/^\w/.test(folder) && statSync(`test/${folder}`, { throwIfNoEntry: false })?.isDirectory()) return folder;

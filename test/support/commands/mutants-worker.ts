@@ -1,4 +1,7 @@
-/** Runs each suite that its parent names, and answers whether it passed. Each run loads the sources anew, in a new worker. */
+/**
+ * Runs each suite that the parent requests, and replies whether it passed. Each run reloads the sources in a new
+ * worker.
+ */
 import { createVitest } from 'vitest/node';
 
 const vitest = await createVitest('test', { watch: false, bail: 1, maxWorkers: 1, cache: false, reporters: [{}] });

@@ -5,11 +5,11 @@ import { allMutants, mutantsIn } from '../all-mutants.js';
 import { copyProject, plantIn, type Mutant } from '../mutants.js';
 import { SuiteRunner } from './suite-runner.js';
 
-/** A suite hangs if it takes this much more than three times its time without a bug. The bug then counts as found. */
+/** A suite counts as hung after three times its normal duration plus this margin. A hang counts as finding the bug. */
 const HANG_MS = 20_000;
 const LONGEST_SUITE_MS = 1_800_000;
 
-/** `UNTRIED`: the suite fails without any bug, so its failure would say nothing. */
+/** `UNTRIED` means that the suite fails even without the bug, so a failure would prove nothing. */
 type Verdict = 'found' | 'hangs' | 'SURVIVES' | 'UNTRIED';
 
 function parse(): { groups: [string, readonly Mutant[]][]; json: boolean } {
@@ -34,7 +34,7 @@ function parse(): { groups: [string, readonly Mutant[]][]; json: boolean } {
   return { groups, json };
 }
 
-/** Plants each of the mutants that share a suite, and runs it. */
+/** Plants each mutant in turn, and runs the suite that they share. */
 async function judge(folder: string, runner: SuiteRunner, mutants: readonly Mutant[]): Promise<void> {
   const suite = mutants[0]?.suite;
   if (suite === undefined) return;
@@ -52,7 +52,7 @@ async function judge(folder: string, runner: SuiteRunner, mutants: readonly Muta
   }
 }
 
-/** Takes suites until none is left. The long budgets are used only for the bugs that the quick ones miss. */
+/** Processes suites until none is left. The thorough budget is used only for bugs that the quick budget misses. */
 async function work(lane: number): Promise<void> {
   const folder = copyProject(`${process.pid}-${lane}`);
   const quick = new SuiteRunner(folder, 'quick');

@@ -26,7 +26,7 @@ interface Options {
   readonly json?: boolean;
 }
 
-/** The call or its input is wrong: exit code 2. */
+/** Invalid arguments or input. Causes exit code 2. */
 class UsageError extends Error {}
 
 const RULES: ReadonlySet<string> = new Set<keyof ReplayRules>(['normalise', 'stream', 'covers', 'plays', 'codec']);
@@ -111,7 +111,7 @@ async function rulesOf(name: string | undefined): Promise<ReplayRules> {
   return Object.fromEntries(rules);
 }
 
-/** A copy without that field. */
+/** Returns a copy without the field at the given path. */
 function without(value: unknown, [field, ...rest]: readonly string[]): unknown {
   if (typeof value !== 'object' || value === null || value instanceof Uint8Array || field === undefined) return value;
   if (Array.isArray(value)) return value.map((part) => without(part, [field, ...rest]));

@@ -2,7 +2,7 @@ import type { Scenario } from '../../replication/raft/raft-scenario.js';
 import type { LogModule } from '../../replication/raft/raft-simulation.js';
 import { shrinkScenario } from '../../replication/raft/shrink-scenario.js';
 
-/** What a failing run of Raft or Zab takes: as little as is found, and the events that lead to the failure. */
+/** Shrinks a failing Raft or Zab scenario, and describes the result and the events before the failure. */
 export function explainScenario(whole: Scenario, protocol: LogModule): string {
   const { scenario, message, recent } = shrinkScenario(whole, protocol);
   const faults = scenario.faults.map((fault) => `  ${JSON.stringify(fault)}`);

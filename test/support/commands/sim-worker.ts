@@ -5,19 +5,19 @@ export interface Block {
   readonly protocol: string;
   readonly first: number;
   readonly count: number;
-  /** Whether each seed runs twice and must do the same. */
+  /** Whether to run each seed twice and require identical traces. */
   readonly twice: boolean;
   readonly flags: SimulationFlags;
 }
 
-/** What came of a block: of all its seeds, or of those before the first that failed. */
+/** The result of a block, up to the first failing seed. */
 export interface BlockResult {
   readonly first: number;
   readonly runs: number;
   readonly steps: number;
   readonly simulatedMs: number;
   readonly traces: readonly number[];
-  /** The seed that failed, and how; `null` when all went well. */
+  /** The failing seed and its error, or `null` if all seeds passed. */
   readonly failed: { readonly seed: number; readonly message: string } | null;
 }
 

@@ -64,13 +64,13 @@ function simulationFlags({ nodes, seconds, proposals, moderate }: Flags): Simula
   };
 }
 
-/** Hands blocks of seeds to one process a core, and gathers what comes back, in the order of the seeds. */
+/** Distributes blocks of seeds to one process per core, and collects the results in seed order. */
 class Runner {
   readonly #flags: Flags;
   readonly #workers: ChildProcess[] = [];
   readonly #results = new Map<number, BlockResult>();
   #next: number;
-  /** Seeds from here on need not run: an earlier one has failed. */
+  /** The exclusive end of the seed range. It is lowered when a seed fails. */
   #end: number;
   #done = 0;
   #reported = performance.now();
@@ -144,7 +144,7 @@ function summary(protocol: string, results: readonly BlockResult[], seconds: num
   };
 }
 
-/** What a person needs to understand a failure: how to see it again, and what it takes to bring it about. */
+/** Explains a failure: the command that reproduces it, and a minimal scenario if the protocol can shrink one. */
 function explain(flags: Flags, seed: number): string {
   const again = process.argv.slice(2).filter((word) => /^--(moderate|twice)$/.test(word));
   for (const name of ['nodes', 'seconds', 'proposals'] as const) {

@@ -10,39 +10,39 @@ import { runScenario as runPrimaryBackup } from '../../services/primary-backup/s
 import { simulatePaxosCommit } from '../../services/transaction/paxos-commit/simulation.js';
 import { explainScenario } from './sim-raft.js';
 
-/** What `npm run sim` can say of the runs of a protocol. */
+/** The options that `npm run sim` passes to a protocol's simulation. */
 export interface SimulationFlags {
-  /** @defaultValue by the seed */
+  /** @defaultValue derived from the seed */
   readonly nodes?: number;
-  /** How long faults happen, in simulated milliseconds. @defaultValue that of the protocol */
+  /** How long faults are injected, in simulated milliseconds. @defaultValue depends on the protocol */
   readonly faultyMs?: number;
-  /** How much clients ask in a simulated second. @defaultValue that of the protocol */
+  /** Client requests per simulated second. @defaultValue depends on the protocol */
   readonly entriesPerSecond?: number;
-  /** Whether options and faults are the moderate ones that the defaults have, and not drawn by the seed. */
+  /** Whether to use the default options and fault rates instead of deriving them from the seed. */
   readonly moderate?: boolean;
 }
 
-/** One run: that of a seed. */
+/** The settings of a single run. */
 export interface SeededRun extends SimulationFlags {
   readonly seed: number;
 }
 
-/** What a run did. */
+/** The statistics of a run. */
 export interface RunResult {
-  /** Inputs that machines took. */
+  /** The number of inputs that the machines processed. */
   readonly steps: number;
   readonly simulatedMs: number;
   /** A hash of everything that happened. */
   readonly trace: number;
 }
 
-/** A protocol that `npm run sim` knows. */
+/** A protocol that `npm run sim` can run. */
 export interface SimulatedProtocol {
-  /** Where its tests are, below `test`. */
+  /** The protocol's test folder, relative to `test`. */
   readonly folder: string;
-  /** Runs a seed to its end; throws when something that must hold does not. */
+  /** Runs one seed to completion. Throws if an invariant is violated. */
   readonly run: (run: SeededRun) => RunResult;
-  /** What a failing run takes, for people. @defaultValue what `run` throws says it all */
+  /** Describes a failing run in more detail. @defaultValue only the error from `run` is shown */
   readonly explain?: (run: SeededRun) => string;
 }
 

@@ -1,4 +1,4 @@
-/** Makes the site and checks it: all its links, and what people do with it in Chromium. Run: npm run test:site */
+/** Builds the site, checks all its links, and tests common user flows in Chromium. Run: npm run test:site */
 import { execFileSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -17,7 +17,7 @@ const flags = new Command('npm run test:site --')
   .parse()
   .opts<{ build: boolean }>();
 
-/** A page without a network: it gets the files of the site, and any other request is a fault. */
+/** Opens the home page offline. The site's files are served from disk, and any other request is recorded as a fault. */
 async function openStartPage(browser: Browser, faults: string[]): Promise<Page> {
   const page = await browser.newPage({ viewport: { width: 1280, height: 800 } });
   page.on('pageerror', (error) => faults.push(String(error)));

@@ -1,4 +1,4 @@
-/* A member or a client of a soak. It ends with the process that has started it, and with any error that it does not expect. */
+/* A member or client process of a soak test. It exits with its parent, or on any unexpected error. */
 import { dirname } from 'node:path';
 import { seededRandom, streamOf } from '../../../src/base/core/random.js';
 import { pause } from '../../../src/base/waiting/index.js';
@@ -43,7 +43,7 @@ const loops = workload.steps.map(async (step) => {
   for (; isWorking; await pause(systemClock, random() * 40)) await step();
 });
 
-/** Ends the work with a key that tells others when they have all of it. */
+/** Stops the workload, then adds a marker key. A process that sees the marker has all of this process's writes. */
 async function rest(): Promise<void> {
   isWorking = false;
   await Promise.all(loops);
@@ -56,7 +56,7 @@ async function rest(): Promise<void> {
 
 async function show(): Promise<void> {
   for (; ; await pause(systemClock, 100)) {
-    const contents = await Promise.resolve(workload.contents()).catch(() => undefined); // a client asks the members
+    const contents = await Promise.resolve(workload.contents()).catch(() => undefined); // can fail in a client, which queries the members
     if (contents !== undefined) return tell({ contents });
   }
 }

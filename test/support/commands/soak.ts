@@ -49,7 +49,7 @@ const command = new Command('npm run soak --')
   .option('--json', 'print one JSON object', false)
   .exitOverride((error) => process.exit(error.exitCode === 0 ? 0 : 2));
 
-/** A file that cannot be used is a wrong argument. */
+/** Reports a file error as a usage error. */
 function withFile<Result>(path: string, use: (path: string) => Result): Result {
   try {
     return use(path);
@@ -66,7 +66,7 @@ function load(path: string): Soaked {
 
 async function run(flags: Flags): Promise<Soaked> {
   const { workload, engine, seed, members, save } = flags;
-  if (save !== undefined) withFile(save, (path) => writeFileSync(path, '')); // before the time is spent
+  if (save !== undefined) withFile(save, (path) => writeFileSync(path, '')); // fail early if the file is not writable
   const clients = workload === 'merge' ? 0 : CLIENTS;
   const processes = new Processes(await bundledWorker(PROGRAM), { workload, engine, seed }, members, clients);
   try {
@@ -79,7 +79,7 @@ async function run(flags: Flags): Promise<Soaked> {
   }
 }
 
-// As after an interrupt, the exit removes the processes and their files.
+// As for SIGINT, exit normally so that the exit handler removes the processes and their files.
 process.once('SIGHUP', () => process.exit(129));
 const flags = command.parse().opts<Flags & Record<string, unknown>>();
 const { history, faults, ...soaked } = flags.check === undefined ? await run(flags) : withFile(flags.check, load);

@@ -31,7 +31,7 @@ export class SuiteRunner {
     }
   }
 
-  /** Ends the whole group of processes, since a worker that hangs outlives its parent. The next run starts a new one. */
+  /** Kills the whole process group, since a hung worker outlives its parent. The next run starts a new group. */
   stop(): void {
     try {
       if (this.#child !== undefined) process.kill(-this.#child.pid!, 'SIGKILL');
@@ -42,7 +42,7 @@ export class SuiteRunner {
   }
 
   async #start(): Promise<ChildProcess> {
-    // The configuration looks for `run` among the arguments.
+    // The Vitest configuration looks for `run` in the arguments.
     this.#child = fork(WORKER, ['run'], {
       cwd: this.#folder,
       execArgv: ['--import', 'tsx'],

@@ -9,7 +9,7 @@ import { Argument, Command } from 'commander';
 import { testFiles } from '../suites.js';
 
 interface Version {
-  /** Installs it, and returns the environment variables that select it. */
+  /** Installs the version, and returns the environment variables that select it. */
   readonly install: (folder: string) => NodeJS.ProcessEnv;
   /** Filters for vitest. */
   readonly tests: readonly string[];
@@ -61,7 +61,7 @@ const VERSIONS: Readonly<Record<string, Version>> = {
   'mysql2-2': { install: driver('mysql2@2.3.3', 'mysql2/promise'), tests: SQL, env: { TEST_DATABASES: 'mariadb' } },
   'ioredis-5': { install: driver('ioredis@5.11.1', 'ioredis'), tests: REDIS },
   'libsql-0.4': { install: driver('libsql@0.4.7', 'libsql'), tests: ['on-sqlite.test', 'app/open.test'] },
-  // It has the API of libsql, which the tests import.
+  // Stands in for libsql, which the tests import and which has the same API.
   'better-sqlite3': {
     install: driver('better-sqlite3@12.11.1', 'better-sqlite3', 'libsql'),
     tests: ['on-sqlite.test', 'app/open.test'],

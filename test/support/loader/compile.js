@@ -20,7 +20,7 @@ mkdirSync(cache, { recursive: true });
 /** @param {string} sourcefile @returns {Promise<string>} its JavaScript */
 export async function compile(sourcefile) {
   const source = readFileSync(sourcefile, 'utf8');
-  // The name alone, so that copies of the project share the results.
+  // Use only the base name, so that copies of the project share the cache.
   const options = { ...OPTIONS, sourcefile: basename(sourcefile) };
   const cached =
     cache +
@@ -29,7 +29,7 @@ export async function compile(sourcefile) {
       .digest('hex');
   if (existsSync(cached)) return readFileSync(cached, 'utf8');
   const { code } = await transform(source, options);
-  // Another worker must not read half a file.
+  // Write atomically, so that another worker never reads a partial file.
   writeFileSync(`${cached}.${process.pid}`, code);
   renameSync(`${cached}.${process.pid}`, cached);
   return code;

@@ -1,4 +1,7 @@
-/** Lets Node.js import the TypeScript of this project, and the package by its public names. Runs in the thread of the hooks. */
+/**
+ * Module hooks that let Node.js import this project's TypeScript, and the package by its public names. Runs in the
+ * hooks thread.
+ */
 import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { compile } from './compile.js';
@@ -13,7 +16,10 @@ export function initialize(data) {
   sources = data;
 }
 
-/** @type {Map<string, import('node:module').ResolveFnOutput>} most files and packages are imported by many others */
+/**
+ * @type {Map<string, import('node:module').ResolveFnOutput>} a cache, since most files and packages are imported by
+ *   many others
+ */
 const resolved = new Map();
 
 /** Set by `npm run test:versions`: the URLs of the modules that replace packages, by the imported name. */
@@ -36,7 +42,10 @@ export async function resolve(specifier, context, next) {
   return { ...result, shortCircuit: true };
 }
 
-/** @param {string} url of a module as an import names it @returns {string} that of its source */
+/**
+ * @param {string} url - a module's URL as imported
+ * @returns {string} the URL of its TypeScript source, if there is one
+ */
 function typed(url) {
   const source = url.replace(/\.js$/, '.ts');
   return existsSync(new URL(source)) ? source : url;

@@ -6,36 +6,36 @@ import { until } from '../until.js';
 import { findProgram } from './installed.js';
 import { startServer, type EngineServer } from './server.js';
 
-/** The shortest TTL of sessions that the server of {@link startConsul} takes, in milliseconds. */
+/** The minimum session TTL that the {@link startConsul} server accepts, in milliseconds. */
 export const MIN_TTL_MS = 100;
 
-/** The token that may do everything, where there are {@link ACL}s. */
+/** The management token, for use with {@link ACL}. */
 export const ADMIN = '11111111-2222-3333-4444-555555555555';
 
-/** Settings by which a token may do only what its policy allows. */
+/** Settings that enable ACLs with a default policy of deny. */
 export const ACL = {
   primary_datacenter: 'dc1',
   acl: { enabled: true, default_policy: 'deny', tokens: { master: ADMIN, agent: ADMIN } },
 };
 
-/** An agent of Consul, which may be a server. */
+/** A Consul agent, in client or server mode. */
 export interface Consul extends EngineServer {
   readonly port: number;
   readonly url: string;
   readonly gossipPort: number;
-  /** Sends a request with all rights: by PUT if it has a body. */
+  /** Sends a request with the management token. Uses PUT if there is a body. */
   ask(path: string, body?: object): Promise<unknown>;
 }
 
-/** How {@link startConsul} differs from one server that talks to nobody else. */
+/** Options for {@link startConsul}. The default is a standalone server. */
 export interface ConsulSetup {
-  /** As in a configuration file. `FOLDER` in a text is where `files` are. */
+  /** Configuration file settings. `FOLDER` in a string is replaced by the folder that holds `files`. */
   readonly settings?: Readonly<Record<string, unknown>>;
   readonly ports?: Readonly<Record<string, number>>;
   readonly files?: Readonly<Record<string, string>>;
 }
 
-/** Starts an agent of Consul for tests. */
+/** Starts a Consul agent for tests. */
 export async function startConsul({ settings, ports, files }: ConsulSetup = {}): Promise<Consul> {
   const [http, server, gossip] = (await freePorts(3)) as [number, number, number];
   const all = {
@@ -58,29 +58,29 @@ export async function startConsul({ settings, ports, files }: ConsulSetup = {}):
       for (const [name, text] of Object.entries({ ...files, 'consul.json': config }))
         await writeFile(`${folder}/${name}`, text);
     },
-    // It is in the catalog after the election.
+    // The node appears in the catalog once a leader is elected.
     isReady: async () => JSON.stringify(await ask('catalog/nodes?consistent')).includes(`"${all.node_name}"`),
   });
   return Object.assign(agent, { port: all.ports.http, url, gossipPort: all.ports.serf_lan, ask });
 }
 
-/** Makes a token with a policy of these rules. */
+/** Creates a token whose policy has the given rules. */
 export async function createToken(consul: Consul, rules: string): Promise<string> {
   const { ID } = (await consul.ask('acl/policy', { Name: crypto.randomUUID(), Rules: rules })) as { ID: string };
   return ((await consul.ask('acl/token', { Policies: [{ ID }] })) as { SecretID: string }).SecretID;
 }
 
-/** Three servers. */
+/** A three-server Consul cluster. */
 export interface ConsulCluster {
   readonly servers: readonly Consul[];
   /** The index of the leader, once there is one. */
   leader(): Promise<number>;
-  /** Silently drops Raft and requests between one server and the others; `null` lets them connect again. */
+  /** Silently drops Raft and RPC traffic between one server and the others. `null` heals the partition. */
   cutOff(index: number | null): void;
   stop(): Promise<void>;
 }
 
-/** Each server listens at one loopback address, and tells the others another one, where a relay is. */
+/** Starts three servers. Each binds to one loopback address and advertises another, where a relay listens. */
 export async function startConsulCluster(): Promise<ConsulCluster> {
   const [server, gossip] = (await freePorts(2)) as [number, number];
   const [own, told] = [1, 2].map((net) => [1, 2, 3].map((n) => `127.0.${net}.${n}`)) as [string[], string[]];
@@ -109,7 +109,7 @@ export async function startConsulCluster(): Promise<ConsulCluster> {
   const servers = await Promise.all(own.map(start));
   const cutOff = (index: number | null): void => {
     cut = own[index ?? -1];
-    if (index === null) for (const socket of sockets) socket.destroy(); // some have lost bytes
+    if (index === null) for (const socket of sockets) socket.destroy(); // some of these connections have lost bytes
   };
   return {
     servers,

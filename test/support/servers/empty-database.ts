@@ -10,7 +10,7 @@ const run = promisify(execFile);
 
 const CACHE = fileURLToPath(new URL('../../../node_modules/.cache/quorate', import.meta.url));
 
-/** Much faster than `cp` of Node.js for a thousand files. It keeps their owner. */
+/** Much faster than `fs.cp` for a thousand files, and preserves their owner. */
 const copy = (from: string, to: string): Promise<unknown> => run('cp', ['-Rp', from, to]);
 
 /** Creates the files of an empty database. `initialize` takes seconds, so it runs once for each version and user. */

@@ -8,13 +8,13 @@ import { Relay } from '../relay.js';
 import { findProgram } from './installed.js';
 import { startServer, type EngineServer } from './server.js';
 
-/** How a server differs from the usual one. */
+/** Options for {@link startEtcd}. */
 export interface EtcdSetup {
-  /** For clients and for peers. */
+  /** The client port and the peer port. */
   readonly ports?: readonly number[];
-  /** They override the usual ones. */
+  /** Extra arguments, which override the defaults. */
   readonly args?: readonly string[];
-  /** The server demands certificates of the same authority. */
+  /** Enables TLS, and requires client certificates from the same CA. */
   readonly tls?: Identity;
 }
 
@@ -22,7 +22,7 @@ export interface EtcdServer extends EngineServer {
   readonly port: number;
   readonly ports: readonly number[];
   readonly url: string;
-  /** Asks the JSON gateway. Rejects unless it succeeds. */
+  /** Calls the JSON gateway. Rejects on an error status. */
   post<Answer>(path: string, body?: object): Promise<Answer>;
 }
 
@@ -43,7 +43,7 @@ export async function startEtcd({ args = [], tls, ...setup }: EtcdSetup = {}): P
       ...(tls ? ['--client-cert-auth'] : []),
       ...args,
     ],
-    stopSignal: 'SIGKILL', // a member would wait to hand over its office
+    stopSignal: 'SIGKILL', // on SIGTERM, a leader would wait to transfer leadership
     async prepare(folder) {
       for (const [name, text] of Object.entries(files)) await writeFile(join(folder, name), text);
     },
@@ -57,7 +57,7 @@ export async function startEtcd({ args = [], tls, ...setup }: EtcdSetup = {}): P
   return Object.assign(server, { port: ports[0]!, ports, url, post });
 }
 
-/** The user that {@link enableUsers} makes. It may use only the keys of its prefix. */
+/** The user that {@link enableUsers} creates. It can access only keys under its prefix. */
 export const ETCD_USER = { username: 'app', password: 'secret', prefix: 'mine/' };
 
 /** Turns on authentication. */

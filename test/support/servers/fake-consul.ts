@@ -30,7 +30,7 @@ interface Answer {
   readonly index?: number;
 }
 
-/** Answers as Consul does, where it cannot be had: keys, transactions, blocking queries and sessions. */
+/** An in-memory fake of Consul's HTTP API: keys, transactions, blocking queries and sessions. */
 export class FakeConsul {
   readonly #server = createServer((request, response) => {
     void this.#answer(request).then(({ status = 200, body, index }) => {
@@ -42,16 +42,16 @@ export class FakeConsul {
   readonly #sessions = new Map<string, { readonly ttlMs: number; cancel: Cancel }>();
   #index = 1;
   #change = new AbortController();
-  /** Answers each request with this, if it is set. */
+  /** If set, the response to every request. */
   failure: Answer | null = null;
 
-  /** @returns its URL */
+  /** @returns the server's URL */
   async start(): Promise<string> {
     await once(this.#server.listen(0, '127.0.0.1'), 'listening');
     return `http://127.0.0.1:${(this.#server.address() as AddressInfo).port}`;
   }
 
-  /** Starts again, as an agent in development mode: all is lost, and the index begins again. */
+  /** Simulates restarting a dev-mode agent: all data is lost and the index is reset. */
   restart(): void {
     this.#pairs.clear();
     this.#sessions.clear();
@@ -118,7 +118,7 @@ export class FakeConsul {
     return { body: { Results: results, Errors: null } };
   }
 
-  /** @returns why it fails */
+  /** @returns the error message, or `null` on success */
   #apply({ Verb, Key, Value = '', Index, Session }: Operation, index: number): string | null {
     const pair = this.#pairs.get(Key);
     if (Verb === 'delete') {
@@ -152,7 +152,7 @@ export class FakeConsul {
     return { body: { ID } };
   }
 
-  /** The leader waits for twice the TTL. */
+  /** Like Consul, expires a session only after twice its TTL. */
   #expireLater(id: string, ttlMs: number): void {
     const session = this.#sessions.get(id)!;
     session.cancel();

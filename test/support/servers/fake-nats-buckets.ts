@@ -35,11 +35,11 @@ const refusal = (code: number, message: string): Error => Object.assign(new Erro
 const matches = (filter: string, subject: string): boolean =>
   filter.endsWith('>') ? subject.startsWith(filter.slice(0, -1)) : subject === filter;
 
-/** A mock of the calls of JetStream that a store makes, with one server in memory. It enforces no limit of bytes. */
+/** An in-memory, single-server mock of the JetStream calls that a store makes. It enforces no size limits. */
 export class FakeNatsBuckets {
   readonly streams = new Map<string, Stream>();
   readonly clock: Clock;
-  /** Each write first waits for one of these, and fails with it. */
+  /** A queue of hooks. Each write awaits the next hook, and fails if the hook rejects. */
   readonly beforeWrite: (() => Promise<unknown>)[] = [];
   readonly #subscribers: Subscriber[] = [];
   #created = 0;
@@ -73,7 +73,7 @@ export class FakeNatsBuckets {
     return { connection, manager, client: { publish: this.#publish.bind(this) } } as unknown as JetStream;
   }
 
-  /** A stream, without the messages that are too old. */
+  /** Returns a stream after dropping its expired messages. */
   stream(name = 'KV_quorate'): Stream {
     const stream = this.streams.get(name);
     if (stream === undefined) throw refusal(10_059, 'stream not found');

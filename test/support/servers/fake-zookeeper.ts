@@ -26,7 +26,7 @@ const failure = (code: number): Failure => Object.assign(new Error(`error ${code
 const long = (value: number): Buffer => Buffer.from(Math.floor(value).toString(16).padStart(16, '0'), 'hex');
 const parentOf = (path: string): string => path.slice(0, path.lastIndexOf('/'));
 
-/** The nodes of one server. */
+/** The znode tree of one server. */
 class Tree {
   nodes = new Map<string, Znode>();
   readonly #clock: Clock;
@@ -39,7 +39,7 @@ class Tree {
     this.nodes.set('', this.#newNode(Buffer.alloc(0), [], long(0)));
   }
 
-  /** Makes all changes or none, under one zxid, and then fires watches. */
+  /** Applies the changes atomically under one zxid, and then fires watches. */
   change<Result>(make: () => Result): Result {
     const before = new Map(this.nodes);
     this.#zxid++;
@@ -106,7 +106,7 @@ class Tree {
   }
 }
 
-/** A mock of the package node-zookeeper-client, with one server in memory. It checks no rights. */
+/** An in-memory, single-server mock of node-zookeeper-client. It does not enforce ACLs. */
 export class FakeZooKeeper implements ZooKeeperPackage {
   readonly ACL = { OPEN_ACL_UNSAFE: [{ scheme: 'world' }], CREATOR_ALL_ACL: [{ scheme: 'auth' }] };
   readonly CreateMode = { PERSISTENT: 0, EPHEMERAL: 1 };
@@ -115,7 +115,7 @@ export class FakeZooKeeper implements ZooKeeperPackage {
   readonly clock: Clock;
   readonly tree: Tree;
   maxSessionTimeoutMs = Infinity;
-  /** Each transaction first waits for one of these. */
+  /** A queue of hooks. Each transaction awaits the next hook before it commits. */
   readonly beforeCommit: (() => Promise<unknown>)[] = [];
 
   constructor(clock: Clock) {
@@ -160,7 +160,7 @@ class FakeClient extends EventEmitter implements Client {
   close = (): void => this.#end({});
   expire = (): void => this.#end(this.#server.State.EXPIRED);
 
-  /** Until its next write, this client reads the nodes as they are now, as on a follower that lags. */
+  /** Freezes this client's view until its next write, like a lagging follower. */
   lag(): void {
     this.#stale = new Tree(this.#server.clock);
     this.#stale.nodes = new Map(this.#server.tree.nodes);

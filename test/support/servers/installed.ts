@@ -2,7 +2,7 @@ import { existsSync, realpathSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { delimiter, join } from 'node:path';
 
-/** The programs and files that an engine needs, and the packages of Debian or conda-forge that bring them. */
+/** The programs and files that an engine needs, and the Debian or conda-forge packages that provide them. */
 interface Engine {
   readonly files: readonly string[];
   readonly debian?: readonly string[];
@@ -40,15 +40,15 @@ const engines = {
 
 export type EngineName = keyof typeof engines;
 
-/** Where Debian puts servers that are not for all users. */
+/** `PATH`, plus the folders outside it where Debian installs servers. */
 const folders = [...(process.env['PATH'] ?? '').split(delimiter), '/usr/sbin', '/usr/lib/postgresql/15/bin'];
 
 /** In `npm test` no server counts as installed. */
 const areHidden = process.env['TEST_SERVERS'] === 'hidden';
-/** The other suites must not pass because a server is missing. */
+/** The system and long suites must fail if a server is missing, rather than skip its tests. */
 const areRequired = process.env['TEST_SERVERS'] === 'required';
 
-/** Where `.ci/install-servers` puts a package of conda-forge. */
+/** The folder where `.ci/install-servers` installs a conda-forge package. */
 export function condaFolder(name: string): string {
   return join(process.env['XDG_CACHE_HOME'] ?? join(homedir(), '.cache'), 'quorate', 'servers', name);
 }
@@ -56,8 +56,7 @@ export function condaFolder(name: string): string {
 /** The path of a program; `null` when it is not installed. */
 export function findProgram(name: string): string | null {
   if (areHidden) return null;
-  // MariaDB installs a link to itself under the name of MySQL's server.
-  // Of RabbitMQ, the tests know only the layout of conda-forge.
+  // Skip MariaDB's `mysqld` symlink. For RabbitMQ, the tests support only conda-forge's layout.
   const isIt = (path: string): boolean =>
     existsSync(path) &&
     (name !== 'mysqld' || !realpathSync(path).endsWith('mariadbd')) &&
@@ -67,7 +66,7 @@ export function findProgram(name: string): string | null {
   return searched.map((folder) => join(folder, name)).find(isIt) ?? null;
 }
 
-/** Whether the tests of an engine run here. Throws if it is missing, and the suite requires its servers. */
+/** Whether an engine's tests can run on this machine. Throws if the engine is missing and servers are required. */
 export function isInstalled(name: EngineName): boolean {
   if (areHidden) return false;
   if (hasFiles(name)) return true;

@@ -8,7 +8,7 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import kafkajs from 'kafkajs';
 
-/** The numbers that the protocol has for some requests and errors. The mock closes the connection for `DISCONNECT`. */
+/** Kafka protocol codes for some requests and errors. For `DISCONNECT`, the mock closes the connection. */
 const REQUESTS = { Produce: 0, Fetch: 1, ListOffsets: 2, OffsetCommit: 8, JoinGroup: 11, Heartbeat: 12 };
 const ERRORS = {
   DISCONNECT: -195,
@@ -31,12 +31,12 @@ export interface KafkaMock {
   lead(topic: string, partition: number, broker: number): Promise<void>;
   coordinate(groupId: string, broker: number): Promise<void>;
   setUp(broker: number, isUp: boolean): Promise<void>;
-  /** Has a broker answer its next request of a kind with an error, or late. */
+  /** Makes a broker fail or delay its next request of the given type. */
   fail(broker: number, request: keyof typeof REQUESTS, error: keyof typeof ERRORS, delayMs?: number): Promise<void>;
   stop(): Promise<void>;
 }
 
-/** Compiles the program around the mock. `start` then takes a few milliseconds. */
+/** Compiles the C wrapper around the mock cluster. `start` then takes a few milliseconds. */
 export async function buildKafkaMock(): Promise<{ start(): Promise<KafkaMock>; remove(): Promise<void> }> {
   const folder = await mkdtemp(join(tmpdir(), 'quorate-kafka-'));
   const program = join(folder, 'kafka-mock');

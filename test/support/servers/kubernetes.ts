@@ -12,11 +12,11 @@ import { startEtcd } from './etcd.js';
 import { findProgram } from './installed.js';
 import { startServer, type EngineServer } from './server.js';
 
-/** How a server differs from the usual one. */
+/** Options for {@link startKubernetes}. */
 export interface KubernetesSetup {
   /** URLs of the store. @defaultValue a private etcd, which stops with the server */
   readonly etcdServers?: readonly string[];
-  /** They override the usual ones. */
+  /** Extra arguments, which override the defaults. */
   readonly args?: readonly string[];
 }
 
@@ -30,9 +30,9 @@ export interface RoleRule {
 export interface KubernetesServer extends EngineServer {
   readonly port: number;
   readonly url: string;
-  /** The authority of its certificate, as PEM. */
+  /** The CA certificate, as PEM. */
   readonly ca: string;
-  /** That of the user `admin`, who may do everything. */
+  /** The token of the `admin` user, who has all permissions. */
   readonly token: string;
   /** Resolves with any status. A PATCH is a merge patch. */
   request<Body = Record<string, unknown>>(
@@ -41,11 +41,11 @@ export interface KubernetesServer extends EngineServer {
     body?: object,
     token?: string,
   ): Promise<{ status: number; body: Body }>;
-  /** Makes a service account with these rights, and returns a token of it once they count. */
+  /** Creates a service account with these permissions, and returns a token once they are in effect. */
   serviceAccount(name: string, rules?: readonly RoleRule[], namespace?: string): Promise<string>;
-  /** Gives a service account more rights, and resolves once they count. */
+  /** Grants a service account more permissions, and resolves once they are in effect. */
   grant(name: string, rules: readonly RoleRule[], namespace?: string): Promise<void>;
-  /** A new token of a service account. */
+  /** Creates a new token for a service account. */
   tokenOf(name: string, namespace?: string): Promise<string>;
   /** Writes a configuration for `kubectl` and the controller manager, and returns its path. */
   kubeconfig(options?: { readonly url?: string; readonly token?: string }): Promise<string>;
@@ -53,7 +53,7 @@ export interface KubernetesServer extends EngineServer {
 
 const ADMIN_TOKEN = 'token-of-the-admin';
 
-/** Starts kube-apiserver for tests: about 5 s of processor time and 270 MB. It has no controllers, and so no pods. */
+/** Starts kube-apiserver for tests: about 5 s of CPU time and 270 MB. It has no controllers, and so no pods. */
 export async function startKubernetes({ etcdServers, args = [] }: KubernetesSetup = {}): Promise<KubernetesServer> {
   const authority = await Authority.create('kubernetes');
   const { ca, cert, key } = await authority.issue('apiserver', { names: [{ type: 'ip', value: '127.0.0.1' }] });
@@ -77,7 +77,7 @@ export async function startKubernetes({ etcdServers, args = [] }: KubernetesSetu
       '--service-account-issuer=test',
       ...args,
     ],
-    stopSignal: 'SIGKILL', // it would wait for its watches
+    stopSignal: 'SIGKILL', // on SIGTERM, it would wait for open watches
     readyWithinMs: 120_000,
     async prepare(folder) {
       for (const [name, content] of Object.entries(files)) await writeFile(join(folder, name), content);
@@ -123,7 +123,7 @@ function requester(url: string, ca: string): KubernetesServer['request'] {
     const headers = { authorization: `Bearer ${token}`, 'content-type': type };
     const sent = httpsRequest(url + path, { method, headers, ca, agent: false }).end(body && JSON.stringify(body));
     const [answer] = (await once(sent, 'response')) as [IncomingMessage];
-    sent.on('error', () => {}); // the answer fails too
+    sent.on('error', () => {}); // the response stream reports the error too
     const content = await text(answer);
     const isJson = answer.headers['content-type']?.startsWith('application/json') === true;
     return { status: answer.statusCode!, body: isJson ? JSON.parse(content) : content };

@@ -13,14 +13,16 @@ const SMALL = ['--innodb-log-file-size=4M', '--innodb-buffer-pool-size=32M', '--
 
 export const asRoot = process.getuid?.() === 0 ? ['--user=root'] : [];
 
-/** A server that starts deletes all temporary tables in its `tmpdir`. In a shared one that can crash another server. */
+/**
+ * Each server needs its own `tmpdir`: at startup it deletes all temporary tables there, which can crash another server.
+ */
 export const filesIn = (data: string, temporary: string): string[] => [`--datadir=${data}`, `--tmpdir=${temporary}`];
 
-/** Creates the database `test`, and so finds that the server is ready. */
+/** Creates the `test` database. Also serves as the readiness check. */
 export async function createTestDatabase(port: number): Promise<boolean> {
   const connection = await createConnection({ host: '127.0.0.1', port, user: 'root' });
   try {
-    await connection.query('SET sql_log_bin = 0'); // each server of a replica set makes its own
+    await connection.query('SET sql_log_bin = 0'); // each server in a replica set creates the database itself
     await connection.query('CREATE DATABASE IF NOT EXISTS test');
     return true;
   } finally {
@@ -34,10 +36,10 @@ function initialize(folder: string): Promise<unknown> {
 }
 
 /**
- * Starts MariaDB for tests, with a database called `test` and the user `root` without a password.
+ * Starts MariaDB for tests, with a `test` database and a passwordless `root` user.
  *
- * @param isDurable - with the default settings of InnoDB, by which a commit waits for the disk
- * @param more - further arguments of the server
+ * @param isDurable - whether to keep InnoDB's defaults, so that commits wait for the disk
+ * @param more - extra server arguments
  */
 export async function startMariadb(
   isDurable = false,

@@ -19,10 +19,10 @@ async function initialize(folder: string): Promise<void> {
 }
 
 /**
- * Starts MySQL for tests, with a database called `test` and the user `root` without a password.
+ * Starts MySQL for tests, with a `test` database and a passwordless `root` user.
  *
- * @param isDurable - with the default settings of InnoDB, by which a commit waits for the disk
- * @param more - further arguments of the server
+ * @param isDurable - whether to keep InnoDB's defaults, so that commits wait for the disk
+ * @param more - extra server arguments
  */
 export async function startMysql(
   isDurable = false,
@@ -36,10 +36,10 @@ export async function startMysql(
       ...[`--port=${port}`, '--bind-address=127.0.0.1', ...asRoot, ...(isDurable ? [] : SMALL)],
       ...more,
     ],
-    stopSignal: 'SIGKILL', // to stop in good order takes seconds
+    stopSignal: 'SIGKILL', // a graceful shutdown takes seconds
     async prepare(folder) {
       await createEmptyDatabase('mysqld', initialize, join(folder, 'data'));
-      await rm(join(folder, 'data/auto.cnf'), { force: true }); // it has the UUID, which must differ between servers
+      await rm(join(folder, 'data/auto.cnf'), { force: true }); // holds the server UUID, which must be unique
     },
     isReady: () => createTestDatabase(port),
   });

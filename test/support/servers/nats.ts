@@ -8,18 +8,22 @@ import { startServer, type EngineServer } from './server.js';
 
 export interface NatsServer extends EngineServer {
   readonly port: number;
-  /** Reads a page of its monitor, such as `varz`. */
+  /** Reads a monitoring endpoint, such as `varz`. */
   monitor<Page>(name: string): Promise<Page>;
-  /** Restarts it without its data. */
+  /** Restarts the server without its data. */
   replace(): Promise<void>;
 }
 
-/** Starts NATS with JetStream for tests. @param options - further ones of the server */
+/** Starts NATS with JetStream for tests. @param options - extra server arguments */
 export function startNats(...options: readonly string[]): Promise<NatsServer> {
   return startNatsWith('', { options });
 }
 
-/** The same with the text of a configuration file. @param page - of the monitor, which answers once it is ready */
+/**
+ * Like {@link startNats}, with extra configuration file content.
+ *
+ * @param page - the monitoring endpoint that signals readiness
+ */
 export async function startNatsWith(
   config: string,
   { options = [] as readonly string[], page = 'healthz' } = {},
@@ -45,12 +49,12 @@ export async function startNatsWith(
   });
 }
 
-/** Starts three servers named `0`, `1` and `2`. Each reaches each other one by a relay of its own. */
+/** Starts three servers named `0`, `1` and `2`. Each pair is connected through its own relay. */
 export async function startNatsCluster() {
   const ports = await freePorts(3);
   const pairs = [[0, 1] as const, [0, 2] as const, [1, 2] as const];
   const relays = await Promise.all(pairs.map(([, to]) => Relay.open(ports[to]!)));
-  const [nowhere] = await freePorts(1); // what they tell each other, or they would go round the relays
+  const [nowhere] = await freePorts(1); // advertise an unused port, or the servers would bypass the relays
   const start = (port: number, at: number): Promise<NatsServer> => {
     const routes = relays.filter((_, n) => pairs[n]![0] === at).map((relay) => relay.port);
     const urls = [...routes, nowhere].map((each) => `"nats://127.0.0.1:${each}"`).join();
@@ -62,7 +66,7 @@ export async function startNatsCluster() {
     await until(async () => (await server.monitor<{ status: string }>('healthz')).status === 'ok');
   return {
     servers,
-    /** Silently cuts a server off from the others, or ends that. */
+    /** Silently partitions a server from the others, or heals the partition. */
     isolate(at: number, isCut: boolean): void {
       for (const [n, relay] of relays.entries())
         if (pairs[n]!.some((end) => end === at)) relay[isCut ? 'stall' : 'resume']();

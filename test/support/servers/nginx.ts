@@ -8,7 +8,11 @@ export interface NginxServer extends EngineServer {
   readonly url: string;
 }
 
-/** Starts nginx for tests. @param site - what stands in its `server` block, such as `location / { proxy_pass ...; }` */
+/**
+ * Starts nginx for tests.
+ *
+ * @param site - the contents of the `server` block, such as `location / { proxy_pass ...; }`
+ */
 export async function startNginx(site: string): Promise<NginxServer> {
   const [port] = (await freePorts(1)) as [number];
   const url = `http://127.0.0.1:${port}`;
@@ -25,7 +29,7 @@ export async function startNginx(site: string): Promise<NginxServer> {
   return Object.assign(server, { url });
 }
 
-/** Starts nginx as a TCP server that requires the PROXY header. @param site - what stands in its `server` block */
+/** Starts nginx as a TCP server that requires the PROXY header. @param site - the contents of the `server` block */
 export async function startNginxStream(site: string): Promise<EngineServer & { readonly port: number }> {
   const [port] = (await freePorts(1)) as [number];
   const stream = `stream { server { listen 127.0.0.1:${port} proxy_protocol; ${site} } }`;
@@ -37,7 +41,7 @@ export async function startNginxStream(site: string): Promise<EngineServer & { r
   return Object.assign(server, { port });
 }
 
-/** Writes the configuration, and returns the arguments that name it. */
+/** Writes the configuration file, and returns the arguments that load it. */
 function configure(folder: string, directives: string): string[] {
   const file = join(folder, 'nginx.conf');
   writeFileSync(file, `daemon off; master_process off; pid nginx.pid; ${directives}`);

@@ -14,16 +14,16 @@ const run = promisify(execFile);
 
 export type PostgresServer = EngineServer & { readonly port: number };
 
-/** How a server differs from the usual one. */
+/** Options for {@link startPostgres}. */
 export interface PostgresSetup {
   readonly port?: number;
-  /** The port of a primary: the server is its standby. */
+  /** Starts the server as a standby of the primary on this port. */
   readonly standbyOf?: number;
-  /** Whether it needs a system identifier of its own. Otherwise it starts from a copy, which is faster. */
+  /** Whether the server needs a unique system identifier. Otherwise it starts from a cached copy, which is faster. */
   readonly isUnique?: boolean;
   /** Lines of `postgresql.conf`. */
   readonly settings?: readonly string[];
-  /** Texts by their names in the folder of its data. */
+  /** Extra files for the data directory: contents by file name. */
   readonly files?: Readonly<Record<string, string>>;
 }
 
@@ -37,7 +37,7 @@ export async function postgresUser(): Promise<{ readonly uid?: number; readonly 
 /**
  * Starts PostgreSQL for tests, with a database and a user called `postgres`.
  *
- * @param isDurable - whether a commit waits for the disk, as it does for users
+ * @param isDurable - whether a commit waits for the disk, as in production
  */
 export async function startPostgres(isDurable = false, setup: PostgresSetup = {}): Promise<PostgresServer> {
   const port = setup.port ?? (await freePorts(1))[0]!;
@@ -47,8 +47,8 @@ export async function startPostgres(isDurable = false, setup: PostgresSetup = {}
     command: findProgram('postgres')!,
     args: (folder) => ['-D', `${folder}/data`, '-p', `${port}`, '-h', '127.0.0.1', '-k', folder, '-c', fsync],
     options: as,
-    stopSignal: 'SIGINT', // ends connections, too
-    killSignal: 'SIGQUIT', // as a crash, but with the processes of all connections
+    stopSignal: 'SIGINT', // fast shutdown, which also closes connections
+    killSignal: 'SIGQUIT', // like a crash, but also stops all backend processes
     async prepare(folder) {
       if (as.uid !== undefined) await chown(folder, as.uid, as.gid!);
       const args = ['-D', `${folder}/data`, '-U', 'postgres', '-A', 'trust', '-E', 'UTF8', '--locale=C', '--no-sync'];
@@ -86,7 +86,7 @@ export async function startPostgres(isDurable = false, setup: PostgresSetup = {}
   return Object.assign(server, { port });
 }
 
-/** The url of one server of this machine, or of several. */
+/** The connection URL for one or more local servers. */
 export function postgresUrl(ports: number | readonly number[], login = 'postgres'): string {
   return `postgres://${login}@${[ports]
     .flat()
@@ -94,7 +94,7 @@ export function postgresUrl(ports: number | readonly number[], login = 'postgres
     .join()}/postgres`;
 }
 
-/** Runs statements as the administrator, each in a transaction of its own. Resolves with the rows of the last. */
+/** Runs statements as the superuser, each in its own transaction. Resolves with the last statement's rows. */
 export async function administer(port: number, ...statements: readonly string[]): Promise<Record<string, unknown>[]> {
   const sql = postgres(postgresUrl(port), { max: 1, onnotice: () => {} });
   try {
@@ -129,7 +129,7 @@ export async function startReplicated(mode: 'sync' | 'async') {
   return {
     primary,
     standby,
-    /** Takes the standby away from its primary, or brings it back. */
+    /** Disconnects the standby from its primary, or reconnects it. */
     async setAway(isAway: boolean): Promise<void> {
       await set(standby.port, `SET primary_conninfo = '${isAway ? '' : postgresUrl(primary.port)}'`);
       await untilStandbys(isAway ? 0 : 1);
@@ -143,7 +143,7 @@ export async function startReplicated(mode: 'sync' | 'async') {
   };
 }
 
-/** Starts PgBouncer before a server. It gives each transaction any of its connections. */
+/** Starts PgBouncer in transaction pooling mode in front of a server. */
 export async function startPgbouncer(serverPort: number): Promise<PostgresServer> {
   const [port] = (await freePorts(1)) as [number];
   const as = await postgresUser();

@@ -11,16 +11,16 @@ import { startServer } from './server.js';
 
 export interface RabbitMqServer {
   readonly port: number;
-  /** @param port - another way to it, such as a relay */
+  /** @param port - an alternative port, such as a relay's */
   connect(port?: number): Promise<ChannelModel>;
   /** Runs `rabbitmqctl`. */
   control(...args: readonly string[]): Promise<unknown>;
-  /** Kills it, and starts it again with its files. */
+  /** Kills the server and restarts it with its data. */
   restart(): Promise<void>;
   stop(): Promise<void>;
 }
 
-/** Starts conda-forge's RabbitMQ, with a name server of Erlang for it alone. A start takes about 12 s of processor time. */
+/** Starts conda-forge's RabbitMQ with a private Erlang port mapper (epmd). Startup takes about 12 s of CPU time. */
 export async function startRabbitMq(): Promise<RabbitMqServer> {
   const scripts = dirname(realpathSync(findProgram('rabbitmqctl')!));
   const erlang = join(scripts, '../../erlang/bin');
@@ -36,7 +36,7 @@ export async function startRabbitMq(): Promise<RabbitMqServer> {
     HOME: folder,
     LANG: 'C.UTF-8',
     ERL_EPMD_PORT: `${namesPort}`,
-    RUNNING_UNDER_SYSTEMD: 'true', // the script becomes the server, which then gets the signals
+    RUNNING_UNDER_SYSTEMD: 'true', // makes the script exec the server, so that signals reach it
     RABBITMQ_NODENAME: 'test@localhost',
     RABBITMQ_DIST_PORT: `${clusterPort}`,
     RABBITMQ_CONFIG_FILE: join(folder, 'rabbitmq.conf'),
@@ -53,7 +53,7 @@ export async function startRabbitMq(): Promise<RabbitMqServer> {
     command: join(scripts, 'rabbitmq-server'),
     args: () => [],
     options: { env, cwd: folder },
-    isReady: async () => true, // on a busy machine it needs longer than others may take
+    isReady: async () => true, // checked below instead: on a busy machine, startup exceeds the default timeout
     stopSignal: 'SIGKILL',
   });
   const connect = (to = port): Promise<ChannelModel> => amqp.connect(`amqp://127.0.0.1:${to}`, { noDelay: true });

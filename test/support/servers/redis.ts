@@ -8,11 +8,11 @@ import { startServer, type EngineServer } from './server.js';
 
 export interface RedisServer extends EngineServer {
   readonly port: number;
-  /** Sends a command as the default user, by a connection of its own. */
+  /** Sends a command as the default user, on a new connection. */
   call(command: string, ...args: readonly (string | number)[]): Promise<unknown>;
 }
 
-/** Starts Redis for tests, which keeps nothing on its disk. @param config - further lines of its configuration */
+/** Starts Redis for tests, without persistence. @param config - extra configuration lines */
 export async function startRedis(...config: readonly string[]): Promise<RedisServer> {
   const [port] = (await freePorts(1)) as [number];
   const isSentinel = config.some((line) => line.startsWith('sentinel '));
@@ -41,7 +41,7 @@ export async function startRedis(...config: readonly string[]): Promise<RedisSer
   return Object.assign(server, { port, call });
 }
 
-/** Waits until a replica has all that its primary has now. */
+/** Waits until a replica has reached its primary's current offset. */
 export async function untilCopied(primary: RedisServer, replica: RedisServer): Promise<void> {
   const offsetOf = async (server: RedisServer): Promise<number> =>
     Number(/master_repl_offset:(\d+)/.exec(String(await server.call('INFO', 'replication')))![1]);
@@ -50,7 +50,11 @@ export async function untilCopied(primary: RedisServer, replica: RedisServer): P
   await until(async () => (await offsetOf(replica)) >= offset);
 }
 
-/** Starts a primary named `main`, its replica, and three sentinels. @param config - further lines for the sentinels */
+/**
+ * Starts a primary named `main`, its replica, and three sentinels.
+ *
+ * @param config - extra configuration lines for the sentinels
+ */
 export async function startSentinels(...config: readonly string[]) {
   const primary = await startRedis();
   const replica = await startRedis(`replicaof 127.0.0.1 ${primary.port}`);

@@ -9,19 +9,19 @@ export type ReplicatingEngine = 'postgres' | 'mariadb' | 'mysql';
 
 type Rows = Record<string, unknown>[];
 
-/** One server of a set with streaming replication. */
+/** One server of a replica set with streaming replication. */
 export interface SetMember {
   readonly server: EngineServer & { readonly port: number };
   /** Runs statements as the administrator, on one connection. Resolves with the rows of the last. */
   run(...statements: readonly string[]): Promise<Rows>;
-  /** Stops applying changes. It goes on receiving them. */
+  /** Stops applying changes, but keeps receiving them. */
   holdBack(): Promise<void>;
   resume(): Promise<void>;
   /** Stops receiving changes, until {@link follow}. */
   cut(): Promise<void>;
-  /** Replicates from this server. */
+  /** Starts replicating from the given primary. */
   follow(primary: SetMember): Promise<void>;
-  /** Takes writes from now on. Nobody tells the former primary. */
+  /** Promotes this server to primary, without notifying the former primary. */
   promote(): Promise<void>;
 }
 

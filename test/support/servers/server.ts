@@ -6,36 +6,36 @@ import { join } from 'node:path';
 import { pauseInBackground } from '../../../src/base/waiting/index.js';
 import { systemClock } from '../../../src/entries/core.js';
 
-/** A server that a test started for itself alone. */
+/** A private server instance started by a test. */
 export interface EngineServer {
-  /** Where its files are; removed when it stops. */
+  /** The server's data folder, which is removed when it stops. */
   readonly folder: string;
   readonly process: ChildProcess;
-  /** Ends it without a warning, and starts it again with its files. Resolves once it answers. */
+  /** Kills the server and restarts it with its data. Resolves once it is ready. */
   restart(): Promise<void>;
-  /** Ends it, and removes its files. */
+  /** Stops the server and removes its data. */
   stop(): Promise<void>;
 }
 
 /** How {@link startServer} starts a server. */
 export interface ServerProgram {
   readonly command: string;
-  /** @param folder - an empty one for its data */
+  /** @param folder - an empty folder for the server's data */
   readonly args: (folder: string) => readonly string[];
   readonly options?: SpawnOptions;
-  /** Whether it answers by now; or a text that it prints once it does. */
+  /** A readiness check, or a string that the server prints once it is ready. */
   readonly isReady: ((folder: string) => Promise<boolean>) | string;
   /** @defaultValue 30000 */
   readonly readyWithinMs?: number;
   /** @defaultValue `'SIGTERM'` */
   readonly stopSignal?: NodeJS.Signals;
-  /** Ends it without a warning. @defaultValue `'SIGKILL'` */
+  /** The signal that simulates a crash. @defaultValue `'SIGKILL'` */
   readonly killSignal?: NodeJS.Signals;
   /** Prepares the folder. @defaultValue nothing */
   readonly prepare?: (folder: string) => Promise<void>;
 }
 
-/** Starts a private instance in a temporary folder, and resolves once it answers. */
+/** Starts a private instance in a temporary folder, and resolves once it is ready. */
 export async function startServer(program: ServerProgram): Promise<EngineServer> {
   const folder = await mkdtemp(join(tmpdir(), 'quorate-engine-'));
   const remove = (): Promise<void> => rm(folder, { recursive: true, force: true });
@@ -78,7 +78,7 @@ async function run(program: ServerProgram, folder: string): Promise<ChildProcess
   throw new Error(`${program.command} did not start: ${output}`);
 }
 
-/** Whether a program prints what is waited for, in time and before it ends. */
+/** Resolves with whether the program printed the expected output before it exited or timed out. */
 function prints(child: ChildProcess, withinMs: number, hasPrinted: () => boolean): Promise<boolean> {
   return new Promise((resolve) => {
     const cancel = systemClock.after(withinMs, () => resolve(false));
@@ -91,7 +91,7 @@ function prints(child: ChildProcess, withinMs: number, hasPrinted: () => boolean
   });
 }
 
-/** Whether a program answers, in time and before it ends. */
+/** Resolves with whether the readiness check passed before the program exited or timed out. */
 async function answers(child: ChildProcess, withinMs: number, ask: () => Promise<boolean>): Promise<boolean> {
   for (const deadline = systemClock.now() + withinMs; ; await pauseInBackground(systemClock, 20)) {
     if (await ask().catch(() => false)) return true;

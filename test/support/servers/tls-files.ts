@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Authority } from '../../io/transport/certificates.js';
 
-/** Makes a certificate for an IP address, which servers and clients share, and writes it to files. */
+/** Creates a certificate for an IP address, shared by servers and clients, and writes it to files. */
 export async function writeTlsFiles(address = '127.0.0.1') {
   const authority = await Authority.create('engines');
   const { ca, cert, key } = await authority.issue('server', { names: [{ type: 'ip', value: address }] });
@@ -16,7 +16,7 @@ export async function writeTlsFiles(address = '127.0.0.1') {
   return {
     tls: { ca, cert, key },
     paths,
-    /** For `--store`. */
+    /** Query parameters for a `--store` URL. */
     parameters: `ca-file=${paths.ca}&cert-file=${paths.cert}&key-file=${paths.key}`,
     /** Writes another file, and returns its path. */
     write,

@@ -18,16 +18,16 @@ const netty = [
 ];
 const classPath = [...jars, ...netty.map((part) => `netty-${part}`)].map((jar) => `/usr/share/java/${jar}.jar`);
 
-/** This class starts, and logs a line, right after ZooKeeper has begun to serve. A connection that comes earlier may never be answered. */
+/** This Java class logs a line right after ZooKeeper starts serving. An earlier connection may never get a response. */
 const AFTER_START = 'org.apache.zookeeper.server.ContainerManager';
 
-/** A server of ZooKeeper. */
+/** A ZooKeeper server. */
 export type ZooKeeper = EngineServer & { readonly port: number };
 
 /**
  * Starts ZooKeeper for tests.
  *
- * @param more - further settings; `FOLDER` in one is where the files are
+ * @param more - extra settings; `FOLDER` in a value is replaced by the server's folder
  */
 export async function startZooKeeper(
   more: Readonly<Record<string, unknown>> = {},
@@ -58,22 +58,22 @@ export async function startZooKeeper(
   return Object.assign(server, { port });
 }
 
-/** What a server says of itself, such as its `Mode`, or how many requests it has `Received`. */
+/** Reads a field of the server's `srvr` output, such as `Mode` or `Received`. */
 export async function statusOf(port: number, field: string): Promise<string | undefined> {
   const socket = connect(port, '127.0.0.1').setTimeout(2000, () => socket.destroy());
   socket.write('srvr');
   return new RegExp(`${field}: (\\w+)`).exec(await text(socket))?.[1];
 }
 
-/** Three servers. The last one is a follower. */
+/** A three-server ZooKeeper cluster. The last server is a follower. */
 export interface ZooKeeperCluster {
   readonly servers: readonly ZooKeeper[];
-  /** Lets nothing through between the last server and the leader, until it is called with false. */
+  /** Stalls or resumes all traffic between the last server and the leader. */
   silence(isSilent: boolean): void;
   stop(): Promise<void>;
 }
 
-/** Starts a cluster in which a follower answers on for 10 s after it is cut off. */
+/** Starts a cluster in which a follower keeps serving for 10 s after it is partitioned. */
 export async function startZooKeeperCluster(): Promise<ZooKeeperCluster> {
   const ports = await freePorts(9);
   const relays = await Promise.all([Relay.open(ports[0]!), Relay.open(ports[1]!)]);
