@@ -8,7 +8,7 @@ import { entries } from './entries.js';
 /**
  * @typedef {object} Example
  * @property {string} module the import path, such as `quorate/hashing`
- * @property {string[]} names what it is the example of
+ * @property {string[]} names the exports that it demonstrates
  * @property {string} text the section without its heading, as Markdown
  * @property {string} code the program
  */

@@ -16,8 +16,8 @@ const bench = new URL('../bench/', import.meta.url);
 const STAMP = '.installed-lock.json';
 
 /**
- * Installs the packages of a folder when they are missing or not what its lockfile says. Test files call it at the same time, so each
- * installs aside, and the first to finish moves its packages into place.
+ * Installs a folder's packages if they are missing or differ from its lockfile. Test files call this concurrently, so
+ * each installs into a temporary folder, and the first to finish renames its result into place.
  */
 export function installPackages(folder: URL): void {
   const [target, lock] = [fileURLToPath(folder), readFileSync(new URL('package-lock.json', folder), 'utf8')];
@@ -44,9 +44,9 @@ export function installPackages(folder: URL): void {
 }
 
 /**
- * Installs what the benchmarks need, and links the package itself beside it, so that suites import it by its public
- * names. (As a `file:` dependency it would be in the lockfile with all its development tools, and each change of those
- * would break the installation.)
+ * Installs the benchmarks' dependencies, and symlinks this package among them so that suites use its public import
+ * paths. A `file:` dependency would put all its development tools in the lockfile, and any change to them would break
+ * the installation.
  */
 export function installBenchPackages(): void {
   installPackages(bench);

@@ -78,7 +78,7 @@ function atLeast(min: number): (text: string) => number {
   };
 }
 
-/** How far the same build differs from itself, in suites that measure that. */
+/** Summarizes measurement noise, for suites that compare the current build with itself. */
 function noiseOf(results: readonly Result[]): string {
   const ratios = results.flatMap(({ peer, ratio }) => (peer === SAME_BUILD && ratio ? [ratio[1]] : []));
   if (ratios.length === 0) return '';

@@ -1,9 +1,9 @@
 /**
- * Builds the package unless it is built already: nothing that the build reads has changed since. Ends as the build does.
- * As `prepare` of npm it makes a git dependency usable, and does nothing where an installation left out what builds.
+ * Builds the package unless it is up to date, and exits with the build's status. As npm's `prepare` script, it makes a
+ * git dependency usable, and does nothing if the build tools are not installed.
  *
- * The type declarations take ten times as long as the code. `--code` leaves them out, and so does `npm ci` in this checkout:
- * they are built when the package is packed, and by `npm run build`.
+ * The type declarations take ten times as long as the code. `--code` skips them, and so does `npm ci` in this checkout.
+ * They are built on packing and by `npm run build`.
  */
 import { spawnSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
@@ -20,26 +20,26 @@ const scripts = [
   'scripts/describe-constructors.js',
   'scripts/declare-platform.js',
 ];
-/** Has the process that builds now: others wait for it, and find the package built. */
+/** A lock file with the pid of the building process. Other processes wait, then find the package built. */
 const lock = join(tmpdir(), `quorate-build-${root.replaceAll(/\W+/g, '-')}`);
 const { npm_lifecycle_event: event, npm_command: command, npm_config_local_prefix: project } = process.env;
 const isCleanInstall = event === 'prepare' && command === 'ci' && project === resolve(root);
 const isCodeEnough = isCleanInstall || process.argv.includes('--code');
 
-/** @param {string} path @returns {number} when it was changed last; 0 when it is not there */
+/** @param {string} path @returns {number} the modification time; 0 if the file does not exist */
 function changedAt(path) {
   return statSync(`${root}/${path}`, { throwIfNoEntry: false })?.mtimeMs ?? 0;
 }
 
 function isBuilt() {
-  // Folders count too: they show that a file is gone.
+  // Include folders, whose modification times reveal deleted files.
   const sources = readdirSync(`${root}/src`, { recursive: true, encoding: 'utf8' }).map((path) => `src/${path}`);
   const outputs = entries.flatMap(({ output }) => (isCodeEnough ? output : [output, output.replace(/\.js$/, '.d.ts')]));
   const changed = Math.max(...[...settings, ...scripts, 'src', ...sources].map(changedAt));
   return Math.min(...outputs.map(changedAt)) > changed;
 }
 
-/** Whether this process is the one that builds. */
+/** Tries to acquire the build lock. */
 function takeLock() {
   try {
     writeFileSync(lock, String(process.pid), { flag: 'wx' });
@@ -49,7 +49,7 @@ function takeLock() {
   }
 }
 
-/** Whether the process that builds is there; one that was killed has left its lock behind. */
+/** Whether the lock's owner is alive. A killed process leaves a stale lock. */
 function isLocked() {
   try {
     process.kill(Number(readFileSync(lock, 'utf8')) || process.pid, 0);

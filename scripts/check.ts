@@ -7,9 +7,8 @@ interface Outcome {
 }
 
 /**
- * Everything that can be said of the project without running it: each step is an npm script of that name, and each runs
- * even if others fail, except those behind the build, which need it. Two lanes, because most steps keep one core busy,
- * and lint takes about as long as all others.
+ * The static checks, each an npm script. A failure does not stop later steps, except those that need the build. Two
+ * lanes run in parallel, because most steps use one core and lint takes about as long as all the others together.
  */
 const lanes = [['lint'], ['types', 'docs', 'format', 'unused', 'build', 'package', 'size']];
 
@@ -40,7 +39,7 @@ function runStep(step: string): Promise<Outcome> {
   });
 }
 
-installBenchPackages(); // their types are checked too
+installBenchPackages(); // the benchmarks are type-checked too
 const outcomes = (await Promise.all(lanes.map(runLane))).flat();
 const failed = outcomes.filter(({ passed }) => !passed).map(({ step }) => step);
 process.stdout.write(failed.length === 0 ? 'All checks passed.\n' : `Failed: ${failed.join(', ')}\n`);

@@ -1,5 +1,5 @@
 /**
- * The last step of the build. It makes the declarations of each entry name what they need of the platform, so that they
+ * The last step of the build. It makes each entry's declarations reference the platform types they need, so that they
  * compile without a special `lib` or `@types/node`.
  */
 import { readFileSync, writeFileSync } from 'node:fs';

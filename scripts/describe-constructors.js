@@ -8,10 +8,10 @@ import ts from 'typescript';
 /** @param {ts.Node | undefined} node */
 const docstringOf = (node) => node && ts.getJSDocCommentsAndTags(node).find(ts.isJSDoc);
 
-/** @param {string} text of a declaration file */
+/** @param {string} text the contents of a declaration file */
 function withDescriptions(text) {
   const { statements } = ts.createSourceFile('file.d.ts', text, ts.ScriptTarget.Latest, true);
-  // From the end, so that earlier positions stay valid.
+  // Edit from the end, so that earlier positions stay valid.
   for (const declared of statements.filter(ts.isClassDeclaration).reverse()) {
     const about = docstringOf(declared);
     if (about === undefined) continue;

@@ -1,6 +1,6 @@
 /**
- * The entry points of the package, read from `exports` in package.json: the one list that the build, the tests' aliases,
- * the docs, the size budgets and the search for unused code follow.
+ * The package's entry points, read from `exports` in package.json. The build, test aliases, docs, size budgets and
+ * unused-code check all use this list.
  */
 import { readFileSync } from 'node:fs';
 
@@ -10,7 +10,7 @@ import { readFileSync } from 'node:fs';
  * @property {string} name what users import: `quorate` or `quorate/raft`
  * @property {string} source the TypeScript file, from the root
  * @property {string} output the built file, from the root
- * @property {string} key the built file below dist without its ending
+ * @property {string} key the built file relative to dist, without its extension
  */
 
 /** @typedef {{ name: string, bin: Record<string, string>, exports: Record<string, string | { default: string }>, peerDependenciesMeta?: object }} Manifest */
@@ -32,5 +32,5 @@ export const programs = Object.values(manifest.bin).map((output) => {
   return { key, source: `src/tools/${key}.ts` };
 });
 
-/** The packages that some entries need, and that those who use them install. */
+/** The optional peer dependencies, which only some entry points need. */
 export const optionalPackages = Object.keys(manifest.peerDependenciesMeta ?? {});

@@ -1,4 +1,4 @@
-/** Writes the guide to errors: `npm run docs:errors`. */
+/** Writes the error codes guide: `npm run docs:errors`. */
 import { writeFileSync } from 'node:fs';
 import { errorsPage, PAGE } from './errors-page.js';
 

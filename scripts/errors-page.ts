@@ -1,10 +1,10 @@
-/** Makes the guide to errors from the table of errors and the comments in its source. */
+/** Generates the error codes guide from the error table and its source comments. */
 import { readFileSync } from 'node:fs';
 import { ERRORS, type ErrorCode } from '../src/base/core/error-table.js';
 import { httpStatusOf, QuorateError } from '../src/entries/core.js';
 import { formatAs } from './format.js';
 
-/** Where the page is kept. */
+/** The path of the generated page. */
 export const PAGE = new URL('../docs/guide/errors.md', import.meta.url);
 
 const KIND = /\/\*\* (.+) \*\/\n.*kindOf\('(.+)', '.+', '(.+)', '(.+)', \d+\)/g;
@@ -66,7 +66,7 @@ function rowOf([, code, meaning]: RegExpExecArray): unknown[] {
   return [`\`${code}\``, meaning, kind, outcome, httpStatusOf(new QuorateError(code!, '', { outcome })), grpc];
 }
 
-/** The page as it should be. */
+/** Renders the page from the current sources. */
 export async function errorsPage(): Promise<string> {
   const source = readFileSync(new URL('../src/base/core/error-table.ts', import.meta.url), 'utf8');
   const kinds = [...source.matchAll(KIND)].map(([, meaning, kind, ...more]) => [kind, meaning, ...more]);

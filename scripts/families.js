@@ -1,6 +1,6 @@
 /**
- * The folders of `src`, from the bottom up. A folder may import from those of earlier families, and from those in earlier lists of its own
- * family. Lint holds this order, and `docs/pictures/draw-families.ts` draws it.
+ * The folders of `src`, from the bottom up. A folder may import from earlier families, and from earlier lists in its
+ * own family. Lint enforces this order, and `docs/pictures/draw-families.ts` draws it.
  *
  * @type {Readonly<Record<string, readonly (readonly string[])[]>>}
  */

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 
 /**
- * The page of `quorate/inspect` is files; in bundles their text is in the program, which then runs anywhere.
+ * Inlines the static files of the `quorate/inspect` page, so that the bundle does not read them from disk.
  *
  * @type {NonNullable<import('tsup').Options['esbuildPlugins']>[number]}
  */

@@ -18,7 +18,7 @@ function mayImport(from, to) {
 }
 
 /**
- * The lint rule that imports point down the order of `families.js`.
+ * A lint rule that enforces the import order in `families.js`.
  *
  * @type {import('eslint').Rule.RuleModule}
  */

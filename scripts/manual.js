@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { parse } from 'yaml';
 
-/** The files of `docs/guide`, in the order of reading. */
+/** The files of `docs/guide`, in reading order. */
 const SECTIONS = {
   Primitives: 'balancer hashing detector quorum raft paxos id transport custom-transports custom-storage',
   Tutorials: 'tutorials/raft-store tutorials/quorum-store tutorials/redis-failover tutorials/http-client',

@@ -1,6 +1,6 @@
 /**
- * Runs the tests on several versions of Node, and tries the packed tarball out in each of them, in bun and in deno. Leaves
- * neither processes nor files behind, however it ends.
+ * Runs the tests on several Node versions, and smoke-tests the packed tarball on them and on Bun and Deno. Always
+ * cleans up its processes and files.
  */
 import { chmodSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -13,7 +13,7 @@ import { copyCheckout, makeProject } from './matrix/package.js';
 import { MatrixProgress } from './matrix/progress.js';
 import { complaints, isGood, table } from './matrix/report.js';
 
-/** Signals that end the run, with the exit codes that shells give them. */
+/** Signals that stop the run, with their conventional exit codes. */
 const SIGNALS = { SIGINT: 130, SIGTERM: 143, SIGHUP: 129 } as const;
 
 const root = fileURLToPath(new URL('..', import.meta.url));
@@ -26,7 +26,7 @@ for (const [signal, exitCode] of Object.entries(SIGNALS))
     interruption.abort();
   });
 
-/** One runtime after the other: tests that take time into account do not disturb each other. */
+/** Runs one runtime at a time, so that timing-sensitive tests do not disturb each other. */
 async function runMatrix(options: Options, folder: string, progress: MatrixProgress): Promise<Outcome[]> {
   const [checkout, project, temporary] = ['checkout', 'project', 't'].map((name) => join(folder, name)) as [
     string,

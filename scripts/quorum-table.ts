@@ -34,7 +34,7 @@ const systems: readonly (readonly [name: string, members: number, system: Quorum
   ['read a row, write one of each', 9, readWriteGrid(square)],
 ];
 
-/** A guide with the table of quorum systems between its two comments as it must be now. */
+/** Returns the guide with a freshly computed table between its two marker comments. */
 export async function withTable(guide: string): Promise<string> {
   const [before, rest] = guide.split(BEGIN);
   const [, after] = (rest ?? '').split(END);

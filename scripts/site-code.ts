@@ -3,7 +3,7 @@ import { formatAs } from './format.js';
 const BLOCK = /(?<=^```[tj]s\b.*\n)[^]*?(?=^```$)/gm;
 const TRAILING_COMMENT = /^( *)(\S.*?) (\/\/ .*)$/;
 
-/** Breaks the lines of a page's programs that are too long for the site's column. The files keep the project's width. */
+/** Rewraps a page's code blocks to the site's column width. The source files keep the project's width. */
 export async function withNarrowCode(page: string, columns: number): Promise<string> {
   const blocks = await Promise.all(Array.from(page.matchAll(BLOCK), ([code]) => narrow(code, columns)));
   return page.replace(BLOCK, () => blocks.shift()!);
@@ -18,7 +18,7 @@ async function narrow(code: string, columns: number): Promise<string> {
     .join('\n');
 }
 
-/** A comment goes above its line; what the line prints goes below. */
+/** Moves a trailing comment above its line, or below it if the comment shows output. */
 function withCommentApart(line: string): string {
   const order = /console\.log|\/\/ =>/.test(line) ? '$1$2\n$1$3' : '$1$3\n$1$2';
   return line.replace(TRAILING_COMMENT, order);

@@ -1,4 +1,4 @@
-/** Finds what the page of a class shows from other declarations: its options, its events and the calls that return one. */
+/** Finds the related declarations shown on a class's page: its options, events and factory functions. */
 import { ReflectionKind } from 'typedoc';
 import { resultOf } from './typedoc-order.js';
 

@@ -4,7 +4,7 @@ import { build } from 'tsup';
 
 const SOURCES = 'examples/playground';
 
-/** Makes a page and one classic script of the playground, since browsers load no modules from files. */
+/** Builds the playground as a page and one classic script, because browsers do not load modules from `file:` URLs. */
 export async function buildPlayground(folder: string): Promise<void> {
   mkdirSync(folder, { recursive: true });
   await build({

@@ -2,10 +2,10 @@
 import { readFileSync } from 'node:fs';
 import { parse } from 'yaml';
 
-/** A heading of a member, or the first cell of a row with its anchor, if it has one. */
+/** Matches a member's heading, or the first cell of a table row with its optional anchor. */
 const NAME = /^### (?<heading>.+)|^\| (?:<a id="(?<id>[^"]+)"><\/a> )?[*~]*`(?<cell>[\w.-]+)\??`/gm;
 
-/** The anchor of a heading. It is as on GitHub, so that the same links work there. */
+/** Returns a heading's anchor, using GitHub's rules so that the same links work there. */
 export function slugify(heading: string): string {
   return heading
     .toLowerCase()
@@ -32,7 +32,7 @@ export function searchableOf(markdown: string): string {
   ].join('\n');
 }
 
-/** Gives each row of the guide to errors an anchor, so that a search can lead to it. */
+/** Gives each row of the error codes guide an anchor, so that a search can lead to it. */
 export function withCodeAnchors(markdown: string): string {
   return markdown.replace(/^\| `([a-z-]+)`/gm, '| <a id="code-$1"></a> `$1`');
 }
@@ -64,14 +64,14 @@ export const ranking = {
   bm25: { k: 1.2, b: 0.3, d: 0.5 }, // a low b, since thousands of empty API entries make every section look long
   boostDocument: (id: string, term: string): number => {
     const name = (/#code-(.+)/.exec(id) ?? /^\/api\/.*\/(\w+)\.html#\1$/i.exec(id))?.[1];
-    const ending = name?.toLowerCase().startsWith(term) ? name.slice(term.length) : undefined; // which `stem` removed
+    const ending = name?.toLowerCase().startsWith(term) ? name.slice(term.length) : undefined; // the suffix that `stem` removed
     if (ending !== undefined && /^(e|e?s|ed|ings?)?$/.test(ending)) return id.includes('#code-') ? 8 : 3;
     return /^\/guide\/(?!errors|how-it-is-tested)/.test(id) ? 3 : 1;
   },
 };
 
 /**
- * The words of a text. One with hyphens, such as an error code, counts both whole and in parts. So does a camelCase
+ * Splits text into words. A hyphenated word, such as an error code, counts both whole and in parts. So does a camelCase
  * name, except in body text. VitePress sends this function's source to the browser.
  */
 export function tokenize(text: string, field?: string): string[] {
@@ -92,7 +92,7 @@ export function stem(word: string): string | null {
     .replace(/(?<=\w{4})(ings?|e[sd]?)$|(?<=\w{2}[^s])s$/, '');
 }
 
-/** VitePress skips a heading that nothing follows, so it ends with a line break. */
+/** Ends with a newline, because VitePress skips a heading with nothing after it. */
 function result(tag: string, title: string, anchor: string): string {
   return `<${tag}>${title}<a href="#${anchor}"></a></${tag}>\n`;
 }

@@ -10,7 +10,7 @@ import { CREATE, isClassLike, isExample, MAIN } from './typedoc-order.js';
 /** @typedef {import('typedoc').DeclarationReflection} Declaration */
 /** @typedef {import('typedoc').SignatureReflection} Signature */
 
-/** More optional options than these are folded, so that the main methods stay near the top. */
+/** Longer lists of optional settings are collapsed, so that the main methods stay near the top. */
 const MAX_UNFOLDED = 4;
 
 export class ShortTheme extends MarkdownTheme {
@@ -92,7 +92,7 @@ function signature(context, model, options) {
   const { parameters = [], parent } = model;
   const comment = model.comment ?? (options.multipleSignatures ? undefined : parent.comment);
   const isEntry = parent.flags.isStatic || parent.kindOf(ReflectionKind.Constructor | ReflectionKind.Function);
-  // Methods share their types of options. So they show only the options that have no page.
+  // Methods share option types, so a method shows only inline options, which have no page of their own.
   const shown = optionsOf(model).filter((one) => isEntry || one.parent?.kindOf(ReflectionKind.TypeLiteral));
   const described = parameters.filter((one) => one.comment ?? (one.name !== 'options' && fieldsOf(one)));
   const returns = comment?.getTag('@returns');
@@ -112,14 +112,19 @@ function signature(context, model, options) {
   );
 }
 
-/** A block of code cannot have links, so they follow it. @param {MarkdownThemeContext} context @param {Pick<Signature, 'type'>[]} typed */
+/**
+ * Lists links to types after a code block, which cannot contain links.
+ *
+ * @param {MarkdownThemeContext} context
+ * @param {Pick<Signature, 'type'>[]} typed
+ */
 function typeLinks(context, typed) {
   const types = typed.map(({ type }) => context.partials.someType(type)).join(' ');
   const links = [...new Set(types.match(/\[`\w+`\]\([^)]+\)/g))];
   return links.length === 0 ? '' : `**Types** ${links.join(', ')}`;
 }
 
-/** The fields of an object type that is written in place. @param {Pick<Signature, 'type'>} model */
+/** The fields of an inline object type. @param {Pick<Signature, 'type'>} model */
 function fieldsOf({ type }) {
   return type?.type === 'reflection' ? type.declaration.children : undefined;
 }
@@ -144,7 +149,13 @@ function optionTables(context, options) {
   );
 }
 
-/** Has two columns, so that descriptions have room. @param {MarkdownThemeContext} context @param {string} title @param {Declaration[]} all */
+/**
+ * Uses only two columns, to leave space for descriptions.
+ *
+ * @param {MarkdownThemeContext} context
+ * @param {string} title
+ * @param {Declaration[]} all
+ */
 function table(context, title, all) {
   const { partials, helpers, router, page } = context;
   const rows = helpers.getFlattenedDeclarations(all).map((one) => {

@@ -1,4 +1,4 @@
-/** Makes the site in `docs/site`: the start page, the guides, the API reference and the playground. */
+/** Builds the site in `docs/site`: the start page, the guides, the API reference and the playground. */
 import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, posix } from 'node:path';
@@ -10,7 +10,7 @@ import { withCodeAnchors } from './site-search.js';
 const SITE = 'docs/site';
 /** Where all pages are gathered for VitePress. */
 const PAGES = 'docs/.vitepress/pages';
-/** Of code, which fit beside the sidebar and the outline on a laptop. */
+/** The width of code that fits between the sidebar and the outline on a laptop. */
 const COLUMNS = 92;
 
 const flags = new Command('npm run site --')
@@ -55,7 +55,7 @@ async function build(): Promise<void> {
   rmSync(PAGES, { recursive: true });
 }
 
-/** On the site, the top of the repository and `docs` are one folder. So the links of a page are made anew. */
+/** The site merges the repository root and `docs` into one folder, so this rewrites the page's links. */
 function copyPage(file: string): void {
   const placeOf = (path: string): string => `/${path.replace(/^docs\//, '')}`;
   const text = readFileSync(file, 'utf8').replace(/(?<=\]\()[\w./-]+\.[a-z]+(?=[#)])/g, (link) =>

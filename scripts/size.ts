@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { formatTable } from './table.js';
 
-/** A line of `size-limit --json`. */
+/** One entry in the output of `size-limit --json`. */
 interface Measured {
   readonly name: string;
   readonly size: number;

@@ -1,6 +1,6 @@
 import Table from 'cli-table3';
 
-/** A table for people, ending with a newline. Columns are named with how they are aligned. */
+/** Formats a text table that ends with a newline. `columns` maps each heading to its alignment. */
 export function formatTable(columns: Record<string, 'left' | 'right'>, rows: readonly (readonly string[])[]): string {
   const table = new Table({
     head: Object.keys(columns),

@@ -18,7 +18,7 @@ export function countTests(report) {
 }
 
 /**
- * What failed, each with the first line of why.
+ * Lists the failures, each with the first line of its message.
  *
  * @param {Report} report
  * @returns {string[]}

@@ -1,8 +1,8 @@
-/** Makes the first page of the API reference: an introduction, then the modules, grouped as the guides are. */
+/** Builds the first page of the API reference: an introduction, then the modules, grouped as the guides are. */
 import { Comment, CommentTag, Converter } from 'typedoc';
 import { sections } from './manual.js';
 
-/** A priority below that with which TypeDoc reads the option `readme`. */
+/** A listener priority that runs after TypeDoc has read the `readme` option. */
 const AFTER_README = -1;
 
 /** @param {import('typedoc').Application} app */

@@ -1,11 +1,11 @@
-/** Puts the members of a class in the order of use: what creates one, the methods that its example calls, then the rest. */
+/** Orders a class's members by use: constructors and factories, the methods that its example calls, then the rest. */
 import { Comment, Converter, ReflectionGroup, ReflectionKind } from 'typedoc';
 
 /** @typedef {import('typedoc').DeclarationReflection} Declaration */
 
 export const CREATE = 'Create';
 export const MAIN = 'Main methods';
-/** A priority below those with which TypeDoc makes its groups. */
+/** A listener priority that runs after TypeDoc has created its groups. */
 const AFTER_GROUPS = -1000;
 
 /** @param {import('typedoc').Application} app */
@@ -70,7 +70,7 @@ function regroup(owner) {
   ].filter(({ children }) => children.length > 0);
 }
 
-/** TypeDoc makes an interface of a class that is exported only as a type. @param {Declaration} one */
+/** TypeDoc reports a class that is exported only as a type as an interface. @param {Declaration} one */
 export function isClassLike(one) {
   if (one.kindOf(ReflectionKind.Class)) return true;
   const isPlain = one.kindOf(ReflectionKind.Interface) && !one.signatures && !one.indexSignatures;

@@ -1,13 +1,13 @@
 /**
- * Makes the API reference easier to read than the docstrings alone: default values are shown as values, with the reason behind
- * them, and errors that a call throws are links with their codes.
+ * Makes the API reference easier to read than the docstrings alone: default values are shown as values, followed by
+ * their explanation, and thrown errors become links with their codes.
  */
 import { Converter } from 'typedoc';
 
 /** @typedef {import('typedoc').CommentDisplayPart} Part */
 /** @typedef {import('typedoc').DeclarationReflection} Declaration */
 
-/** What a default begins with when it is a value: a number with its unit, a string, a list, a name of the language. */
+/** Matches a literal at the start of a default: a number with its unit, a string, an array or a keyword. */
 const VALUE =
   /^(?:-?\d[\d_]*(?:,\d{3})*(?:\.\d+)?(?: (?:[KMG]iB|ms))?|'[^']*'|\[[^\]]*\]|true|false|null|Infinity)(?![\w-])/;
 
@@ -27,7 +27,7 @@ export function load(app) {
 }
 
 /**
- * Makes one list of several `@throws`, each of which would get a heading.
+ * Merges several `@throws` tags into one list, since each would otherwise get a heading.
  *
  * @param {import('typedoc').Comment} comment
  */
@@ -39,7 +39,7 @@ function joinThrows(comment) {
 }
 
 /**
- * TypeDoc makes a block of code of a default without any markup, reason included.
+ * TypeDoc renders an unformatted default as a code block, including its explanation. This keeps only the value as code.
  *
  * @param {Part[]} content
  * @returns {Part[]}
@@ -54,7 +54,7 @@ export function defaultValue(content) {
 }
 
 /**
- * The name of an error class, with the class and the code that its docstring names, if that is one.
+ * Returns a map entry for an error class whose docstring names exactly one code.
  *
  * @param {import('typedoc').Reflection} reflection
  * @returns {[string, { target: import('typedoc').Reflection, code: string }][]}
@@ -66,7 +66,7 @@ function codeOf(reflection) {
 }
 
 /**
- * Puts a link and the code in the place of each name of an error.
+ * Replaces each error name with a link and the error's code.
  *
  * @param {Part} part
  * @param {ReadonlyMap<string, { target: import('typedoc').Reflection, code: string }>} errors

@@ -35,7 +35,10 @@ export function load(app) {
   });
 }
 
-/** @param {import('typedoc').ProjectReflection} project @returns {Map<unknown, string>} by what each is the example of */
+/**
+ * @param {import('typedoc').ProjectReflection} project
+ * @returns {Map<unknown, string>} the example text for each declaration
+ */
 function examplesIn(project) {
   const pairs = readExamples().flatMap(({ module, names, text }) => {
     const children = project.children?.find(({ name }) => `quorate/${name}` === module)?.children ?? [];
@@ -46,14 +49,17 @@ function examplesIn(project) {
   return new Map(pairs);
 }
 
-/** TypeDoc does not see a tag in a list of exports. @param {string} module */
+/** Reads the source, because TypeDoc ignores tags inside an export list. @param {string} module */
 function deprecatedExports(module) {
   const { source } = entries.find(({ name }) => name === `quorate/${module}`) ?? {};
   const text = source === undefined ? '' : readFileSync(source, 'utf8');
   return Array.from(text.matchAll(/@deprecated internal \*\/\s+(?:type )?(\w+)/g), ([, name]) => name);
 }
 
-/** @param {Declaration} one @returns {string | undefined} none where the docstring or the kind decides */
+/**
+ * @param {Declaration} one
+ * @returns {string | undefined} `undefined` to keep the group from the docstring or the kind
+ */
 function groupOf(one) {
   if (one.isDeprecated()) return 'Deprecated';
   if ([one, ...(one.signatures ?? [])].some(({ comment }) => comment?.getTag('@group'))) return undefined;

@@ -1,10 +1,10 @@
-/** What an element is made of: attributes as text, `on...` as listeners, properties that are no attributes as they are. */
+/** An element's attributes. Functions named `on...` become event listeners, and booleans toggle an attribute. */
 type Settings = Readonly<Record<string, string | number | boolean | ((event: never) => void)>>;
 type Child = Node | string;
 
 const SVG = 'http://www.w3.org/2000/svg';
 
-/** Makes an element. */
+/** Creates an HTML element. */
 export function h<Tag extends keyof HTMLElementTagNameMap>(
   tag: Tag,
   settings: Settings = {},
@@ -13,7 +13,7 @@ export function h<Tag extends keyof HTMLElementTagNameMap>(
   return fill(document.createElement(tag), settings, children);
 }
 
-/** Makes an element of a picture. */
+/** Creates an SVG element. */
 export function svg<Tag extends keyof SVGElementTagNameMap>(
   tag: Tag,
   settings: Settings = {},
@@ -32,13 +32,13 @@ function fill<Made extends Element>(element: Made, settings: Settings, children:
   return element;
 }
 
-/** Sets an attribute if it is another one: comparing is cheaper than drawing again. */
+/** Sets an attribute only if it has changed, to avoid a repaint. */
 export function set(element: Element, name: string, value: string | number): void {
   const text = String(value);
   if (element.getAttribute(name) !== text) element.setAttribute(name, text);
 }
 
-/** Sets the text of an element if it is another one. */
+/** Sets an element's text only if it has changed. */
 export function write(element: Element, text: string): void {
   if (element.textContent !== text) element.textContent = text;
 }

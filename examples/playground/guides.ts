@@ -1,14 +1,14 @@
 import { h } from './dom.js';
 
-/** A page of the guides, and the section that tells more. */
+/** A reference to a section of a guide. */
 export interface Guide {
   readonly title: string;
-  /** Its file in `docs/guide`, without the ending. */
+  /** The file name in `docs/guide`, without its extension. */
   readonly page: string;
   readonly section: string;
 }
 
-/** The places of the guides to which the page leads. */
+/** The guide sections that the playground links to. */
 export const guides = {
   raft: { title: 'Raft', page: 'raft', section: 'raft-a-replicated-log' },
   start: { title: 'Raft', page: 'raft', section: 'run-a-server' },

@@ -1,24 +1,27 @@
-/** The playground of the site: `npm run site` bundles it as one script for a page that opens from a folder. */
+/**
+ * The entry point of the playground. `npm run site` bundles it into one script, so that the page also works from
+ * `file:` URLs.
+ */
 import { BalancingTab } from './balancing/tab.js';
 import { ClusterTab } from './cluster/tab.js';
 import { LockTab } from './lock/tab.js';
 
-/** What each part of the page has. */
+/** A tab of the playground. */
 interface Tab {
   readonly element: HTMLElement;
-  /** Lets real milliseconds pass, and draws. */
+  /** Advances the simulation by `elapsedMs` of real time, and redraws. */
   frame(passedMs: number): void;
-  /** A key that no control took. Says whether it means something here. */
+  /** Handles a keyboard shortcut. Returns whether the key was recognized. */
   key(key: string): boolean;
-  /** Shows what the fragment of a link describes. */
+  /** Restores the state encoded in a URL fragment. */
   follow?(fragment: string): void;
 }
 
-// The site keeps there whether its reader chose light or dark pages.
+// The light or dark theme that the reader chose on the documentation site.
 const appearance = location.protocol === 'file:' ? null : localStorage.getItem('vitepress-theme-appearance');
 if (appearance === 'light' || appearance === 'dark') document.documentElement.style.colorScheme = appearance;
 
-/** By the fragments that lead to them; each is made when people first go there. */
+/** Tab factories by URL fragment. Each tab is created on its first visit. */
 const makers: Readonly<Record<string, () => Tab>> = {
   balancing: () => new BalancingTab(),
   lock: () => new LockTab(),
@@ -27,7 +30,7 @@ const made = new Map<string, Tab>();
 let tab = choose();
 addEventListener('hashchange', () => (tab = choose()));
 
-/** Shows the part that the address names; any other fragment is a run of the cluster. */
+/** Shows the tab named by the URL fragment. Any other fragment opens the cluster tab. */
 function choose(): Tab {
   const fragment = location.hash.slice(1);
   const name = fragment in makers ? fragment : 'cluster';
@@ -42,7 +45,7 @@ function choose(): Tab {
   return chosen;
 }
 
-/** After a longer pause, as of a hidden page, time goes on where it was. */
+/** Caps the time per frame, so that the simulation does not jump after the page was hidden. */
 const LONGEST_FRAME_MS = 100;
 let before = Infinity;
 function frame(now: number): void {
@@ -52,7 +55,7 @@ function frame(now: number): void {
 }
 requestAnimationFrame(frame);
 
-/** Controls that take keys themselves. */
+/** Controls that handle key presses themselves. */
 const TAKES_KEYS = 'input:not([type=radio]), select, textarea';
 addEventListener('keydown', (event) => {
   const { key, target, altKey, ctrlKey, metaKey } = event;

@@ -10,10 +10,10 @@ import { freeAddresses } from '../helpers/free-addresses.js';
 
 const PROGRAMS = ['initdb', 'pg_basebackup', 'postgres'];
 
-/** Debian keeps the programs of the server off the `PATH`. */
+/** Debian keeps the server binaries off the `PATH`. */
 const DEBIAN = '/usr/lib/postgresql';
 
-/** The folder with the programs of PostgreSQL. @throws UsageError */
+/** Finds the folder with the PostgreSQL binaries. @throws UsageError */
 export function findPostgres(given: string | undefined): string {
   const versions = existsSync(DEBIAN) ? readdirSync(DEBIAN).reverse() : [];
   const usual = [
@@ -38,7 +38,7 @@ function serverUser(): { readonly uid: number; readonly gid: number } | undefine
   return { uid: idOf('-u'), gid: idOf('-g') };
 }
 
-/** Asks until the answer is yes. */
+/** Polls until `condition` is true, for at most a minute. */
 export async function until(what: string, isSo: () => boolean | Promise<boolean>): Promise<void> {
   for (const deadline = systemClock.now() + 60_000; !(await isSo()); await pause(systemClock, 20)) {
     if (systemClock.now() > deadline) throw new ExampleError(`waited a minute in vain until ${what}`);
@@ -49,16 +49,16 @@ export async function until(what: string, isSo: () => boolean | Promise<boolean>
 export interface Server {
   readonly url: string;
   readonly pool: pg.Pool;
-  /** Ends it as a crash would. */
+  /** Stops the server abruptly, as in a crash. */
   crash(): Promise<void>;
 }
 
-/** PostgreSQL servers in a temporary folder, which goes with them. */
+/** PostgreSQL servers in a temporary folder. Disposing stops them and removes the folder. */
 export class Servers implements AsyncDisposable {
   readonly #programs: string;
   readonly #user = serverUser();
   readonly #folder = mkdtempSync(join(tmpdir(), 'quorate-example-'));
-  /** With the promise of its end, and of the end of its own children. */
+  /** Maps each child process to a promise that resolves when it and its descendants have exited. */
   readonly #children = new Map<ChildProcess, Promise<unknown>>();
   #isOver = false;
 
@@ -107,7 +107,7 @@ export class Servers implements AsyncDisposable {
 
   #spawn(program: string, ...args: string[]): { child: ChildProcess; failure: () => Error } {
     if (this.#isOver) throw new ExampleError('the example is ending');
-    // In a group of its own, so that Ctrl-C reaches it only through this program.
+    // Use a separate process group, so that this program handles Ctrl-C and stops the servers itself.
     const options = { cwd: this.#folder, detached: true, ...this.#user };
     const child = spawn(join(this.#programs, program), args, { ...options, stdio: ['ignore', 'ignore', 'pipe'] });
     let words = '';

@@ -6,13 +6,13 @@ import { until, type Server } from './postgres.js';
 
 type Name = 'a' | 'b' | 'c';
 
-/** What one scene showed. */
+/** The results of one scenario. */
 export interface Scene {
   readonly scene: string;
   readonly reads: number;
   /** Reads that missed the row that their user had just written. */
   readonly stale: number;
-  /** Reads by the server that answered. */
+  /** The number of reads served by each server. */
   readonly by: Readonly<Partial<Record<Name, number>>>;
 }
 
@@ -24,7 +24,7 @@ async function post(router: ReplicaRouter<Name>, session?: Session): Promise<num
   return id;
 }
 
-/** Writes a row and reads it at once, again and again. Without a session, any replica may answer. */
+/** Repeatedly writes a row and immediately reads it. Without a session, any replica may answer. */
 async function postAndRead(
   router: ReplicaRouter<Name>,
   scene: string,
@@ -55,7 +55,10 @@ async function configure({ pool }: Server, setting: string): Promise<void> {
 const holds = async ({ pool }: Server, condition: string): Promise<boolean> =>
   (await pool.query(`SELECT WHERE ${condition}`)).rowCount === 1;
 
-/** Plays the scenes on the primary `a` and its replicas. Returns whether the write that the failover lost was reported. */
+/**
+ * Runs the scenarios on the primary `a` and its replicas. Returns whether the router reported the write lost in the
+ * failover.
+ */
 export async function play(
   { a, b, c }: Readonly<Record<Name, Server>>,
   reads: number,
@@ -64,7 +67,7 @@ export async function play(
 ): Promise<boolean> {
   await using router = await openReplicaRouter({
     servers: { a: postgresDatabase(a.pool), b: postgresDatabase(b.pool), c: postgresDatabase(c.pool) },
-    waitMs: 1000, // rather wait for a replica than use the primary
+    waitMs: 1000, // prefer waiting for a replica to reading from the primary
     timeoutMs: 60_000,
     onError: () => {}, // servers fail on purpose
   });
@@ -95,7 +98,7 @@ export async function play(
   const unlucky = router.session();
   await post(router, unlucky);
   await a.crash();
-  await b.pool.query('SELECT pg_promote()'); // the work of Patroni or of your cloud: the router only follows
+  await b.pool.query('SELECT pg_promote()'); // normally done by Patroni or your cloud provider; the router only detects it
   await configure(c, `primary_conninfo = '${b.url}'`);
   await until('c follows b', () => roles() === 'unused,primary,replica');
   show(await postAndRead(router, 'after the failover', reads, session));

@@ -10,11 +10,11 @@ import type { NodeId } from 'quorate/core';
 
 const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
 
-/** How long certificates are good: longer than anybody keeps a demo. They begin earlier, for clocks that are set back. */
+/** Certificates outlive any demo. They are also backdated, in case the clock is set back. */
 const VALID_MS = 30 * 24 * 3_600_000;
 const EARLIER_MS = 3_600_000;
 
-/** Who somebody is, and whom to believe: texts in PEM form, as the transport takes them. */
+/** A certificate, its private key and the trusted CA certificate, as PEM strings for the transport. */
 export interface Identity {
   readonly cert: string;
   readonly key: string;
@@ -22,8 +22,8 @@ export interface Identity {
 }
 
 /**
- * The authority of one run: makes certificates that name servers and clients. Its key never leaves the process, so that
- * no other run, and nobody else, can make any.
+ * A certificate authority for one run, which issues server and client certificates. Its private key never leaves the
+ * process, so nobody else can issue them.
  */
 export class Authority {
   readonly #certificate: X509Certificate;
@@ -48,7 +48,7 @@ export class Authority {
     return new Authority(certificate, keys);
   }
 
-  /** A new key, and a certificate for it that names a node. */
+  /** Creates a key pair and a certificate for a node. */
   async issue(id: NodeId): Promise<Identity> {
     const keys = await newKeys();
     const certificate = await X509CertificateGenerator.create({

@@ -16,43 +16,45 @@ import {
   type StatusReply,
 } from './protocol.js';
 
-/** How long a request may take before it is tried elsewhere. Only needed when a server hangs: a dead one is noticed. */
+/**
+ * The timeout before a request is retried elsewhere. It matters only for a hung server: a crash closes the connection.
+ */
 const REQUEST_TIMEOUT_MS = 2000;
 
-/** How long a server may take to put a page together; asking another server would not help. */
+/** The timeout for one page of a dump. It is longer, because no other server can answer instead. */
 const DUMP_TIMEOUT_MS = 10_000;
 
-/** How long a server may take to say whether it leads, and the pause before all are asked again. */
+/** The timeout of a leader probe, and the delay between rounds of probes. */
 const PROBE_TIMEOUT_MS = 250;
 const PROBE_PAUSE_MS = 10;
 
-/** The pauses between two attempts: doubled each time from the first up to the last. */
+/** The exponential backoff between attempts. */
 const FIRST_PAUSE_MS = 4;
 const LAST_PAUSE_MS = 100;
 
-/** After so long without success a call is given up. */
+/** The overall timeout of a call. */
 const GIVE_UP_MS = 30_000;
 
-/** A peer that is no member finds back to a restarted server quickly. */
+/** A low cap on the reconnect backoff, so that the client quickly reaches a restarted server. */
 const RECONNECT_MAX_MS = 200;
 
-/** The id of this process among the clients: no other one has it. */
+/** A client id that is unique on this machine. */
 export const CLIENT_ID: NodeId = `client-${process.pid}`;
 
 /**
- * A client of the store. It finds the leader, follows it from server to server, and repeats what did not succeed, so a
- * call takes as long as it takes to elect a new leader, and fails only when there is none for half a minute.
+ * A client of the store. It finds and tracks the leader and retries failed requests, so a call waits out an election,
+ * and fails only after 30 seconds without a leader.
  *
- * Repeating is safe here even when nobody knows whether an attempt had an effect: a put writes the same value under the
- * same key again, and nobody else writes to that key. Where this does not hold (a counter, say), each command must carry
- * an id by which the state machine recognises a repetition.
+ * Retries are safe here even when an attempt's outcome is unknown: a put writes the same value again, and nobody else
+ * writes that key. For commands that are not idempotent (such as an increment), each command needs an id so that the
+ * state machine can detect duplicates.
  */
 export class KvClient implements AsyncDisposable {
   readonly #ids: readonly NodeId[];
   readonly #transport: TcpTransport;
   readonly #requests: Requests;
   #leader: NodeId | null = null;
-  /** The highest term that any server has told. */
+  /** The highest term reported by any server. */
   #term = 0;
   #search: Promise<NodeId> | null = null;
   #closed = false;
@@ -67,9 +69,9 @@ export class KvClient implements AsyncDisposable {
   }
 
   /**
-   * Connects to the servers, as far as they are up.
+   * Connects to the servers that are up.
    *
-   * @param tls - a certificate that names {@link CLIENT_ID}, where the servers want one
+   * @param tls - a certificate for {@link CLIENT_ID}, if the servers require TLS
    */
   static async open(addresses: Readonly<Record<NodeId, string>>, tls: Identity | null = null): Promise<KvClient> {
     const transport = await openTcpTransport({
@@ -83,7 +85,7 @@ export class KvClient implements AsyncDisposable {
     return new KvClient(transport, Object.keys(addresses));
   }
 
-  /** Who leads, as far as is known; `null` while a leader is looked for. */
+  /** The last known leader; `null` while searching for one. */
   get leader(): NodeId | null {
     return this.#leader;
   }
@@ -101,9 +103,9 @@ export class KvClient implements AsyncDisposable {
   }
 
   /**
-   * Stores a value with one attempt, for keys that others write too: a repetition could overwrite what came in between.
+   * Stores a value without retrying. Use it for shared keys, where a retry could overwrite a newer value.
    *
-   * @throws QuorateError whose `outcome` tells whether the value may have been stored all the same
+   * @throws QuorateError whose `outcome` says whether the value may still have been stored
    */
   async putOnce(key: string, value: Json): Promise<PutReply> {
     const leader = await this.findLeader();
@@ -115,29 +117,29 @@ export class KvClient implements AsyncDisposable {
     }
   }
 
-  /** The value that the last acknowledged put has left. */
+  /** Reads a key linearizably, through the leader. */
   async get(key: string): Promise<GetReply> {
     return (await this.#askLeader({ op: 'get', key })) as GetReply;
   }
 
-  /** Where a server stands. Tried once. */
+  /** Returns a server's status. Not retried. */
   async status(id: NodeId): Promise<StatusReply> {
     return (await this.#requests.request(id, { op: 'status' }, { timeoutMs: PROBE_TIMEOUT_MS })) as StatusReply;
   }
 
-  /** A page of what a server holds itself. Tried once. */
+  /** Returns a page of a server's local data. Not retried. */
   async dump(id: NodeId, from: number): Promise<DumpReply> {
     return (await this.#requests.request(id, { op: 'dump', from }, { timeoutMs: DUMP_TIMEOUT_MS })) as DumpReply;
   }
 
-  /** Asks the servers until one of them says that it leads. However many callers wait, there is one search. */
+  /** Probes the servers until one reports that it is the leader. Concurrent callers share one search. */
   findLeader(): Promise<NodeId> {
     if (this.#leader !== null) return Promise.resolve(this.#leader);
     this.#search ??= this.#searchLeader().finally(() => (this.#search = null));
     return this.#search;
   }
 
-  /** Gives up everything that is under way. */
+  /** Aborts all pending calls and disconnects. */
   async close(): Promise<void> {
     this.#closed = true;
     await this.#requests.close();
@@ -162,7 +164,7 @@ export class KvClient implements AsyncDisposable {
     throw new ExampleError(this.#closed ? 'the client is closed' : `no leader was found in ${GIVE_UP_MS / 1000} s`);
   }
 
-  /** Rejects unless that server leads; one that leads in a bygone term has not heard yet that it was replaced. */
+  /** Rejects unless the server is the leader. A leader with an older term is stale, and is rejected too. */
   async #mustLead(id: NodeId): Promise<StatusReply> {
     const status = await this.status(id);
     if (status.role === 'leader' && status.term >= this.#term) return status;
@@ -184,7 +186,7 @@ export class KvClient implements AsyncDisposable {
     }
   }
 
-  /** Draws conclusions about who leads from what `asked` answered, unless somebody else has drawn them meanwhile. */
+  /** Updates the known leader after an error from `server`, unless another call already has. */
   #reconsider(asked: NodeId, error: unknown): void {
     if (this.#leader !== asked || isQuorateError(error, 'overloaded')) return;
     const hint = isQuorateError(error, 'not-leader') ? leaderIn((error as RequestError).details) : null;
@@ -192,14 +194,14 @@ export class KvClient implements AsyncDisposable {
   }
 }
 
-/** What another attempt, at another server or a little later, may cure. */
+/** Error codes that a later attempt or another server may resolve. */
 const RETRYABLE = new Set([
   'not-leader',
   'unreachable',
   'connection-lost',
   'timeout',
   'overloaded',
-  'replaced', // a new leader put another entry in its place
+  'replaced', // a new leader overwrote the entry
   'proposal-lost',
   'not-served', // the server is starting
   'closed', // the server is stopping
@@ -209,13 +211,13 @@ function isRetryable(error: unknown): boolean {
   return isQuorateError(error) && RETRYABLE.has(error.code);
 }
 
-/** Who leads, says a server that does not. It comes from outside, so it may be anything. */
+/** Extracts the leader hint from a `not-leader` error. The details come from the network, so they are validated. */
 function leaderIn(details: unknown): NodeId | null {
   const { leader } = (typeof details === 'object' && details !== null ? details : {}) as { leader?: unknown };
   return typeof leader === 'string' ? leader : null;
 }
 
-/** Doubles with each attempt up to a limit; partly random, so that callers who failed together do not return together. */
+/** Capped exponential backoff with jitter, so that callers that failed together do not retry together. */
 function pauseBefore(attempt: number): number {
   return Math.min(LAST_PAUSE_MS, FIRST_PAUSE_MS * 2 ** attempt) * (0.5 + Math.random() / 2);
 }

@@ -6,21 +6,21 @@ import { ExampleError, UsageError } from '../helpers/errors.js';
 import { HOST, type Engine, type JoinAs } from './protocol.js';
 import { PortTakenError, ServerProcess } from './server-process.js';
 
-/** How often a server is started anew when somebody else has taken its port while it was dead, and the pause before. */
+/** The attempts, and the delay between them, to restart a server whose port was taken while it was down. */
 const PORT_ATTEMPTS = 20;
 const PORT_PAUSE_MS = 250;
 
-/** What a cluster may have. */
+/** The options of a {@link Cluster}. */
 export interface ClusterOptions {
   /** Which protocol replicates the log. @defaultValue `'raft'` */
   readonly engine?: Engine;
-  /** The port of the first server; the others follow. Free ports when left out. */
+  /** The first of the servers' consecutive ports. By default, free ports are chosen. */
   readonly firstPort?: number | undefined;
-  /** Makes the certificates. Without it there is no TLS. */
+  /** Issues the certificates. Without it, TLS is off. */
   readonly authority?: Authority | null;
 }
 
-/** The server processes: starts them, kills them, starts them again, and ends them. */
+/** Starts, kills, restarts and stops the server processes. */
 export class Cluster {
   readonly ids: readonly NodeId[];
   readonly #directory: string;
@@ -31,7 +31,7 @@ export class Cluster {
   readonly #addresses: Record<NodeId, string> = {};
   #over = false;
   #reportFailure: (id: NodeId, error: Error) => void = () => {};
-  /** Rejects when a process ends that nobody killed, unless somebody looks after that; never resolves. */
+  /** Rejects when a process exits unexpectedly, unless `lookAfter` has set a handler. Never resolves. */
   readonly failure = new Promise<never>((_, reject) => (this.#reportFailure = (_id, error) => reject(error)));
 
   /** @param directory - where each server gets a folder for its journal */
@@ -42,25 +42,25 @@ export class Cluster {
     this.#engine = engine;
     this.#firstPort = firstPort;
     this.#authority = authority;
-    this.failure.catch(() => {}); // it may come when nobody waits any more
+    this.failure.catch(() => {}); // avoid an unhandled rejection
   }
 
-  /** Where each server is reached. */
+  /** The address of each server. */
   get addresses(): Readonly<Record<NodeId, string>> {
     return this.#addresses;
   }
 
-  /** The process that each server is, or was last. */
+  /** The current or most recent process id of each server. */
   get pids(): Readonly<Record<NodeId, number>> {
     return Object.fromEntries([...this.#processes].map(([id, { pid }]) => [id, pid ?? 0]));
   }
 
-  /** Whether the servers are being ended. */
+  /** Whether the cluster is shutting down. */
   get over(): boolean {
     return this.#over;
   }
 
-  /** Starts all: each listens first, on its port or on a free one, then all are told of each other. */
+  /** Starts all servers. Each first listens on its port, then receives the addresses of the others. */
   async start(): Promise<void> {
     await Promise.all(
       this.ids.map(async (id, i) => (this.#addresses[id] = await this.#listenFirst(id, this.#portOf(i)))),
@@ -68,17 +68,17 @@ export class Cluster {
     await Promise.all(this.ids.map((id) => this.#processes.get(id)!.join(this.#joinAs())));
   }
 
-  /** From now on calls `ended` when a process ends that nobody killed; `failure` stays silent. */
+  /** Reports unexpected exits to `onExit` instead of rejecting `failure`. */
   lookAfter(ended: (id: NodeId, error: Error) => void): void {
     this.#reportFailure = ended;
   }
 
-  /** Kills a process on the spot. Resolves when the operating system has done away with it. */
+  /** Kills a process with SIGKILL, and resolves when it has exited. */
   async kill(id: NodeId): Promise<void> {
     await this.#processes.get(id)!.kill();
   }
 
-  /** Starts a killed process again, on its journal and its port. */
+  /** Restarts a killed process with the same journal and port. */
   async restart(id: NodeId): Promise<void> {
     const port = Number(this.#addresses[id]!.split(':').at(-1));
     for (let attempt = 1; ; attempt++) {
@@ -89,18 +89,18 @@ export class Cluster {
       } catch (error) {
         await server.kill();
         if (!(error instanceof PortTakenError) || attempt === PORT_ATTEMPTS) throw error;
-        await sleep(PORT_PAUSE_MS); // whoever has it may be about to leave: such ports are lent for short connections
+        await sleep(PORT_PAUSE_MS); // an ephemeral port is usually held only briefly
       }
     }
   }
 
-  /** Lets all processes end in good order. */
+  /** Shuts all processes down gracefully. */
   async stop(): Promise<void> {
     this.#over = true;
     await Promise.all([...this.#processes.values()].map((server) => server.stop()));
   }
 
-  /** Ends all processes at once, whatever they do. */
+  /** Kills all processes immediately. */
   async killAll(): Promise<void> {
     this.#over = true;
     await Promise.all([...this.#processes.values()].map((server) => server.kill()));

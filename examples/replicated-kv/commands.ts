@@ -11,7 +11,7 @@ import { controlPath, findRunning, removeStale, staleMessage, type Running, type
 import type { PutReply, StatusReply } from './protocol.js';
 import { whyNotStorable } from './workload.js';
 
-/** What another terminal wants of a cluster that stays. */
+/** A command for a cluster that was started with `--keep`. */
 export type ClientCommand = { readonly json: boolean } & (
   | { readonly op: 'get'; readonly key: string }
   | { readonly op: 'put'; readonly key: string; readonly value: string }
@@ -19,15 +19,15 @@ export type ClientCommand = { readonly json: boolean } & (
   | { readonly op: 'stop' }
 );
 
-/** How long a put that certainly had no effect is repeated: longer than it takes to elect a leader. */
+/** How long to retry a put that definitely had no effect. Longer than an election. */
 const PUT_MS = 15_000;
 const PUT_PAUSE_MS = 50;
 
-/** How long a server may take to answer before it counts as down: this process must connect to it first. */
+/** How long to wait before reporting a server as down, including the time to connect. */
 const STATUS_MS = 2000;
 const STATUS_PAUSE_MS = 20;
 
-/** Does what is wanted, prints the answer, and returns the exit code. @throws UsageError when no cluster stays */
+/** Runs a command, prints the result, and returns the exit code. @throws UsageError if no cluster is running */
 export async function runCommand(command: ClientCommand): Promise<number> {
   const found = await findRunning();
   if (found.state === 'none') throw new UsageError('no cluster is there; npm run demo -- --keep starts one that stays');
@@ -59,7 +59,7 @@ async function put(client: KvClient, key: string, value: Json, json: boolean): P
   return 0;
 }
 
-/** Repeats only what had certainly no effect: others may write to the same key meanwhile. */
+/** Retries only attempts that definitely had no effect, because others may write the same key. */
 async function putSafely(client: KvClient, key: string, value: Json): Promise<PutReply> {
   const giveUpAt = performance.now() + PUT_MS;
   for (;;) {
@@ -75,7 +75,7 @@ async function putSafely(client: KvClient, key: string, value: Json): Promise<Pu
   }
 }
 
-/** What is known of each server. Exits with 0 when one of them leads. */
+/** Prints each server's status. Returns exit code 0 if there is a leader. */
 async function status(
   client: KvClient,
   servers: Readonly<Record<NodeId, ServerPlace>>,
@@ -125,7 +125,7 @@ function described({ role, term, commitIndex, appliedIndex }: StatusReply): (str
   return [role, term, commitIndex, appliedIndex];
 }
 
-/** Ends the cluster, or removes what one left whose process died. */
+/** Stops the cluster, or removes the leftover files of a crashed cluster. */
 async function stop(stale: Running | null | 'alive', json: boolean): Promise<number> {
   if (stale === 'alive') await ask({ op: 'stop' });
   else removeStale(stale);
@@ -145,7 +145,7 @@ async function ask(request: ControlRequest): Promise<unknown> {
   return reply.ok;
 }
 
-/** JSON, and what is none is taken as a text. */
+/** Parses JSON, and falls back to the plain string. */
 function parseValue(text: string): Json {
   try {
     return JSON.parse(text) as Json;

@@ -4,29 +4,28 @@ import type { KvClient } from './client.js';
 import { ExampleError } from '../helpers/errors.js';
 import { noted, type History } from './history.js';
 
-/** The keys on which callers meet. The workload's keys end with a number behind `#`, so no record of a user is among them. */
+/** The keys that callers contend for. They cannot collide with workload keys, which end in `#` and a number. */
 export const CONTENDED_KEYS: readonly string[] = ['contended/1', 'contended/2', 'contended/3'];
 
 /** Callers for each key. All of them call at the same time, then all pause. */
 const CALLERS = 4;
 
-/** The pause: a few hundred calls a second check much, and weigh little beside what is measured. */
+/** A few hundred calls per second give good coverage without distorting the measured load. */
 const PAUSE_MS = 25;
 
-/** How often the last put is tried. */
+/** The maximum number of attempts for the final put. */
 const LAST_PUTS = 100;
 
-/** What this needs of a client. */
+/** The client methods that {@link Contention} uses. */
 type ContentionClient = Pick<KvClient, 'putOnce' | 'get'>;
 
 /**
- * Several callers at a time read and write the same few keys, while the load goes on and leaders die. Each put writes
- * another value and is sent once, because a repetition could overwrite what another caller wrote in between. So some
- * have an unknown outcome, and what these keys hold in the end nobody can foresee: that all of it fits together is for the
- * check of the history to say.
+ * Concurrent callers that read and write a few shared keys while the main load runs and leaders are killed. Each put
+ * writes a unique value and is never retried, because a retry could overwrite a newer value. Some outcomes are
+ * therefore unknown and the final values unpredictable, so the linearizability check verifies them.
  */
 export class Contention {
-  /** How many processes this has, in the sense of the history. */
+  /** The number of logical processes (callers) that this adds to the history. */
   static readonly processes = CONTENDED_KEYS.length * CALLERS;
 
   readonly #client: ContentionClient;
@@ -41,7 +40,7 @@ export class Contention {
     this.#firstProcess = firstProcess;
   }
 
-  /** Goes on until it is stopped. */
+  /** Runs until `stop` is called. */
   async run(): Promise<void> {
     await Promise.all(CONTENDED_KEYS.map((key, i) => this.#contend(key, this.#firstProcess + i * CALLERS)));
   }
@@ -52,8 +51,8 @@ export class Contention {
   }
 
   /**
-   * Writes each key once more. The log holds whatever was proposed before in front of that, so when it is acknowledged
-   * nothing of unknown outcome can come any more, and reading back the servers one after the other shows one state.
+   * Writes each key one last time. All earlier proposals precede this write in the log, so once it is acknowledged no
+   * write with an unknown outcome can still take effect, and the servers can be read one by one.
    */
   async settle(): Promise<void> {
     for (const [i, key] of CONTENDED_KEYS.entries()) {
@@ -89,7 +88,7 @@ export class Contention {
     );
   }
 
-  /** Whether it succeeded. What a dying leader makes of a call is part of the plan. */
+  /** Returns whether a call succeeded. Errors caused by a killed leader are expected. */
   async #tried(call: Promise<unknown>): Promise<boolean> {
     try {
       await call;

@@ -4,22 +4,22 @@ import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { messageOf } from './errors.js';
 
-/** How long an answer may take to reach its reader while this process ends. */
+/** How long `close` waits for pending replies to be delivered. */
 const ANSWER_MS = 1000;
 
-/** What a program in another terminal may ask of a cluster that stays: one line of JSON, answered by another. */
+/** A request from another terminal to a `--keep` cluster. Requests and replies are single JSON lines. */
 export type ControlRequest =
-  /** End. Answered when nothing of the cluster is left. */
+  /** Stop the cluster. The reply is sent after cleanup. */
   | { readonly op: 'stop' }
-  /** Make a certificate that names this client. */
+  /** Issue a certificate for this client. */
   | { readonly op: 'certificate'; readonly id: string };
 
-/** What is answered. */
+/** The reply to a {@link ControlRequest}. */
 export type ControlReply = { readonly ok: unknown } | { readonly error: string };
 
 /**
- * Answers programs of the same user, on a socket in a folder that nobody else can enter. Whoever connects knows by that
- * that the cluster is alive: the operating system closes the socket with its process.
+ * Serves control requests on a Unix socket in a folder private to the user. A successful connection also proves that
+ * the cluster is alive, because the operating system closes the socket when the process exits.
  */
 export class ControlServer {
   readonly #server: Server;
@@ -27,10 +27,10 @@ export class ControlServer {
 
   private constructor(answer: (request: ControlRequest) => Promise<unknown>) {
     this.#server = createServer((socket) => {
-      socket.on('error', () => {}); // it left
+      socket.on('error', () => {}); // the client disconnected
       this.#open.add(socket);
       socket.once('close', () => this.#open.delete(socket));
-      serve(socket, answer).catch(() => socket.destroy()); // what it said makes no sense
+      serve(socket, answer).catch(() => socket.destroy()); // malformed request
     });
   }
 
@@ -41,7 +41,7 @@ export class ControlServer {
     return control;
   }
 
-  /** Ends. Who has asked something that can be answered now still gets the answer. */
+  /** Stops listening, and gives pending replies a moment to be sent. */
   async close(): Promise<void> {
     const closed = once(this.#server, 'close');
     this.#server.close();
@@ -61,7 +61,7 @@ async function serve(socket: Socket, answer: (request: ControlRequest) => Promis
   }
 }
 
-/** Asks the cluster at a socket. Returns `null` when there is none, or it ended without an answer. */
+/** Sends a control request. Returns `null` if no cluster is listening, or if it exits without replying. */
 export async function askControl(path: string, request: ControlRequest): Promise<ControlReply | null> {
   const socket = connect(path);
   try {
@@ -78,7 +78,7 @@ export async function askControl(path: string, request: ControlRequest): Promise
   }
 }
 
-/** Whether somebody listens at a socket. */
+/** Whether a process is listening on the socket. */
 export async function isAlive(path: string): Promise<boolean> {
   const socket = connect(path);
   try {

@@ -13,20 +13,20 @@ import type { Result } from './report.js';
 import { verify } from './verification.js';
 import type { Workload } from './workload.js';
 
-/** What a run works with. */
+/** The dependencies of a demo run. */
 export interface DemoParts {
   readonly options: Options;
   readonly workload: Workload;
   readonly cluster: Cluster;
-  /** Makes the client's certificate, where there are any. */
+  /** Issues the client's certificate; `null` without TLS. */
   readonly authority: Authority | null;
   readonly history: RecordedHistory;
   readonly narrator: Narrator;
-  /** Rejects when the run cannot or must not go on. */
+  /** Rejects when the run must be aborted. */
   readonly stopped: Promise<never>;
 }
 
-/** One run from the start of the servers to the verdict. Whoever calls ends the servers, whatever happens. */
+/** Runs the demo, from starting the servers to verification. The caller must stop the servers, even on failure. */
 export async function runDemo(parts: DemoParts): Promise<Result> {
   const { options, cluster, authority, narrator, stopped } = parts;
   const start = performance.now();
@@ -35,7 +35,7 @@ export async function runDemo(parts: DemoParts): Promise<Result> {
   const leader = await Promise.race([client.findLeader(), stopped]);
   const startMs = (performance.now() - start).toFixed(0);
   narrator.say(`${cluster.ids.join(', ')} are up after ${startMs} ms; ${leader} leads; seed ${options.seed}`);
-  return await Promise.race([writeAndVerify(parts, client), stopped]); // closing the client ends what goes on then
+  return await Promise.race([writeAndVerify(parts, client), stopped]); // on abort, closing the client cancels the remaining work
 }
 
 async function writeAndVerify(parts: DemoParts, client: KvClient): Promise<Result> {
@@ -66,7 +66,7 @@ async function writeAndVerify(parts: DemoParts, client: KvClient): Promise<Resul
   return { load, failoverMs, verdict, consistency: history.check() };
 }
 
-/** Fewer than wished in a very short run, which would otherwise be over before the second kill. */
+/** Limits concurrency in a very short run, which would otherwise finish before the second kill. */
 function writesInFlight({ clients, ops }: Options): number {
   return Math.min(clients, Math.ceil(ops / 10));
 }

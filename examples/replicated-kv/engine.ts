@@ -4,16 +4,20 @@ import { RaftNode } from 'quorate/raft';
 import { ZabNode } from 'quorate/zab';
 import { ELECTION_TIMEOUT_MS, HEARTBEAT_INTERVAL_MS, type Engine } from './protocol.js';
 
-/** A node of a replicated log, and what each protocol says in its own words. */
+/** A replicated log node, with uniform access to protocol-specific status. */
 export interface LogNode<Result> {
   readonly log: ReplicatedLog<Result>;
-  /** Whether it leads, follows, or wants to lead. */
+  /** The node's role, such as leader, follower or candidate. */
   readonly role: () => string;
-  /** Grows with each leader: the term in Raft, the epoch in Zab, the round of the ballot in Paxos. */
+  /** Increases with each new leader: the term in Raft, the epoch in Zab, the round of the ballot in Paxos. */
   readonly term: () => number;
 }
 
-/** Opens a node of the log. Nothing else in the demo depends on the protocol. @param failed - called when it is over */
+/**
+ * Opens a log node. Nothing else in the demo depends on the protocol.
+ *
+ * @param onFailure - called if the node fails permanently
+ */
 export async function openLog<Result>(
   engine: Engine,
   options: LogNodeOptions<Result>,

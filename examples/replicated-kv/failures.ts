@@ -6,11 +6,11 @@ import { ExampleError } from '../helpers/errors.js';
 import type { Narrator } from './narrator.js';
 import type { Progress } from './progress.js';
 
-/** How long a server may take to have what the leader had when the waiting began. */
+/** How long a server may take to catch up with the leader's current commit index. */
 const CATCH_UP_MS = 30_000;
 const CATCH_UP_PAUSE_MS = 10;
 
-/** Kills leaders at points of the run, and brings the dead processes back. */
+/** Kills the leader at scheduled points of the run, and restarts it. */
 export class Failures {
   readonly #cluster: Cluster;
   readonly #client: KvClient;
@@ -25,16 +25,16 @@ export class Failures {
   }
 
   /**
-   * Kills the leader after so many acknowledged writes, each time. Returns how long it took each time, in milliseconds,
-   * until another write was acknowledged by a new leader.
+   * Kills the leader whenever the count of acknowledged writes reaches one of `points`. Returns each failover time: the
+   * milliseconds until a new leader acknowledged a write.
    */
   async run(points: readonly number[], inFlight: number): Promise<number[]> {
     const failoverMs: number[] = [];
     for (const [i, point] of points.entries()) {
-      // Where everyone stopped at the point to wait for the last victim, let writes flow again first.
+      // If the writers were held at this point for the previous restart, let some writes through first.
       const resumed = this.#progress.acknowledged >= point ? this.#progress.acknowledged + inFlight : point;
       await this.#progress.reached(Math.min(resumed, this.#progress.total - 1));
-      // The writers stop at the next point, should they get there before the process that dies now is back.
+      // Hold the writers at the next kill point until the killed process is back.
       this.#progress.limit(points[i + 1] ?? Infinity);
       failoverMs.push(await this.#killLeader());
       this.#progress.limit(Infinity);
@@ -42,7 +42,7 @@ export class Failures {
     return failoverMs;
   }
 
-  /** Waits until a server has applied what is committed by now. */
+  /** Waits until a server has applied everything committed so far. */
   async caughtUp(id: NodeId): Promise<void> {
     const giveUpAt = performance.now() + CATCH_UP_MS;
     const { commitIndex } = await this.#client.status(await this.#client.findLeader());
@@ -53,12 +53,12 @@ export class Failures {
     throw new ExampleError(`server ${id} did not catch up with the others within ${CATCH_UP_MS / 1000} s`);
   }
 
-  /** How far a server is; not far at all while it cannot be reached. */
+  /** A server's applied index; 0 while it is unreachable. */
   async #appliedIndex(id: NodeId): Promise<number> {
     try {
       return (await this.#client.status(id)).appliedIndex;
     } catch (error) {
-      if (isQuorateError(error, 'closed')) throw error; // the demo is being ended
+      if (isQuorateError(error, 'closed')) throw error; // the demo is shutting down
       return 0;
     }
   }
@@ -71,7 +71,7 @@ export class Failures {
     const dead = this.#cluster.kill(victim);
     this.#narrator.say(`SIGKILL to ${victim}, the leader of term ${term}, after ${this.#progress.acknowledged} writes`);
     await dead;
-    const survives = this.#cluster.ids.length > 2; // then those who are left are still a majority
+    const survives = this.#cluster.ids.length > 2; // the remaining servers still form a majority
     if (!survives) await this.#restart(victim);
     const ack = await first;
     const failoverMs = ack.at - killedAt;

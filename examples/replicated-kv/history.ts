@@ -4,7 +4,7 @@ import { messageOf, reasonOf } from './errors.js';
 import { UsageError } from '../helpers/errors.js';
 import type { Json } from './kv-state-machine.js';
 
-/** What a caller did. A process here is a caller that makes one call at a time. */
+/** The invocation of an operation. `process` identifies a caller that makes one call at a time. */
 export type Call =
   | { readonly op: 'put'; readonly process: number; readonly key: string; readonly value: Json }
   | { readonly op: 'get'; readonly process: number; readonly key: string; readonly replica?: string };
@@ -14,30 +14,30 @@ export type Return =
   | { readonly outcome: 'ok'; readonly found?: boolean; readonly value?: Json }
   | { readonly outcome: 'failed' | 'unknown'; readonly error: string };
 
-/** Notes each call and each return. */
+/** Records each call and each return. */
 export interface History {
-  /** Notes a call, before anything of it happens. Returns its id: calls are numbered from 1. */
+  /** Records a call before it is sent. Returns its id; ids start at 1. */
   call(call: Call): number;
-  /** Notes how the call ended. Without this, its outcome is unknown. */
+  /** Records how the call ended. Without this, its outcome is unknown. */
   returned(id: number, result: Return): void;
-  /** Writes out what is left. */
+  /** Flushes and closes the history. */
   close(): void;
 }
 
-/** The history of those who want none. */
+/** A history that discards everything. */
 export const noHistory: History = { call: () => 0, returned: () => {}, close: () => {} };
 
 /** How to make a call. */
 export interface Attempt<T> {
   /** Makes the call. */
   readonly make: () => Promise<T>;
-  /** Whether that tries more than once: then the last error does not tell what became of the attempts before. */
+  /** Whether `make` retries. If so, the last error says nothing about earlier attempts. */
   readonly repeats: boolean;
-  /** What there is to note of the reply. */
+  /** Converts the reply into a history record. */
   readonly describe: (reply: T) => Return;
 }
 
-/** Makes a call and notes its beginning and its end. */
+/** Makes a call, and records its invocation and its result. */
 export async function noted<T>(history: History, call: Call, { make, repeats, describe }: Attempt<T>): Promise<T> {
   const id = history.call(call);
   try {
@@ -45,7 +45,7 @@ export async function noted<T>(history: History, call: Call, { make, repeats, de
     history.returned(id, describe(reply));
     return reply;
   } catch (error) {
-    // Only an error of the library can know that there was no effect; a read has none anyway.
+    // Only a `QuorateError` can guarantee that a call had no effect. A read never has one.
     const known = isQuorateError(error) && (call.op === 'get' || (!repeats && error.outcome === 'failed'));
     history.returned(id, { outcome: known ? 'failed' : 'unknown', error: messageOf(error) });
     throw error;
@@ -56,9 +56,8 @@ export async function noted<T>(history: History, call: Call, { make, repeats, de
 const BUFFER_LENGTH = 64 * 1024;
 
 /**
- * A history in a file, one JSON object a line (see docs/guide/replicated-kv.md). Times are nanoseconds since the file was
- * opened, of one monotonic clock. Written synchronously, a piece at a time, so that little memory is needed and nothing
- * is missing when the demo is interrupted.
+ * Writes a history to a file as JSON lines (see docs/guide/replicated-kv.md). Times are monotonic nanoseconds since the
+ * file was opened. Writes are synchronous and chunked, so memory stays small and an interrupt loses nothing.
  *
  * @throws UsageError when the file cannot be written
  */

@@ -8,11 +8,11 @@ import { ExampleError } from '../helpers/errors.js';
 import type { Narrator } from './narrator.js';
 import { Place, type Running } from './place.js';
 
-/** How often a server that ended is started again until it is given up, and the pause before: long enough to look. */
+/** The restart attempts for a server that exited, and the initial delay: long enough to observe the outage. */
 const REVIVE_ATTEMPTS = 5;
 const REVIVE_PAUSE_MS = 1000;
 
-/** What a cluster that stays consists of. */
+/** The dependencies of a {@link KeptCluster}. */
 export interface KeptParts {
   readonly cluster: Cluster;
   readonly directory: string;
@@ -20,35 +20,41 @@ export interface KeptParts {
   readonly narrator: Narrator;
 }
 
-/** A cluster that stays after its run: other terminals find it, and servers that are killed are started again. */
+/**
+ * A cluster that keeps running after the demo (`--keep`). Other terminals can use it, and killed servers are restarted.
+ */
 export class KeptCluster {
   readonly #parts: KeptParts;
   #place: Place | null = null;
   #askToStop: () => void = () => {};
   #tellGone: () => void = () => {};
-  /** Resolves when somebody wants it to end. */
+  /** Resolves when a `stop` request arrives. */
   readonly #stopAsked = new Promise<void>((resolve) => (this.#askToStop = resolve));
-  /** Resolves when nothing of it is left but this object. */
+  /** Resolves when the servers have exited and their files are removed. */
   readonly #gone = new Promise<void>((resolve) => (this.#tellGone = resolve));
 
   private constructor(parts: KeptParts) {
     this.#parts = parts;
   }
 
-  /** Takes the place where it is found. It can be used from {@link stay} on. @throws UsageError when there is one already */
+  /**
+   * Registers the cluster. Clients can use it once {@link stay} is called.
+   *
+   * @throws UsageError if another cluster is registered
+   */
   static async prepare(parts: KeptParts): Promise<KeptCluster> {
     const kept = new KeptCluster(parts);
     kept.#place = await Place.take(kept.#running(false), (request) => kept.#answer(request));
     return kept;
   }
 
-  /** Rejects when it is to end while its run goes on; never resolves. */
+  /** Rejects if `stop` is requested during the run. Never resolves. */
   async stoppedEarly(): Promise<never> {
     await this.#stopAsked;
     throw new ExampleError('it was stopped before its run was over');
   }
 
-  /** Lets it be used, and resolves when it is to end: by `stop`, or by `interrupted`, which rejects. */
+  /** Opens the cluster to clients. Resolves on a `stop` request, or when `interrupted` rejects. */
   async stay(interrupted: Promise<never>): Promise<void> {
     const { cluster, narrator } = this.#parts;
     cluster.lookAfter((id, error) => void this.#revive(id, error));
@@ -58,13 +64,13 @@ export class KeptCluster {
     narrator.say('ending the cluster');
   }
 
-  /** Gives its place up when the servers have ended and their files are removed. */
+  /** Unregisters the cluster. Call it after the servers have exited and their files are removed. */
   async leave(): Promise<void> {
     this.#tellGone();
     await this.#place?.leave();
   }
 
-  /** Starts a server again that somebody has killed. */
+  /** Restarts a server that exited unexpectedly. */
   async #revive(id: NodeId, error: Error): Promise<void> {
     const { cluster, narrator } = this.#parts;
     narrator.say(`${error.message}; the others go on, and it is started again`);

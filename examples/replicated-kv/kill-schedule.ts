@@ -6,7 +6,7 @@ const WINDOWS = [
   [0.6, 0.75],
 ] as const;
 
-/** After how many acknowledged writes the leader is killed, each time. Equal seeds give equal points. */
+/** Returns the counts of acknowledged writes at which the leader is killed. The seed determines them. */
 export function killPoints(seed: number, writes: number): number[] {
   const random = seededRandom(seed);
   return WINDOWS.map(([from, to]) => Math.floor(writes * (from + (to - from) * random())));

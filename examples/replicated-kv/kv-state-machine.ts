@@ -1,37 +1,37 @@
 import { messagePackCodec } from 'quorate/codec';
 import type { CommittedCommand, StateMachine } from 'quorate/host';
 
-/** What JSON can say. */
+/** Any JSON value. */
 export type Json = null | boolean | number | string | readonly Json[] | { readonly [key: string]: Json };
 
 /** A key and its value. */
 export type Entry = readonly [key: string, value: Json];
 
-/** What applying a command says: `null` when it was carried out, otherwise why not. */
+/** The result of a command: `null` on success, otherwise the reason for rejecting it. */
 export type PutResult = { readonly problem: string } | null;
 
-/** A run of entries, and where the next one starts; `null` behind the last. */
+/** A page of entries, and the offset of the next page (`null` after the last page). */
 export interface Page {
   readonly entries: readonly Entry[];
   readonly next: number | null;
 }
 
-/** Entries in one piece of a snapshot. */
+/** The number of entries per snapshot chunk. */
 const SNAPSHOT_ENTRIES = 1000;
 
 const codec = messagePackCodec();
 
-/** The bytes that are proposed to store a value. */
+/** Encodes a put command for the log. */
 export function encodePut(key: string, value: Json): Uint8Array {
   return codec.encode([key, value]);
 }
 
 /**
  * A map that is the same on every server, because each applies the same commands in the same order and nothing else
- * changes it. Keys are never removed, so the order in which they came gives every entry a place of its own.
+ * changes it. Keys are never removed, so insertion order gives each entry a stable index.
  */
 export class KvStateMachine implements StateMachine<PutResult> {
-  /** `snapshot` copies the entries, so the node can go on applying while it reads them. */
+  /** `snapshot` copies the entries, so the node can keep applying while it reads them. */
   readonly snapshotIsFrozen = true;
   #values = new Map<string, Json>();
   #keys: string[] = [];
@@ -46,7 +46,7 @@ export class KvStateMachine implements StateMachine<PutResult> {
     return this.#values.get(key);
   }
 
-  /** The entries from a place on, as many as fit into `maxBytes`, but at least one when there is one. */
+  /** Returns the entries from index `from` that fit into `maxBytes`, and at least one if any remain. */
   page(from: number, maxBytes: number): Page {
     const entries: Entry[] = [];
     let bytes = 0;
@@ -60,7 +60,7 @@ export class KvStateMachine implements StateMachine<PutResult> {
     return { entries, next: at < this.#keys.length ? at : null };
   }
 
-  /** Carries committed commands out. One that makes no sense has a result that says so: throwing would end the node. */
+  /** Applies committed commands. A malformed command gets an error result, because throwing would stop the node. */
   apply(commands: readonly CommittedCommand[]): PutResult[] {
     return commands.map(({ data }) => {
       const command = codec.decode(data);
@@ -70,7 +70,7 @@ export class KvStateMachine implements StateMachine<PutResult> {
     });
   }
 
-  /** The state as of this call: the entries are collected now, and turned into bytes as they are asked for. */
+  /** Copies the entries now, and encodes them lazily. */
   snapshot(): Iterable<Uint8Array> {
     const entries = Array.from(this.#keys, (_, at) => this.#entryAt(at));
     return encodeEntries(entries);
@@ -95,7 +95,7 @@ export class KvStateMachine implements StateMachine<PutResult> {
   }
 }
 
-/** Each piece of a snapshot is its length in four bytes and so many bytes of entries. */
+/** Each snapshot chunk is a four-byte length followed by the encoded entries. */
 function* encodeEntries(entries: readonly Entry[]): Iterable<Uint8Array> {
   for (let from = 0; from < entries.length; from += SNAPSHOT_ENTRIES) {
     const body = codec.encode(entries.slice(from, from + SNAPSHOT_ENTRIES));
@@ -106,7 +106,7 @@ function* encodeEntries(entries: readonly Entry[]): Iterable<Uint8Array> {
   }
 }
 
-/** The other way round. Chunks may be cut anywhere, so what is left of one waits for the next. */
+/** The inverse of `encodeEntries`. The input may be split anywhere, so incomplete data is buffered. */
 async function* decodeEntries(chunks: AsyncIterable<Uint8Array>): AsyncIterable<readonly Entry[]> {
   let rest: Buffer = Buffer.alloc(0);
   for await (const chunk of chunks) {

@@ -5,20 +5,20 @@ import type { Json } from './kv-state-machine.js';
 import type { Progress } from './progress.js';
 import type { Workload } from './workload.js';
 
-/** What writing took. */
+/** Measurements of the write phase. */
 export interface LoadResult {
-  /** From the first call to the last acknowledgement. */
+  /** The time from the first call to the last acknowledgement. */
   readonly elapsedMs: number;
-  /** From call to acknowledgement, repetitions included, ascending. */
+  /** The latency of each write including retries, in ascending order. */
   readonly latenciesMs: Float64Array;
-  /** Keys whose acknowledged value a read through the leader did not find, while the run went on. */
+  /** Keys for which a read through the leader missed the acknowledged value during the run. */
   readonly staleReads: readonly string[];
 }
 
-/** The pause between two reads: they check and must not weigh on what is measured. */
+/** The delay between verification reads, so that they do not distort the measurement. */
 const READ_PAUSE_MS = 5;
 
-/** Writes everything, `inFlight` at a time, while a reader keeps checking what is acknowledged already. */
+/** Performs all writes, `inFlight` at a time, while a reader verifies acknowledged writes. */
 export async function runLoad(
   workload: Workload,
   client: KvClient,
@@ -53,7 +53,7 @@ class Load {
     this.latenciesMs = new Float64Array(workload.size);
   }
 
-  /** One caller: takes the next write, waits for its acknowledgement, and so on to the end. */
+  /** The loop of one writer: sends the next write and awaits it, until none remain. */
   async write(process: number): Promise<void> {
     for (;;) {
       await this.#progress.admitted(() => this.#next);
@@ -62,7 +62,7 @@ class Load {
     }
   }
 
-  /** Reads, through the leader, keys at random of those whose write is acknowledged. */
+  /** Verifies random acknowledged keys through the leader until all writes are done. */
   async readAlong(process: number): Promise<void> {
     await this.#progress.reached(1);
     while (this.#acknowledged.length < this.#workload.size) {

@@ -1,6 +1,6 @@
 /**
- * A replicated key-value store in processes of its own, whose leader is killed while a client writes. Prints what it
- * took, and whether anything was lost. See docs/guide/replicated-kv.md.
+ * A multi-process replicated key-value store whose leader is killed while a client writes. Prints the performance, and
+ * whether any write was lost. See docs/guide/replicated-kv.md.
  */
 import { rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -20,7 +20,7 @@ import { complaints, isGood, jsonLine, table, type Result } from './report.js';
 import { fileRecords, mimeRecords, Workload } from './workload.js';
 import { interrupted, runProgram } from '../helpers/program.js';
 
-/** Does what was asked for and returns the exit code. */
+/** Runs the demo or a client command, and returns the exit code. */
 async function main(): Promise<number> {
   const call = parseCall(process.argv.slice(2));
   return 'command' in call ? await Promise.race([runCommand(call.command), interrupted]) : await runOnce(call.run);
@@ -39,8 +39,8 @@ async function runOnce(options: Options): Promise<number> {
 }
 
 /**
- * Runs the demo, and leaves neither processes nor files behind, however it ends. A cluster that is to stay, and about
- * which all is well, does so until somebody ends it.
+ * Runs the demo, and always cleans up its processes and files. With `--keep`, a cluster that passed verification runs
+ * until it is stopped.
  */
 async function run(parts: Omit<DemoParts, 'cluster' | 'authority' | 'stopped'>): Promise<Result> {
   const { options, history, narrator } = parts;
@@ -67,7 +67,7 @@ async function run(parts: Omit<DemoParts, 'cluster' | 'authority' | 'stopped'>):
   }
 }
 
-/** Loaded only when it is needed: what makes certificates takes a while to load. */
+/** Imports lazily, because the X.509 library is slow to load. */
 async function createAuthority(): Promise<Authority> {
   const { Authority } = await import('./certificates.js');
   return await Authority.create();
@@ -79,7 +79,7 @@ function tell(options: Options, result: Result): void {
   if (result.consistency.violation !== null) writePage(options, result.consistency.violation.page);
 }
 
-/** Shows a violation: beside the history file where there is one, otherwise in the folder for temporary files. */
+/** Writes the HTML timeline of a violation next to the history file, or else to the temporary folder. */
 function writePage(options: Options, page: string): void {
   const path =
     options.history === undefined ? join(tmpdir(), `quorate-violation-${process.pid}.html`) : `${options.history}.html`;

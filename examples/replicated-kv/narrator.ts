@@ -2,33 +2,33 @@ import { MultiBar, Presets, type SingleBar } from 'cli-progress';
 import type { NodeId } from 'quorate/core';
 import type { Progress } from './progress.js';
 
-/** Who leads, as the client knows it. */
+/** The client's view of the leader. */
 interface Leadership {
   readonly leader: NodeId | null;
   readonly term: number;
 }
 
-/** Tells on standard error how the run goes. */
+/** Reports the run's progress on standard error. */
 export interface Narrator {
-  /** Tells what has just happened. */
+  /** Logs a message. */
   say(text: string): void;
-  /** Shows from now on how far the run is. */
+  /** Starts displaying progress. */
   follow(progress: Progress, leadership: Leadership): void;
-  /** Shows the last state and ends. Harmless when called twice. */
+  /** Shows the final state and stops. Idempotent. */
   stop(): void;
 }
 
-/** A bar that moves where somebody watches, otherwise a plain line every two seconds. */
+/** Shows a progress bar on a terminal, and otherwise a plain line every two seconds. */
 export function createNarrator(stream: NodeJS.WriteStream = process.stderr): Narrator {
   return stream.isTTY ? new BarNarrator(stream) : new LineNarrator(stream);
 }
 
-/** How often to look, and over how many looks the speed is taken. */
+/** The sampling interval, and the number of samples over which the speed is averaged. */
 const TICK_MS = 100;
 const SPEED_TICKS = 10;
 const LINE_MS = 2000;
 
-/** Looks at the progress again and again. */
+/** Samples the progress periodically. */
 class Follower {
   readonly #progress: Progress;
   readonly #leadership: Leadership;
@@ -52,7 +52,7 @@ class Follower {
     return this.#progress.total;
   }
 
-  /** What the bar shows besides. */
+  /** Extra fields for the progress bar. */
   get payload(): { readonly speed: string; readonly leader: string; readonly term: number } {
     const [first, last] = [this.#samples[0], this.#samples.at(-1)];
     const ms = first === undefined ? 0 : last!.at - first.at;
@@ -83,7 +83,7 @@ class BarNarrator implements Narrator {
         format: '{bar} {percentage} % | {value}/{total} | {speed} ops/s | leader {leader}, term {term}',
         barsize: 16, // so that the line fits into 80 columns
         hideCursor: true,
-        gracefulExit: false, // the demo itself sees to Ctrl-C
+        gracefulExit: false, // the demo handles Ctrl-C itself
         stopOnComplete: false,
       },
       Presets.shades_classic,
@@ -91,7 +91,7 @@ class BarNarrator implements Narrator {
   }
 
   say(text: string): void {
-    // Only a bar redraws what was said above it.
+    // `MultiBar.log` prints only when a bar is redrawn.
     if (this.#bar === null) process.stderr.write(`${stamp(text)}\n`);
     else this.#bars.log(`${stamp(text)}\n`);
   }
@@ -142,7 +142,7 @@ class LineNarrator implements Narrator {
   }
 }
 
-/** Puts the seconds since the demo started in front. */
+/** Prefixes a message with the seconds since the demo started. */
 function stamp(text: string): string {
   return `${(performance.now() / 1000).toFixed(1).padStart(5)} s  ${text}`;
 }

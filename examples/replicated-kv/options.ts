@@ -5,7 +5,7 @@ import type { ClientCommand } from './commands.js';
 import { ENGINES, type Engine } from './protocol.js';
 import { UsageError } from '../helpers/errors.js';
 
-/** What the demo was asked for. */
+/** The command-line options of a run. */
 export interface Options {
   /** Which protocol replicates the log. */
   readonly engine: Engine;
@@ -17,28 +17,27 @@ export interface Options {
   readonly clients: number;
   /** Decides when processes are killed. */
   readonly seed: number;
-  /** The user's own records; otherwise those of mime-db. */
+  /** A file of records to store. By default, the records come from mime-db. */
   readonly input?: string;
   /** Where each call and its outcome is written. */
   readonly history?: string;
   /** One JSON line on standard output instead of the table. */
   readonly json: boolean;
-  /** Whether the cluster stays after the run, for other terminals. */
+  /** Whether the cluster keeps running after the run, for other terminals. */
   readonly keep: boolean;
-  /** Whether everybody needs a certificate. */
+  /** Whether to use mutual TLS. */
   readonly secure: boolean;
   /** The port of the first server. */
   readonly port?: number;
 }
 
-/** What to do: a run, or what another terminal wants of a cluster that stays. */
+/** The parsed command line: a demo run, or a command for a `--keep` cluster. */
 export type Call = { readonly run: Options } | { readonly command: ClientCommand };
 
-/** The highest port that there is. */
 const MAX_PORT = 65_535;
 
 /**
- * Reads the arguments behind the name of the program. `--help` prints and ends the process.
+ * Parses the command-line arguments. `--help` prints the usage and exits.
  *
  * @throws UsageError
  */
@@ -78,11 +77,11 @@ function describeRun(tell: (options: Options) => void): Command {
       'after',
       '\nExit codes: 0 all is well, 1 something was lost or differs, 2 the call or its input is wrong.',
     )
-    .enablePositionalOptions() // so that --json behind get belongs to get
+    .enablePositionalOptions() // so that `--json` after `get` applies to `get`
     .action((options: Omit<Options, 'seed'>) => tell(checked({ seed: systemSeed(), ...options })));
 }
 
-/** What other terminals can do. */
+/** Defines the subcommands for a `--keep` cluster. */
 function describeCommands(program: Command, tell: (command: ClientCommand) => void): void {
   const add = (name: string, description: string): Command => {
     const command = strict(program.command(name).description(description));

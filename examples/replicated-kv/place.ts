@@ -6,55 +6,54 @@ import { ControlServer, isAlive, type ControlRequest } from './control.js';
 import { reasonOf } from './errors.js';
 import { UsageError } from '../helpers/errors.js';
 
-/** What programs in other terminals need to know of a cluster that stays. */
+/** The information that other terminals need to use a `--keep` cluster. */
 export interface Running {
   /** The process that started the servers. */
   readonly pid: number;
-  /** Where its journals are. */
+  /** The folder with the journals. */
   readonly directory: string;
   /** Whether clients need a certificate. */
   readonly secure: boolean;
-  /** The servers; `null` until its run is over and it can be used. */
+  /** The servers; `null` until the demo run has finished. */
   readonly servers: Readonly<Record<NodeId, ServerPlace>> | null;
 }
 
-/** Where one server is. */
+/** A server's process id and address. */
 export interface ServerPlace {
   readonly pid: number;
   readonly address: string;
 }
 
-/** What was found of a cluster that stays. */
+/** The result of looking for a `--keep` cluster. */
 export type Found =
   | { readonly state: 'none' }
-  /** Its process died and left this behind. */
+  /** The cluster's process died without cleaning up. */
   | { readonly state: 'stale'; readonly running: Running | null }
   | { readonly state: 'alive'; readonly running: Running };
 
 const JOURNALS = 'quorate-kv-';
 
-/** A socket's path has about a hundred bytes on some systems. */
+/** Some systems limit a socket path to about 100 bytes. */
 const MAX_SOCKET_PATH = 100;
 
-/** One for each user: the folder for temporary files is shared by all. */
+/** Includes the user id, because all users share the temporary folder. */
 function placeFolder(): string {
   return join(tmpdir(), `quorate-demo-${ownUser()}`);
 }
 
-/** The socket at which a cluster that stays can be asked. */
+/** The path of the control socket of a `--keep` cluster. */
 export function controlPath(): string {
   return join(placeFolder(), 'control');
 }
 
-/** A new folder for journals, which only this user can enter. @throws UsageError */
+/** Creates a journal folder private to this user. @throws UsageError */
 export function makeJournalFolder(): string {
   return makeFolder(join(tmpdir(), JOURNALS), 'the journals');
 }
 
 /**
- * The place where other terminals find the cluster: a folder that only this user can enter, with a file that says where
- * the servers are and a socket that is alive as long as the cluster is. There is one for each user, so there is one
- * cluster that stays.
+ * Makes a cluster discoverable from other terminals, through a private folder with a file of server addresses and a
+ * control socket. Each user has one such folder, and so at most one `--keep` cluster.
  */
 export class Place {
   readonly #folder: string;
@@ -66,10 +65,10 @@ export class Place {
   }
 
   /**
-   * Takes the place. Everything is made elsewhere and moved there in one step, so that nobody finds half of it, and only
-   * one of several programs that try succeeds.
+   * Registers a cluster. The folder is prepared elsewhere and renamed atomically, so readers never see it incomplete
+   * and only one of several concurrent attempts succeeds.
    *
-   * @throws UsageError when another cluster has it, or has left something there
+   * @throws UsageError if another cluster is registered or has left its files behind
    */
   static async take(running: Running, answer: (request: ControlRequest) => Promise<unknown>): Promise<Place> {
     const folder = placeFolder();
@@ -90,19 +89,22 @@ export class Place {
     }
   }
 
-  /** Tells where the servers are now. */
+  /** Publishes the current server addresses and process ids. */
   update(running: Running): void {
     writeRunning(this.#folder, running);
   }
 
-  /** Gives the place up. What was asked is answered behind that, so that the place is free for whoever is answered. */
+  /**
+   * Removes the folder before pending requests are answered, so that the caller of `stop` can start a new cluster at
+   * once.
+   */
   async leave(): Promise<void> {
     rmSync(this.#folder, { recursive: true, force: true });
     await this.#control.close();
   }
 }
 
-/** Looks for a cluster that stays. @throws UsageError when somebody else's files are in its place */
+/** Looks for a `--keep` cluster. @throws UsageError if the registration folder is not private to this user */
 export async function findRunning(): Promise<Found> {
   const folder = placeFolder();
   const stat = lstatSync(folder, { throwIfNoEntry: false });
@@ -114,7 +116,7 @@ export async function findRunning(): Promise<Found> {
   return { state: 'stale', running };
 }
 
-/** Removes what a cluster left whose process died. */
+/** Removes the files left by a crashed cluster. */
 export function removeStale(running: Running | null): void {
   rmSync(placeFolder(), { recursive: true, force: true });
   if (running === null || dirname(running.directory) !== tmpdir() || !basename(running.directory).startsWith(JOURNALS))
@@ -122,7 +124,7 @@ export function removeStale(running: Running | null): void {
   rmSync(running.directory, { recursive: true, force: true, maxRetries: 5 });
 }
 
-/** What to tell of a cluster whose process died. */
+/** The error message for a crashed cluster. */
 export function staleMessage(running: Running | null): string {
   const who = running === null ? 'a cluster' : `the cluster of process ${running.pid}`;
   return `${who} died and left ${placeFolder()} behind; npm run demo -- stop removes it`;
@@ -134,21 +136,21 @@ function takenBy(found: Found): string {
   return `a cluster stays already${who}; use it, or end it by npm run demo -- stop`;
 }
 
-/** The number of the user; 0 where the system has none. */
+/** The user id; 0 on systems without user ids. */
 function ownUser(): number {
   return process.getuid?.() ?? 0;
 }
 
 function makeFolder(prefix: string, what: string): string {
   try {
-    return mkdtempSync(prefix); // for its owner only
+    return mkdtempSync(prefix); // mode 0700
   } catch (error) {
     const remedy = 'set TMPDIR to a folder that can be written';
     throw new UsageError(`cannot create a folder for ${what} in ${tmpdir()}: ${reasonOf(error)}; ${remedy}`);
   }
 }
 
-/** In one step, so that nobody reads half of it. */
+/** Writes atomically, so that readers never see a partial file. */
 function writeRunning(folder: string, running: Running): void {
   const file = join(folder, 'cluster.json');
   writeFileSync(`${file}.new`, `${JSON.stringify(running)}\n`, { mode: 0o600 });

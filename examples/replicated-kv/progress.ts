@@ -11,8 +11,8 @@ interface Waiter {
 }
 
 /**
- * How far the run is. Those who write report here and are held back where the kill schedule wants it; those who kill
- * wait here for what they want to see.
+ * Tracks acknowledged writes. Writers report here and are held at the kill points, and the leader killer waits here for
+ * specific acknowledgements.
  */
 export class Progress {
   /** How many writes there are in all. */
@@ -31,7 +31,7 @@ export class Progress {
     return this.#acknowledged;
   }
 
-  /** A write was acknowledged. */
+  /** Records an acknowledgement, and wakes the matching waiters. */
   acknowledge(ack: Acknowledgement): void {
     this.#acknowledged++;
     if (this.#waiters.length === 0) return;
@@ -40,23 +40,23 @@ export class Progress {
     for (const { fits, resolve } of waiters) if (fits(ack)) resolve(ack);
   }
 
-  /** The first acknowledgement from now on that fits. */
+  /** Resolves with the next acknowledgement that satisfies `fits`. */
   next(fits: (ack: Acknowledgement) => boolean): Promise<Acknowledgement> {
     return new Promise((resolve) => this.#waiters.push({ fits, resolve }));
   }
 
-  /** Resolves at the acknowledgement that makes it so many. */
+  /** Resolves once `count` writes are acknowledged. */
   async reached(count: number): Promise<void> {
     if (this.#acknowledged < count) await this.next(() => this.#acknowledged >= count);
   }
 
-  /** No write with that number or a higher one begins before the limit is raised. */
+  /** Blocks all writes from `index` on until the limit is raised. */
   limit(index: number): void {
     this.#limit = index;
     for (const lifted of this.#lifted.splice(0)) lifted();
   }
 
-  /** Resolves when the write with that number may begin. */
+  /** Resolves when `index()` is below the limit. */
   async admitted(index: () => number): Promise<void> {
     while (index() >= this.#limit) await new Promise<void>((resolve) => this.#lifted.push(resolve));
   }

@@ -9,7 +9,7 @@ export const CLUSTER = 'replicated-kv';
 /** Where all servers listen: the demo stays within this machine. */
 export const HOST = '127.0.0.1';
 
-/** The protocols that can replicate the log, and what people call them. */
+/** The protocols that can replicate the log, with their display names. */
 export const ENGINES = { raft: 'Raft', paxos: 'Multi-Paxos', zab: 'Zab' } as const;
 
 /** Which protocol replicates the log. */
@@ -18,18 +18,18 @@ export type Engine = keyof typeof ENGINES;
 /** The channel on which clients talk to servers; the log has its own on the same connections. */
 export const KV_CHANNEL = 'kv';
 
-/** What a client asks a server. */
+/** A request from a client to a server. */
 export type KvRequest =
-  /** Stores a value; only the leader can. */
+  /** Stores a value. Leader only. */
   | { readonly op: 'put'; readonly key: string; readonly value: Json }
-  /** Reads what every acknowledged put has left; only the leader can. */
+  /** Reads a value linearizably. Leader only. */
   | { readonly op: 'get'; readonly key: string }
-  /** Where this server stands. */
+  /** Returns this server's status. */
   | { readonly op: 'status' }
-  /** A page of what this very server holds, whoever leads. */
+  /** Returns a page of this server's local data, whatever its role. */
   | { readonly op: 'dump'; readonly from: number };
 
-/** Answer to `put`: who committed it. */
+/** The reply to `put`: the leader that committed it. */
 export interface PutReply {
   readonly node: NodeId;
   readonly term: number;
@@ -53,46 +53,46 @@ export interface StatusReply {
 /** Answer to `dump`. */
 export type DumpReply = Page;
 
-/** What the demo tells a server process through its IPC channel. */
+/** An IPC message from the demo to a server process. */
 export type ToServer =
-  /** Listen on this port of 127.0.0.1 (0: on a free one), with TLS if that is given, and say where. */
+  /** Listen on this port of 127.0.0.1 (0 for any free port), optionally with TLS, and reply with the address. */
   | ({ readonly type: 'listen' } & ListenAt)
-  /** Take part. */
+  /** Open the journal and join the cluster. */
   | ({ readonly type: 'join' } & JoinAs)
-  /** Close everything and end. */
+  /** Shut down gracefully. */
   | { readonly type: 'stop' };
 
-/** In what a server is to take part. */
+/** The cluster that a server should join. */
 export interface JoinAs {
   readonly engine: Engine;
   /** The servers with their addresses. */
   readonly members: Readonly<Record<NodeId, string>>;
 }
 
-/** Who a server is, and where. */
+/** A server's identity, storage and port. */
 export interface ListenAt {
   readonly id: NodeId;
-  /** For its journal. */
+  /** The folder for the journal. */
   readonly directory: string;
   readonly port: number;
   readonly tls: Identity | null;
 }
 
-/** What a server process answers. */
+/** An IPC message from a server process to the demo. */
 export type FromServer =
   | { readonly type: 'listening'; readonly address: string }
-  /** Its journal is replayed, and it takes part. */
+  /** The server has replayed its journal and joined the cluster. */
   | { readonly type: 'joined' }
-  /** It ends, and why. `code` is that of the error, where it has one. */
+  /** The server is exiting because of an error. `code` is the `QuorateError` code, or `internal`. */
   | { readonly type: 'failed'; readonly message: string; readonly code: string };
 
 /** How long a follower waits for a leader before it campaigns: at least this long, at most twice. */
 export const ELECTION_TIMEOUT_MS = 300;
 
-/** How often a leader shows that it is alive. */
+/** The interval between the leader's heartbeats. */
 export const HEARTBEAT_INTERVAL_MS = 50;
 
-/** The request in a message from outside. @throws MalformedError when it is none */
+/** Validates a request from the network. @throws MalformedError if it is invalid */
 export function parseRequest(body: unknown): KvRequest {
   const { op, key, value, from } = (typeof body === 'object' && body !== null ? body : {}) as Record<string, unknown>;
   if (op === 'put' && typeof key === 'string' && value !== undefined) return { op, key, value: value as Json };

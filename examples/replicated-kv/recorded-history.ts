@@ -11,22 +11,22 @@ import {
 import type { Call, History, Return } from './history.js';
 import type { Json } from './kv-state-machine.js';
 
-/** How many calls are kept in memory, about: some hundred megabytes. */
+/** The approximate limit on calls kept in memory: a few hundred megabytes. */
 const MAX_CALLS = 1_000_000;
 
-/** What checking the history has shown. */
+/** The result of the linearizability check. */
 export interface Consistency {
-  /** `null` when the checker's budget ran out before it could tell. */
+  /** `null` when the checker's budget ran out before it could decide. */
   readonly linearizable: boolean | null;
   /** How many operations were checked. */
   readonly checked: number;
-  /** Of a violation: the key, and a page that shows it. */
+  /** The key that violates linearizability, and an HTML timeline of the violation. */
   readonly violation: { readonly key: string; readonly page: string } | null;
 }
 
 /**
- * Keeps calls and returns in memory, to check them when the run is over, and passes them on to another history. Of very
- * long runs only every so many keys are kept, each with everything that happened to it, so that the check stays sound.
+ * Records calls in memory for the final check, and forwards them to another history. Very long runs keep only a sample
+ * of the keys, each with its complete history, so the check stays sound.
  */
 export class RecordedHistory implements History {
   readonly #recorder = new HistoryRecorder<KeyValueInput, KeyValueOutput>({
@@ -36,11 +36,11 @@ export class RecordedHistory implements History {
   readonly #other: History;
   readonly #every: number;
   /**
-   * For each call that has not returned its number in the recorder. `null` where every call is kept: then the recorder
-   * numbers them in the same way, from 0, and looking each of them up would cost more than all else here.
+   * Maps the ids of pending calls to the recorder's ids. `null` when every call is kept: the recorder's id is then
+   * `id - 1`, which avoids a costly lookup.
    */
   readonly #open: Map<number, number> | null;
-  /** Values as text: compared quickly, and each kept once. */
+  /** Caches values as JSON strings, which are fast to compare and are stored only once. */
   readonly #texts = new WeakMap<object, string>();
   #lastId = 0;
 
@@ -74,7 +74,7 @@ export class RecordedHistory implements History {
     this.#other.close();
   }
 
-  /** Checks what was recorded. */
+  /** Checks the recorded history for linearizability. */
   check(): Consistency {
     const history = this.#recorder.history();
     const result = checkLinearizability(history, keyValueModel());
@@ -85,7 +85,7 @@ export class RecordedHistory implements History {
     return { linearizable: false, checked, violation: { key: result.partition, page } };
   }
 
-  /** Every so many keys of the workload, by their hash. The contended ones have no number behind `#`; they are few. */
+  /** Samples workload keys by hash. The few contended keys, which contain no `#`, are always kept. */
   #isKept(key: string): boolean {
     return this.#every === 1 || !key.includes('#') || hashKey32(key) % this.#every === 0;
   }
@@ -103,7 +103,7 @@ export class RecordedHistory implements History {
   }
 }
 
-/** What a replica holds itself is read by nobody in particular. */
+/** Attributes a read of a replica's local data to that replica. */
 function processOf(call: Call): number | string {
   return call.op === 'get' && call.replica !== undefined ? call.replica : call.process;
 }

@@ -5,7 +5,7 @@ import { ENGINES } from './protocol.js';
 import type { Consistency } from './recorded-history.js';
 import type { Verdict } from './verification.js';
 
-/** What a run has shown. */
+/** The result of a demo run. */
 export interface Result {
   readonly load: LoadResult;
   readonly failoverMs: readonly number[];
@@ -13,10 +13,10 @@ export interface Result {
   readonly consistency: Consistency;
 }
 
-/** How many keys are named when something is wrong. */
+/** The maximum number of keys listed per problem. */
 const NAMED_KEYS = 10;
 
-/** Whether everything that was acknowledged is there and the same everywhere, and no history proves the contrary. */
+/** Whether all acknowledged writes are present, the replicas are equal, and no linearizability violation was found. */
 export function isGood({ load, verdict, consistency }: Result): boolean {
   const wrong = load.staleReads.length + verdict.lost.length + verdict.foreign.length + verdict.unequal.length;
   return wrong === 0 && consistency.linearizable !== false;
@@ -60,7 +60,7 @@ export function table(options: Options, result: Result): string {
   return rows.toString();
 }
 
-/** A line for each thing that is wrong, with keys. */
+/** Returns one line per problem, with the affected keys. */
 export function complaints(result: Result): string[] {
   const { lost, foreign, unequal } = result.verdict;
   const { linearizable, violation } = result.consistency;
@@ -83,7 +83,7 @@ function complaint(what: string, keys: readonly string[]): string | null {
   return `${plural(keys.length, 'key', 'keys')} ${what}: ${named.join(', ')}${more}`;
 }
 
-/** What a read did not find counts as lost, even if it turned up later: it was acknowledged before that read. */
+/** A write that a later read missed counts as lost, even if it appeared afterwards. */
 function lostKeys({ load, verdict }: Result): readonly string[] {
   return [...new Set([...verdict.lost, ...load.staleReads])];
 }

@@ -17,7 +17,7 @@ const STOP_TIMEOUT_MS = 5_000;
 /** The port is in use. */
 export class PortTakenError extends ExampleError {}
 
-/** One run of one server process. */
+/** One server process, from launch to exit. */
 export class ServerProcess {
   readonly #id: NodeId;
   readonly #directory: string;
@@ -27,11 +27,11 @@ export class ServerProcess {
   #started = false;
   #ending = false;
 
-  /** @param reportFailure - called when it ends after it has started, and nobody wanted that */
+  /** @param reportFailure - called if the process exits unexpectedly after startup */
   constructor(id: NodeId, directory: string, reportFailure: (error: Error) => void) {
     this.#id = id;
     this.#directory = directory;
-    // Standard output belongs to the demo. `fork` passes on the loader that this process runs TypeScript with.
+    // Standard output is reserved for the demo. `fork` passes on this process's TypeScript loader.
     this.#child = fork(SERVER, { stdio: ['ignore', 'ignore', 'inherit', 'ipc'] });
     this.#exited = new Promise((resolve) => this.#child.once('exit', resolve).once('error', resolve));
     this.#child.on('message', (message: FromServer) => {
@@ -42,12 +42,11 @@ export class ServerProcess {
     });
   }
 
-  /** The id that the operating system gave it. */
   get pid(): number | undefined {
     return this.#child.pid;
   }
 
-  /** Returns the address on which it listens. @param tls - with which certificate, if with any */
+  /** Makes the server listen, and returns its address. @param tls - the server's certificate; `null` for plain TCP */
   async listen(port: number, tls: Identity | null): Promise<string> {
     const place = { id: this.#id, directory: this.#directory, port, tls };
     const answer = await this.#ask({ type: 'listen', ...place }, 'listening');
@@ -72,7 +71,7 @@ export class ServerProcess {
     if ((await Promise.race([this.#exited, late])) === 'late') await this.kill();
   }
 
-  /** Sends a message and waits for the answer of that type, for the end of the process, or for too long. */
+  /** Sends a message and waits for a reply of the given type. Rejects on timeout or if the process exits. */
   async #ask<T extends FromServer['type']>(message: ToServer, type: T): Promise<FromServer & { type: T }> {
     const answered = new Promise<FromServer & { type: T }>((resolve) => {
       this.#child.on('message', (answer: FromServer) => {

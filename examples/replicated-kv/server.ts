@@ -1,6 +1,6 @@
 /**
- * One server of the demo: a process of its own with a transport, a journal and a node of a replicated log, which drives a
- * key-value map. The demo (cluster.ts) starts it and talks to it through the IPC channel; clients come over TCP.
+ * One server process of the demo: a transport, a journal and a replicated log node that drives a key-value map.
+ * `cluster.ts` starts it and controls it over IPC; clients connect over TCP.
  */
 import type { NodeId } from 'quorate/core';
 import { isQuorateError, MalformedError, systemClock } from 'quorate/core';
@@ -25,7 +25,7 @@ import {
   type ToServer,
 } from './protocol.js';
 
-/** Entries between two snapshots: few enough that a run takes some, and a process that comes back may need one. */
+/** Low enough that a run takes several snapshots, and that a restarted server may need one. */
 const SNAPSHOT_EVERY_ENTRIES = 20_000;
 
 /** How many bytes of entries a page of a dump holds: far below the largest frame of the transport. */
@@ -35,16 +35,16 @@ interface Place {
   readonly id: NodeId;
   readonly directory: string;
   readonly transport: TcpTransport;
-  /** Clients are turned away at once until the node runs. */
+  /** Rejects client requests immediately until the node is running. */
   readonly requests: Requests;
 }
 
-/** What is open, in the order in which it was opened. */
+/** The open resources, in opening order. */
 const open: AsyncDisposable[] = [];
 let place: Place | null = null;
 
 async function listen({ id, directory, port, tls }: ListenAt): Promise<void> {
-  // The gpid tells this run of the server from the one before it, so that peers give up that one's connections.
+  // The gpid distinguishes this incarnation from the previous one, so that peers drop their old connections.
   const incarnation = formatGpid(localGpid({ ip: HOST, port }));
   const transport = await openTcpTransport({
     id,
@@ -70,7 +70,7 @@ async function join({ id, directory, transport, requests }: Place, { engine, mem
       transport,
       journal,
       stateMachine: map,
-      members, // counts while the journal is blank; later the log knows better
+      members, // used only with an empty journal; afterwards the log defines the members
       snapshotEveryEntries: SNAPSHOT_EVERY_ENTRIES,
     },
     fail,
@@ -80,13 +80,13 @@ async function join({ id, directory, transport, requests }: Place, { engine, mem
   tell({ type: 'joined' });
 }
 
-/** Errors travel back to the client by themselves: a `NotLeaderError` brings along who leads. */
+/** Handles a client request. Thrown errors are sent to the client, and a `NotLeaderError` names the leader. */
 async function answer(node: LogNode<PutResult>, map: KvStateMachine, request: KvRequest): Promise<unknown> {
   switch (request.op) {
     case 'put':
       return put(node, request.key, request.value);
     case 'get': {
-      await node.log.read(); // from here on the map shows everything that was acknowledged before the request came
+      await node.log.read(); // the map now reflects every write acknowledged before this request
       const value = map.get(request.key);
       return { found: value !== undefined, value: value ?? null };
     }
@@ -118,7 +118,7 @@ function fail(error: unknown): void {
   void stop(1);
 }
 
-/** Closes what was opened, the last first, and ends. */
+/** Closes all resources in reverse order, and exits. */
 async function stop(exitCode: number): Promise<void> {
   process.removeAllListeners('disconnect');
   for (const handle of open.splice(0).reverse()) await handle[Symbol.asyncDispose]();
@@ -133,5 +133,5 @@ async function obey(message: ToServer): Promise<void> {
 
 process.on('message', (message) => void obey(message as ToServer).catch(fail));
 process.on('disconnect', () => process.exit(1)); // the demo is gone, perhaps killed: do not outlive it
-process.on('SIGINT', () => {}); // Ctrl-C reaches every process of the terminal; the demo sees to the end of this one
+process.on('SIGINT', () => {}); // Ctrl-C signals the whole process group; let the demo stop this process
 if (!process.connected) process.exit(1);

@@ -5,31 +5,31 @@ import type { Json } from './kv-state-machine.js';
 import type { DumpReply } from './protocol.js';
 import type { Workload } from './workload.js';
 
-/** What reading everything back has shown. Keys are in the order in which they were written. */
+/** The result of reading back all data. Keys are listed in write order. */
 export interface Verdict {
   /** Keys whose acknowledged value is missing or different on a server. */
   readonly lost: readonly string[];
-  /** Keys that nobody wrote, and yet a server has them. */
+  /** Keys that exist on a server but were never written. */
   readonly foreign: readonly string[];
   /** Keys that are not the same on all servers. */
   readonly unequal: readonly string[];
 }
 
-/** What reading back needs of a client. */
+/** The client method that verification uses. */
 type Dumper = Pick<KvClient, 'dump'>;
 
-/** What a server holds: keys with their values, as JSON text, which is how values are compared. */
+/** A server's keys and values. Values are JSON strings, for easy comparison. */
 type Contents = ReadonlyMap<string, string>;
 
-/** What to read back, and where. */
+/** The inputs of {@link verify}. */
 export interface VerificationOptions {
   readonly workload: Workload;
   readonly client: Dumper;
   readonly ids: readonly NodeId[];
   readonly history: History;
-  /** The first process in the history that has not called yet. */
+  /** The first unused process id in the history. */
   readonly firstProcess: number;
-  /** Keys that must be the same everywhere, while nobody knows what they must hold. */
+  /** Keys whose final values are unpredictable, but must be equal on all servers. */
   readonly unforeseen: readonly string[];
 }
 
@@ -69,13 +69,13 @@ async function readReplica(client: Dumper, id: NodeId): Promise<Contents> {
 }
 
 /**
- * Reading a replica is a read of each key, all at the same time and so each by a process of its own. Notes the calls, and
- * returns a function that notes what they found.
+ * Records a dump as concurrent reads of all keys, each by its own logical process. Returns a function that records
+ * their results.
  */
 function noteReads(history: History, replica: NodeId, keys: readonly string[], firstProcess: number) {
   const ids = keys.map((key, i) => history.call({ op: 'get', process: firstProcess + i, key, replica }));
   return (contents: Contents): void => {
-    const values = new Map<string, Json>(); // the same few records come again and again
+    const values = new Map<string, Json>(); // cache parsed values, since the same few records repeat
     for (const [i, key] of keys.entries()) {
       const text = contents.get(key);
       if (text !== undefined && !values.has(text)) values.set(text, JSON.parse(text) as Json);

@@ -9,12 +9,12 @@ import type { Entry, Json } from './kv-state-machine.js';
 /** The largest value that is accepted, in bytes: all that are in flight together must fit into the servers' queues. */
 const MAX_VALUE_BYTES = 256 * 1024;
 
-/** Nested less deep than messages may be, because a value is wrapped into some. */
+/** Allows less nesting than the transport, because messages wrap the value in further levels. */
 const valueCodec = messagePackCodec({ maxDepth: 48, maxValues: 1 << 18 });
 
 /**
- * What is written: the records over and over again, each time under new keys (`key#1`, `key#2`, ...), until there are as
- * many writes as wished. No two writes have the same key, so what a key must hold in the end is known from the start.
+ * The writes of a run. It cycles through the records with new keys each time (`key#1`, `key#2`, ...). Every key is
+ * written once, so its final value is known in advance.
  */
 export class Workload {
   /** How many writes there are. */
@@ -26,28 +26,28 @@ export class Workload {
     this.size = size;
   }
 
-  /** The write of that number, from 0. */
+  /** Returns the write at a zero-based index. */
   at(index: number): Entry {
     const [key, value] = this.#records[index % this.#records.length]!;
     return [`${key}#${Math.floor(index / this.#records.length) + 1}`, value];
   }
 }
 
-/** Records, and what there is to say about them. */
+/** The input records, and an optional warning about them. */
 export interface Records {
   readonly records: readonly Entry[];
   readonly note: string | null;
 }
 
-/** The records of mime-db: each MIME type with what is known of it. */
+/** The records of mime-db: each MIME type with its metadata. */
 export function mimeRecords(): Records {
-  // Through JSON, because a record in memory may have fields that are undefined, and JSON has none.
+  // The JSON round trip removes `undefined` fields.
   const records = Object.entries(JSON.parse(JSON.stringify(mimeDb)) as Record<string, Json>);
   return { records, note: null };
 }
 
 /**
- * The user's records: a JSON object with `key` and `value` on each line. Of lines with the same key the last counts.
+ * The user's records: a JSON object with `key` and `value` on each line. If a key repeats, the last line wins.
  *
  * @throws UsageError naming the file, the line and what is wrong
  */
@@ -89,8 +89,8 @@ function parseLine(line: string, where: string): Entry {
 }
 
 /**
- * Says why a value is not taken; `null` when it is. Stores and compares must agree on it, so it has to come back from the
- * codec as it went in.
+ * Returns the reason why a value cannot be stored, or `null`. A value must survive a codec round trip, or verification
+ * would fail.
  */
 export function whyNotStorable(key: string, value: unknown): string | null {
   try {

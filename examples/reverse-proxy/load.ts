@@ -1,6 +1,6 @@
-/** Sends requests all the time, each when it is due, and counts what becomes of them. */
+/** Sends requests at a fixed rate, and counts the outcomes. */
 export class Load {
-  /** By the server that has answered. */
+  /** The number of responses per server. */
   readonly answers = new Map<string, number>();
   readonly failures: string[] = [];
   readonly #url: string;
@@ -19,7 +19,7 @@ export class Load {
     return [...this.answers.values()].reduce((a, b) => a + b, this.failures.length);
   }
 
-  /** Sends no more, and waits for what was sent. */
+  /** Stops sending, and waits for the requests in flight. */
   async stop(): Promise<void> {
     clearInterval(this.#timer);
     await Promise.all(this.#open);

@@ -1,6 +1,6 @@
 /**
- * A reverse proxy before three servers, each a process. Again and again one of them is killed, or stopped, and comes back, while a client
- * sends requests to the proxy. No request fails.
+ * A reverse proxy in front of three server processes. The servers are repeatedly killed or stopped and then restarted,
+ * while a client sends requests to the proxy. No request fails.
  */
 import { once } from 'node:events';
 import { createServer } from 'node:http';
@@ -12,17 +12,17 @@ import { Load } from './load.js';
 import { parseOptions, type Options } from './options.js';
 import { ServerProcess } from './servers.js';
 
-/** How long a server is away, and then there until the next one goes. */
+/** How long a server stays down, and the delay before the next one is stopped. */
 const AWAY_MS = 300;
 const THERE_MS = 300;
 
-/** Does what was asked for and returns the exit code. */
+/** Runs the example and returns the exit code. */
 async function main(): Promise<number> {
   const options = parseOptions(process.argv.slice(2));
   const servers = ['a', 'b', 'c'].map((name) => new ServerProcess(name));
   try {
     const work = run(options, servers);
-    work.catch(() => {}); // it ends with the servers when a signal has come
+    work.catch(() => {}); // after a signal, `work` fails when the servers are killed
     return await Promise.race([work, interrupted]);
   } finally {
     await Promise.all(servers.map((server) => server.stop('SIGKILL')));
@@ -60,7 +60,7 @@ async function run(options: Options, servers: readonly ServerProcess[]): Promise
   return requests > 0 && failures.length === 0 ? 0 : 1;
 }
 
-/** One server after the other goes and comes back. Returns how often. */
+/** Stops and restarts the servers in turn. Returns the number of restarts. */
 async function comeAndGo(options: Options, servers: readonly ServerProcess[]): Promise<number> {
   const end = performance.now() + options.seconds * 1000;
   let restarts = 0;

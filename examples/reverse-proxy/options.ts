@@ -1,18 +1,18 @@
 import { Command, InvalidArgumentError } from 'commander';
 import { parseArguments, strict } from '../helpers/command-line.js';
 
-/** What was asked for. */
+/** The command-line options. */
 export interface Options {
-  /** Requests a second. */
+  /** Requests per second. */
   readonly rate: number;
-  /** How long servers come and go. */
+  /** How long to keep restarting servers. */
   readonly seconds: number;
   /** Whether to print JSON lines. */
   readonly json: boolean;
 }
 
 /**
- * Reads the arguments behind the name of the program. `--help` prints and ends the process.
+ * Parses the command-line arguments. `--help` prints the usage and exits.
  *
  * @throws UsageError
  */

@@ -1,14 +1,16 @@
-/** One server: answers `GET /` with its name after some milliseconds. SIGTERM ends it once it has answered what it has. */
+/**
+ * A backend server that answers with its name after a few milliseconds. On SIGTERM it finishes its requests and exits.
+ */
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 
 const WORK_MS = 10;
 
-/** What a server is told when it starts. */
+/** The startup message for a server. */
 export interface Start {
-  /** What it answers. */
+  /** The server's name, which is also its response body. */
   readonly name: string;
-  /** 0 for any. */
+  /** 0 selects any free port. */
   readonly port: number;
 }
 
@@ -20,4 +22,4 @@ process.once('message', ({ name, port }: Start) => {
   process.on('SIGTERM', () => server.close(() => process.exit(0)));
 });
 process.on('disconnect', () => process.exit(1)); // the proxy is gone, perhaps killed: do not outlive it
-process.on('SIGINT', () => {}); // Ctrl-C reaches every process of the terminal; the proxy sees to the end of this one
+process.on('SIGINT', () => {}); // Ctrl-C signals the whole process group; let the parent stop this process

@@ -1,7 +1,7 @@
 import { ChildProgram } from '../helpers/child-program.js';
 import type { Start } from './server.js';
 
-/** A server in a process of its own, which keeps its port when it comes back. */
+/** A server process that keeps its port across restarts. */
 export class ServerProcess {
   readonly name: string;
   readonly #program = new ChildProgram(new URL('./server.ts', import.meta.url));

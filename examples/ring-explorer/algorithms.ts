@@ -13,13 +13,16 @@ import {
 } from 'quorate/hashing';
 import { md5 } from 'quorate/hashing/node';
 
-/** A way to place keys, by what it is called. */
+/** A named consistent hashing algorithm. */
 export interface Algorithm {
   readonly name: string;
   make(nodes: readonly string[]): ConsistentHash;
 }
 
-/** All that the library has, rings with different numbers of points. Two of them have a hash of their own. */
+/**
+ * All algorithms in the library, including rings with different numbers of virtual nodes. The ketama and nginx rings
+ * ignore `hash`.
+ */
 export const algorithms = (hash: KeyHash): readonly Algorithm[] => [
   ...[40, 160, 1000].map((pointsPerNode): Algorithm => ({
     name: `ring, ${pointsPerNode} points`,

@@ -7,16 +7,16 @@ const CENTER = { x: 190, y: 200 };
 const RADIUS = 150;
 const BARS = { left: 430, right: 700, top: 60, bottom: 350 };
 
-/** One color a node, as far apart as they can be. */
+/** Gives the nodes evenly spaced hues. */
 const colorOf = (node: number, nodes: number): string => `hsl(${Math.round((360 * node) / nodes)} 65% 45%)`;
 
-/** What the ring was made with. */
+/** The options that the ring was built with. */
 interface DrawnRing {
   readonly pointsPerNode: number;
   readonly hash: KeyHash;
 }
 
-/** A picture, as SVG: the points of a ring, and next to it the share that each node has of the keys. */
+/** Draws a ring's virtual nodes as SVG, next to a bar chart of each node's share of the keys. */
 export function draw(nodes: readonly string[], ring: DrawnRing, measured: Measured): string {
   const { pointsPerNode } = ring;
   const font = 'font-family="system-ui, sans-serif" fill="#1f2328"';
@@ -37,7 +37,7 @@ export function draw(nodes: readonly string[], ring: DrawnRing, measured: Measur
   ].join('\n');
 }
 
-/** A point is a line across the circle, at the angle of its hash; 0 is at the top, and hashes go round clockwise. */
+/** Draws each virtual node as a tick at the angle of its hash, clockwise from 0 at the top. */
 function points(nodes: readonly string[], { pointsPerNode, hash }: DrawnRing): string[] {
   return nodes.flatMap((node, number) =>
     Array.from({ length: pointsPerNode }, (_, i) => {

@@ -1,7 +1,9 @@
 import { hashKey32, type KeyHash } from 'quorate/hashing';
 import xxhash from 'xxhash-wasm';
 
-/** Hashes to place keys by. The second shows how to bring one of your own: compiled code, which must be loaded first. */
+/**
+ * The available hash functions. `xxhash` shows how to plug in a custom hash whose compiled code must be loaded first.
+ */
 export const hashes: Readonly<Record<string, () => Promise<KeyHash>>> = {
   murmur3: async () => hashKey32,
   xxhash: async () => {

@@ -1,6 +1,6 @@
 /**
- * How evenly the ways to place keys spread them over nodes, and how many keys move when one node goes away: a table of
- * all, and a picture of a ring with the share of each node.
+ * Compares how evenly consistent hashing algorithms spread keys, and how many keys move when a node is removed. Prints
+ * a table, and draws a ring with each node's share.
  */
 import { writeFileSync } from 'node:fs';
 import Table from 'cli-table3';

@@ -1,21 +1,21 @@
 import type { ConsistentHash } from 'quorate/hashing';
 import type { Algorithm } from './algorithms.js';
 
-/** What an algorithm makes of some nodes and keys. Shares are parts of all keys. */
+/** The key distribution of one algorithm. Shares are fractions of all keys. */
 export interface Measured {
   readonly name: string;
-  /** Of each node, in ascending order of nodes. */
+  /** Each node's share, sorted by node. */
   readonly shares: readonly number[];
-  /** The share of the fullest node, and of the emptiest one, with 1 for the average. */
+  /** The highest and the lowest share, relative to the average. */
   readonly peak: number;
   readonly least: number;
-  /** How many keys moved when one node went away: at least those that it had. */
+  /** The share of keys that moved when one node was removed. It is at least that node's share. */
   readonly moved: number;
-  /** How many of them moved though their node stayed. */
+  /** The share of keys that moved although their node was not removed. */
   readonly extra: number;
 }
 
-/** Places all keys, takes away the node in the middle, and places them again. */
+/** Assigns all keys, removes the middle node, and assigns them again. */
 export function measure(algorithm: Algorithm, nodes: readonly string[], keys: readonly string[]): Measured {
   const hash = algorithm.make(nodes);
   const before = placed(hash, keys);

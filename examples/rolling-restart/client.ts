@@ -3,10 +3,10 @@ import { HealthGate } from 'quorate/balancer/layers';
 import { HealthChecks } from 'quorate/health';
 import { httpCheck } from 'quorate/health/node';
 
-/** How often each server is checked. Two failures take it out: noticed after 250 ms at most. */
+/** The health check interval. Two failures remove a server, so detection takes at most 250 ms. */
 const INTERVAL_MS = 100;
 
-/** Sends requests all the time, balanced over servers that checks find well, and counts what becomes of them. */
+/** Sends requests at a fixed rate, balanced over the healthy servers, and counts the outcomes. */
 export class Client {
   readonly #checks = new HealthChecks({
     check: httpCheck({ path: '/health' }),
@@ -29,17 +29,17 @@ export class Client {
     }
   }
 
-  /** Which servers it sends requests to. */
+  /** Whether the client considers a server healthy. */
   isWell(node: string): boolean {
     return this.#balancer.isHealthy(node);
   }
 
-  /** How many requests have ended. */
+  /** The number of completed requests. */
   get requests(): number {
     return [...this.answers.values()].reduce((a, b) => a + b, this.failures.length);
   }
 
-  /** Begins. Requests begin when they are due, however many have not ended. */
+  /** Starts an open-loop load: requests are sent on schedule, however many are in flight. */
   start(rate: number): void {
     let due = performance.now();
     this.#timer = setInterval(() => {
@@ -47,7 +47,7 @@ export class Client {
     }, 5);
   }
 
-  /** Sends no more, and waits for what it has sent. */
+  /** Stops sending, and waits for the requests in flight. */
   async stop(): Promise<void> {
     clearInterval(this.#timer);
     await Promise.all(this.#open);
@@ -61,7 +61,7 @@ export class Client {
     void request.then(() => this.#open.delete(request));
   }
 
-  /** One attempt only: nothing is to hide what a restart does. */
+  /** Does not retry, because retries would hide failures caused by the restart. */
   async #request(): Promise<void> {
     const { node, done } = this.#balancer.pick();
     let failed = true;

@@ -9,26 +9,26 @@ const SERVER = fileURLToPath(new URL('./server.ts', import.meta.url));
 /** Which version of the program a server is to run. */
 export interface Version {
   readonly version: string;
-  /** Whether it never gets well. */
+  /** Whether this version always fails its health checks. */
   readonly broken: boolean;
 }
 
-/** Three servers, each a process, named by where they listen; they keep their ports. And what a restart does to them. */
+/** Manages the server processes. Each is identified by its address, and keeps its port across restarts. */
 export class Fleet {
   readonly #processes = new Map<string, ChildProcess>();
   readonly #previous: Version;
 
-  /** @param version - what they run at first, and go back to */
+  /** @param version - the initial version, which is also used for rollback */
   constructor(version: Version) {
     this.#previous = version;
   }
 
-  /** Starts a server on a port of its own. Returns its name. */
+  /** Starts a server on a free port, and returns its address. */
   async add(): Promise<string> {
     return await this.#start(0, this.#previous);
   }
 
-  /** Restarts servers with another version, by what anybody could ask of them. */
+  /** Returns the actions that `rollingRestart` needs to deploy `version`, using plain HTTP requests and signals. */
   actions(version: Version): RestartActions {
     return {
       drain: (node) => ask(node, '/drain', 'POST'),
@@ -40,13 +40,13 @@ export class Fleet {
     };
   }
 
-  /** Ends all. Resolves when the operating system has done away with them. */
+  /** Kills all servers, and resolves when they have exited. */
   async close(): Promise<void> {
     await Promise.all([...this.#processes.keys()].map((node) => this.#end(node, 'SIGKILL')));
   }
 
   async #start(port: number, version: Version): Promise<string> {
-    // Standard output belongs to the client. `fork` passes on the loader that this process runs TypeScript with.
+    // Standard output is reserved for the client. `fork` passes on this process's TypeScript loader.
     const child = fork(SERVER, { stdio: ['ignore', 'ignore', 'inherit', 'ipc'] });
     child.send({ port, ...version }, () => {});
     const [answer] = (await Promise.race([once(child, 'message'), ended(child)])) as [FromServer];

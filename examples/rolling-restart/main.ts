@@ -1,7 +1,7 @@
 /**
- * Three HTTP servers, each a process, are restarted with a new version, one after the other, while a client sends requests to
- * them all the time. It balances over those that its own checks find well, makes one attempt for each request, and no request
- * fails. With `--break-last` the new version does not get well on the last server, and all go back to the old one.
+ * Upgrades three HTTP server processes one at a time under constant load. The client balances over the servers that
+ * pass its health checks and never retries, yet no request fails. With `--break-last`, the new version never becomes
+ * healthy on the last server, and all servers roll back.
  */
 import { rollingRestart, RollingRestartError, type RestartProgress } from 'quorate/health';
 import { interrupted, runProgram } from '../helpers/program.js';
@@ -11,14 +11,14 @@ import { parseOptions, type Options } from './options.js';
 
 const OLD = { version: '1.0', broken: false };
 
-/** Does what was asked for and returns the exit code. */
+/** Runs the example and returns the exit code. */
 async function main(): Promise<number> {
   const options = parseOptions(process.argv.slice(2));
   const fleet = new Fleet(OLD);
   const restarting = new AbortController();
   try {
     const work = run(options, fleet, restarting.signal);
-    work.catch(() => {}); // it ends with the servers when a signal has come
+    work.catch(() => {}); // after a signal, `work` fails when the servers are killed
     return await Promise.race([work, interrupted]);
   } finally {
     restarting.abort();
@@ -70,7 +70,7 @@ async function restart(
   try {
     await rollingRestart(nodes, actions, {
       noticeMs: 1000, // the client needs two checks, 100 ms apart
-      settleMs: 500, // it needs two again
+      settleMs: 500, // the client needs two more checks to see the server as healthy
       healthyDeadlineMs: 3000,
       onProgress,
       signal,

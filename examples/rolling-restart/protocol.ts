@@ -1,17 +1,17 @@
 /** Where servers listen. */
 export const HOST = '127.0.0.1';
 
-/** What a server is told when it starts. */
+/** The startup message for a server. */
 export interface Start {
-  /** 0 for any. */
+  /** 0 selects any free port. */
   readonly port: number;
-  /** What it answers. */
+  /** The version, which is also the response body. */
   readonly version: string;
-  /** Whether it never gets well. */
+  /** Whether the server always fails its health checks. */
   readonly broken: boolean;
 }
 
-/** What a server says of itself. */
+/** A server's reply to the startup message. */
 export type FromServer =
   | { readonly type: 'listening'; readonly port: number }
   | { readonly type: 'failed'; readonly message: string };

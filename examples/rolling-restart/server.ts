@@ -1,12 +1,13 @@
 /**
- * One server: a process of its own that answers `GET /` after some milliseconds, `GET /health` with 200 or, when it drains, 503,
- * and `GET /requests` with how many it has. `POST /drain` makes it drain; SIGTERM ends it once it has answered what it has.
+ * One server process. `GET /` responds after a few milliseconds, `GET /health` returns 200 (503 while draining),
+ * `GET /requests` returns the number of requests in flight, and `POST /drain` starts draining. On SIGTERM it finishes
+ * its requests and exits.
  */
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { HOST, type FromServer, type Start } from './protocol.js';
 
-/** Longer than any run, or a request would meet a connection that is just being closed. */
+/** Longer than any run, so that a request never races with an idle connection being closed. */
 const KEEP_ALIVE_MS = 600_000;
 const WORK_MS = 20;
 
@@ -18,7 +19,7 @@ function start({ port, version, broken }: Start): void {
       case 'GET /':
         requests++;
         response.on('close', () => requests--);
-        // Whoever is told so makes no further request on this connection.
+        // Tell the client not to reuse this connection.
         if (draining) response.setHeader('connection', 'close');
         setTimeout(() => response.end(`${version}\n`), WORK_MS * (0.5 + Math.random()));
         break;
@@ -50,5 +51,5 @@ function tell(message: FromServer): void {
 
 process.once('message', (message) => start(message as Start));
 process.on('disconnect', () => process.exit(1)); // the client is gone, perhaps killed: do not outlive it
-process.on('SIGINT', () => {}); // Ctrl-C reaches every process of the terminal; the client sees to the end of this one
+process.on('SIGINT', () => {}); // Ctrl-C signals the whole process group; let the parent stop this process
 if (!process.connected) process.exit(1);

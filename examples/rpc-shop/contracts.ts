@@ -1,8 +1,8 @@
-/** What the services promise each other. Both sides import this file. */
+/** The service contracts, imported by both clients and servers. */
 import { defineService, method } from 'quorate/rpc';
 import { z } from 'zod';
 
-/** Prices, and what is left of each item. */
+/** Prices and inventory. */
 export const stock = defineService(
   'stock',
   {
@@ -12,7 +12,7 @@ export const stock = defineService(
   { exact: true },
 );
 
-/** Takes money. The number of the order makes it harmless to ask twice. */
+/** Processes payments. The order id makes retries safe. */
 export const payment = defineService(
   'payment',
   {
@@ -21,7 +21,7 @@ export const payment = defineService(
   { exact: true },
 );
 
-/** What customers call, also by `curl`. */
+/** The public API for customers, which also works with `curl`. */
 export const front = defineService(
   'front',
   {
@@ -33,12 +33,12 @@ export const front = defineService(
   { exact: true },
 );
 
-/** Settings that all processes follow while they run. */
+/** Settings that all processes reload at run time. */
 export const settings = z.object({
   /** How long a payment takes. */
   paymentMs: z.number().min(0).default(5),
   /** Whether payments fail. */
   paymentFails: z.boolean().default(false),
-  /** Whether the front sells at all. */
+  /** Whether the front accepts orders. */
   isOpen: z.boolean().default(true),
 });

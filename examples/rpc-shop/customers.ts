@@ -1,9 +1,9 @@
-/** What became of the orders of one second. */
+/** The outcomes of one second's orders. */
 export interface Counts {
   paid: number;
   /** Accepted, to be paid later. */
   unpaid: number;
-  /** Refused by a limit on orders. */
+  /** Rejected by a rate limit. */
   limited: number;
   failed: number;
   slowestMs: number;
@@ -11,7 +11,7 @@ export interface Counts {
 
 const ITEMS = ['book', 'lamp', 'chair'];
 
-/** Sends orders all the time, each when it is due, and counts what becomes of them. */
+/** Sends orders at a fixed rate, and counts the outcomes. */
 export class Customers {
   readonly #web: string;
   readonly #timers = new Map<string, NodeJS.Timeout>();
@@ -24,7 +24,7 @@ export class Customers {
     this.#web = web;
   }
 
-  /** A customer who orders so often in a second. */
+  /** Adds a customer who places `rate` orders per second. */
   add(name: string, rate: number): void {
     let due = performance.now();
     const order = (): void => {
@@ -38,14 +38,14 @@ export class Customers {
     this.#timers.delete(name);
   }
 
-  /** What has ended since it was asked last. */
+  /** Returns the counts since the previous call. */
   take(): Counts {
     const counts = this.#counts;
     this.#counts = noCounts();
     return counts;
   }
 
-  /** Sends no more, and waits for what was sent. */
+  /** Stops sending, and waits for the orders in flight. */
   async stop(): Promise<void> {
     for (const name of this.#timers.keys()) this.remove(name);
     await Promise.all(this.#open);
@@ -56,7 +56,7 @@ export class Customers {
     const item = ITEMS[Math.floor(Math.random() * ITEMS.length)]!;
     const order = this.#send(customer, item)
       .catch((error: unknown) => {
-        const { cause = error } = error as Error; // `fetch` says why only there
+        const { cause = error } = error as Error; // `fetch` puts the real reason in `cause`
         this.failures.add(String(cause));
         return 'failed' as const;
       })

@@ -2,13 +2,13 @@ import type { Faults } from '../helpers/faults.js';
 import type { Customers } from './customers.js';
 import type { Shop } from './shop.js';
 
-/** The shop, and those who order there. */
+/** The shop and its customers. */
 export interface ShopScene {
   readonly shop: Shop;
   readonly customers: Customers;
 }
 
-/** What the reader can switch on, by name. */
+/** The faults that the user can toggle, by name. */
 export const FAULTS: Faults<ShopScene> = {
   slow: {
     what: 'each payment takes 3 seconds',

@@ -11,10 +11,13 @@ import type { Service, Surroundings } from './protocol.js';
 /** How many orders a customer may place in a second. */
 const ORDERS_A_SECOND = 50;
 
-/** How many orders all guests together, who have no account, may place in a minute. */
+/** The orders per minute shared by all guests (customers without an account). */
 const GUEST_ORDERS_A_MINUTE = 20;
 
-/** Takes orders: asks for the price, reserves the item, has it paid. If payments do not work now, the customer pays later. */
+/**
+ * Handles an order: fetches the price, reserves the item and takes payment. If payment is unavailable, the customer
+ * pays later.
+ */
 export function frontService({ start, registry, config, transport, traced }: Surroundings): Service {
   const clientOf = (service: string) =>
     rpcClient({ transport, servers: registry.endpoints(service), middleware: [traced] });
@@ -56,7 +59,7 @@ export function frontService({ start, registry, config, transport, traced }: Sur
     const [customer, guest] = [ofCustomers(next), ofGuests(next)];
     return (input, context) => (key(context) === 'guest' ? guest : customer)(input, context);
   };
-  // Longer than customers keep connections that they do not use: they would order on one that is being closed.
+  // Longer than the clients' idle timeout, so that an order never races with a connection being closed.
   const web = createServer({ keepAliveTimeout: 60_000 });
   return {
     implementation,

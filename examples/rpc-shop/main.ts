@@ -1,7 +1,7 @@
 /**
- * A shop of three services, each in processes of its own: the front takes orders, stock has the items, payment takes the money. They find
- * each other by a registry and follow common settings. The reader switches faults on and off, and sees which orders fail, and where the
- * slowest one spent its time.
+ * A shop of three services in separate processes: `front` accepts orders, `stock` manages inventory and `payment` takes
+ * payments. They discover each other through a registry and share live settings. Toggle faults to see which orders
+ * fail, and where the slowest order spent its time.
  */
 import { playFaults, sayTo, type FaultOptions, type Say } from '../helpers/faults.js';
 import { interrupted, runProgram } from '../helpers/program.js';
@@ -11,13 +11,13 @@ import { parseOptions } from './options.js';
 import { Shop } from './shop.js';
 import { Traces } from './traces.js';
 
-/** Does what was asked for and returns the exit code. */
+/** Runs the example and returns the exit code. */
 async function main(): Promise<number> {
   const options = parseOptions(process.argv.slice(2));
   const traces = new Traces();
   await using shop = await Shop.open(traces.add);
   const work = run(options, shop, traces, sayTo(options));
-  work.catch(() => {}); // it ends with the processes when a signal has come
+  work.catch(() => {}); // after a signal, `work` fails when the processes are killed
   return await Promise.race([work, interrupted]);
 }
 

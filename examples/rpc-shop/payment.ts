@@ -3,7 +3,7 @@ import { implement } from 'quorate/rpc';
 import { payment } from './contracts.js';
 import type { Service, Surroundings } from './protocol.js';
 
-/** Takes money, as slowly and as badly as the settings say. */
+/** A payment service whose latency and failures are controlled by the settings. */
 export function paymentService({ config }: Surroundings): Service {
   return {
     implementation: implement(payment, {

@@ -1,7 +1,7 @@
 import { ChildProgram } from '../helpers/child-program.js';
 import type { Event, ReportedSpan, Start } from './protocol.js';
 
-/** One instance of a service in a process of its own, at the same address when it comes back. */
+/** One service instance in a child process, which keeps its address across restarts. */
 export class ServiceProcess {
   readonly #start: Start;
   readonly #program: ChildProgram;
@@ -10,7 +10,7 @@ export class ServiceProcess {
     this.#start = start;
     this.#program = new ChildProgram(new URL('./service.ts', import.meta.url), (message) => {
       const event = message as Event;
-      if (event !== 'ready') onSpan(event.span); // it may have served a call before it was ready
+      if (event !== 'ready') onSpan(event.span); // a span can arrive before `ready`
     });
   }
 

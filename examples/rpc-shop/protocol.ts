@@ -5,10 +5,10 @@ import type { Transport } from 'quorate/core';
 import type { z } from 'zod';
 import type { settings } from './contracts.js';
 
-/** What a process is told when it starts. */
+/** The startup message for a process. */
 export interface Start {
   readonly name: 'store' | 'front' | 'stock' | 'payment';
-  /** Where its service listens. */
+  /** The listen address of the process's service. */
   readonly address: string;
   /** Where customers reach the front, over HTTP. */
   readonly web: string;
@@ -18,13 +18,13 @@ export interface Start {
   readonly directory: string;
 }
 
-/** A call as the parent learns of it. */
+/** A tracing span, as sent to the parent process. */
 export type ReportedSpan = Omit<Span, 'error'> & { readonly failed: boolean };
 
-/** What a process tells its parent. */
+/** A message from a child process to its parent. */
 export type Event = 'ready' | { readonly span: ReportedSpan };
 
-/** What each service gets. */
+/** The dependencies passed to each service. */
 export interface Surroundings {
   readonly start: Start;
   readonly registry: Registry;
@@ -33,7 +33,7 @@ export interface Surroundings {
   readonly traced: CommonMiddleware;
 }
 
-/** What each service gives. */
+/** A service's implementation, middleware and lifecycle hooks. */
 export interface Service {
   readonly implementation: Implementation;
   readonly middleware?: readonly Middleware<CallContext>[];

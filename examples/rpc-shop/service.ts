@@ -1,4 +1,4 @@
-/** One process of the shop: the store, or an instance of a service. Its parent says which, and ends it. */
+/** One process of the shop: the store, or an instance of a service. The parent chooses which, and stops the process. */
 import { Registry, Settings } from 'quorate/coordination';
 import { connectStore, openStore } from 'quorate/coordination/node';
 import { openConfig, sharedSettings } from 'quorate/config';
@@ -13,10 +13,10 @@ import { stockService } from './stock.js';
 
 const SERVICES = { front: frontService, payment: paymentService, stock: stockService };
 
-/** The reader causes the failures on purpose, and sees what they do to the orders. A real service would log this. */
+/** Failures here are deliberate, and show up in the order counts. A real service would log them. */
 const onError = (): void => {};
 
-/** Opens what the process is for, and returns what closes it. */
+/** Starts the store or service, and returns a function that shuts it down. */
 async function open(start: Start): Promise<() => Promise<void>> {
   const { name, address, store, directory } = start;
   if (name === 'store') {

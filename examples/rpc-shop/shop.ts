@@ -9,7 +9,7 @@ import type { ReportedSpan, Start } from './protocol.js';
 
 /** All processes of the shop: the store, two instances each of stock and payment, and the front. */
 export class Shop implements AsyncDisposable {
-  /** Where customers order. */
+  /** The URL at which customers order. */
   readonly web: string;
   readonly store: ServiceProcess;
   readonly stock: readonly [ServiceProcess, ServiceProcess];

@@ -4,7 +4,7 @@ import type { Service } from './protocol.js';
 
 const PRICES: Readonly<Record<string, number>> = { book: 1250, lamp: 4900, chair: 9900 };
 
-/** Knows prices, and reserves items. */
+/** Looks up prices and reserves items. */
 export function stockService(): Service {
   const left = new Map(Object.keys(PRICES).map((item) => [item, 1_000_000]));
   const priceOf = (item: string): number => {

@@ -3,7 +3,7 @@ import type { ReportedSpan } from './protocol.js';
 /** How many traces are kept. */
 const MAX_TRACES = 1000;
 
-/** The last orders, each with all calls that belong to it, whatever process made them. */
+/** Collects the traces of recent orders, with spans from all processes. */
 export class Traces {
   readonly #traces = new Map<string, ReportedSpan[]>();
 
@@ -14,12 +14,12 @@ export class Traces {
     if (this.#traces.size > MAX_TRACES) this.#traces.delete(this.#traces.keys().next().value!);
   };
 
-  /** How many orders are here. */
+  /** The number of orders collected. */
   get orders(): number {
     return [...this.#traces.values()].filter((spans) => spans.some(isOrder)).length;
   }
 
-  /** The slowest order since it was asked last, a line for each call, those within another one further in. */
+  /** Formats the slowest order since the previous call as an indented tree of spans. */
   takeSlowest(): string[] {
     const orders = [...this.#traces.values()].filter((spans) => spans.some(isOrder));
     this.#traces.clear();

@@ -14,7 +14,7 @@ export const booking = defineState(
     },
     buy({ seats, byUser }, seat: string, user: string) {
       if (seats.get(seat)?.user !== user) throw refusal('not-held', `${user} does not hold ${seat}`);
-      seats.set(seat, { user, isSold: true }); // without ttlMs, an entry stays
+      seats.set(seat, { user, isSold: true }); // without ttlMs, the entry never expires
       byUser.set([user, seat], seat);
     },
   },

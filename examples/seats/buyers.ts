@@ -13,13 +13,13 @@ interface Order extends Sale {
   readonly person: number;
 }
 
-/** The calls of one part of the story. */
+/** Call statistics for one phase of the example. */
 export interface Tally {
   calls: number;
   sold: number;
-  /** Refused by the rule of release 2. */
+  /** Calls rejected by release 2's limit of two seats per user. */
   tooMany: number;
-  /** Calls that ended with neither a result nor a refusal of the booking. */
+  /** Calls that failed for a reason other than a booking rule. */
   errors: number;
   longestWaitMs: number;
 }
@@ -34,7 +34,10 @@ const REFUSALS: readonly unknown[] = ['taken', 'not-held', 'too-many'];
 
 const newTally = (): Tally => ({ calls: 0, sold: 0, tooMany: 0, errors: 0, longestWaitMs: 0 });
 
-/** People who compete for seats. They buy most seats that they hold, and let the other holds expire. No call is repeated here. */
+/**
+ * People who compete for seats. They buy most seats that they hold, and let the other holds expire. This class does not
+ * retry calls.
+ */
 export class Buyers {
   readonly sales: Sale[] = [];
   readonly #crowd: Crowd<Order, void>;
@@ -55,24 +58,24 @@ export class Buyers {
     });
   }
 
-  /** Resolves after so many further calls have ended. */
+  /** Resolves after `count` more calls have completed. */
   async makeCalls(count: number): Promise<void> {
     for (let left = count; left > 0; left--) await once(this.#events, 'call');
   }
 
-  /** The calls that ended since the last time. */
+  /** Returns the current statistics and resets them. */
   take(): Tally {
     const tally = this.#tally;
     this.#tally = newTally();
     return tally;
   }
 
-  /** Resolves when the last call has ended. */
+  /** Stops the buyers, and resolves when their last call has completed. */
   stop(): Promise<void> {
     return this.#crowd.stop();
   }
 
-  /** A new seat, or in one order of four a seat that another buyer has asked for. */
+  /** Usually picks a new seat. One order in four picks a seat that was requested before. */
   #nextSeat(): string {
     const newest = ++this.#orders;
     return `seat-${Math.random() < 0.25 ? Math.floor(Math.random() * newest) : newest}`;

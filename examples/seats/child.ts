@@ -1,4 +1,6 @@
-/** Runs `member.ts` in a process of a `Cluster`: it ends with its parent, and answers the parent's questions. */
+/**
+ * Runs `member.ts` as a child process of a `Cluster`. It answers the parent's queries, and exits when the parent does.
+ */
 import { serveParent, tellParent } from '../helpers/child-service.js';
 import type { Answers, Start } from './protocol.js';
 

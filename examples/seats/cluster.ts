@@ -12,7 +12,7 @@ export const IDS = ['a', 'b', 'c'] as const;
 export type Id = (typeof IDS)[number];
 export type Release = 1 | 2;
 
-/** One member was restarted with another release. */
+/** The result of restarting one member with another release. */
 export interface Step {
   readonly id: Id;
   readonly release: Release;
@@ -29,7 +29,7 @@ const byId = <Value>(valueOf: (id: Id, at: number) => Value) =>
 export class Cluster implements AsyncDisposable {
   /** The addresses for members and for clients of `connect`. */
   readonly members: Readonly<Record<Id, string>>;
-  /** The addresses for pages. */
+  /** The WebSocket URLs for browsers. */
   readonly webSockets: Readonly<Record<Id, string>>;
   readonly #ports: Readonly<Record<Id, number>>;
   readonly #directory = mkdtempSync(join(tmpdir(), 'quorate-seats-'));
@@ -59,7 +59,7 @@ export class Cluster implements AsyncDisposable {
     await Promise.all(IDS.map((id) => this.start(id)));
   }
 
-  /** Starts a member with the data and the release that it had, and resolves when it is ready. */
+  /** Starts a member with its existing data and release, and resolves when it is ready. */
   async start(id: Id): Promise<void> {
     if (this.#isClosed) throw new ExampleError('the cluster is closed');
     const environment = {
@@ -73,7 +73,7 @@ export class Cluster implements AsyncDisposable {
     await this.#programs[id].start({ name: id, environment } satisfies Start);
   }
 
-  /** Restarts one member after the other with a release. */
+  /** Performs a rolling restart onto `release`. */
   async *roll(release: Release): AsyncGenerator<Step> {
     for (const id of IDS) {
       await this.#stop(id, 'SIGTERM');
@@ -113,7 +113,7 @@ export class Cluster implements AsyncDisposable {
   }
 }
 
-/** A step of a rolling restart, for people. */
+/** Formats a step of a rolling restart. */
 export function describeStep({ id, release, dataVersion }: Step): string {
   return `${id} runs release ${release}; the data has version ${dataVersion}`;
 }

@@ -1,6 +1,6 @@
 /**
- * Buyers book seats on three members, each a process of its own. Meanwhile the members get a new release, one at a time, and then the old
- * one again. At the end, the seats on each member are compared with what the buyers were told.
+ * Buyers book seats on three member processes during a rolling upgrade and a rolling rollback. At the end, each
+ * member's seats are compared with the acknowledged purchases.
  */
 import { Command } from 'commander';
 import type { StateClient } from 'quorate/state';
@@ -15,7 +15,7 @@ import { judge } from './verdict.js';
 
 const BUYERS = 16;
 
-/** How many calls the buyers make while no member restarts, in each part of the story. */
+/** The number of calls in each phase without restarts. */
 const QUIET_CALLS = 500;
 
 /** How long the check waits for the last holds to expire, in milliseconds. */
@@ -32,7 +32,7 @@ const program = new Command('node --import tsx examples/seats/main.ts')
 
 type Client = StateClient<typeof booking>;
 
-/** Does what was asked for and returns the exit code. */
+/** Runs the example and returns the exit code. */
 async function main(): Promise<number> {
   const say = sayTo(parseArguments(strict(program), process.argv.slice(2)).opts<{ json: boolean }>());
   await using cluster = await Cluster.open();
@@ -68,7 +68,7 @@ async function tell(cluster: Cluster, clients: readonly Client[], say: Say): Pro
   await part('rollback', 'Rolling rollback:', () => roll(1));
   await part('after', 'Release 1 again.', () => buyers.makeCalls(QUIET_CALLS).then(() => buyers.stop()));
 
-  // Once the last hold has expired, the data stands still and members can be compared.
+  // Once the last hold has expired, the data stops changing and members can be compared.
   for await (const taken of clients[0]!.watch('taken', [], { signal: AbortSignal.timeout(EXPIRY_TIMEOUT_MS) })) {
     if (Object.values(taken).every(({ isSold }) => isSold)) break;
   }

@@ -1,20 +1,20 @@
 import type { Seat } from './booking.js';
 
-/** The first message to the process of a member. */
+/** The startup message for a member process. */
 export interface Start {
   readonly name: string;
   /** The variables that `member.ts` reads. */
   readonly environment: Readonly<Record<string, string>>;
 }
 
-/** What one member has in its own memory. */
+/** One member's local data. */
 export interface Contents {
   readonly taken: Readonly<Record<string, Seat>>;
   /** The seats of each user in `taken`, from the index. */
   readonly byUser: Readonly<Record<string, readonly string[]>>;
 }
 
-/** The questions that the process of a member takes, with their answers. */
+/** Maps each query that a member process supports to its response. */
 export interface Answers {
   readonly status: { readonly isLeader: boolean; readonly dataVersion: number };
   readonly contents: Contents;

@@ -1,4 +1,6 @@
-/** Starts three members and serves a page with a seat map. The reader types commands to kill the leader or to change the release. */
+/**
+ * Starts three members and serves a page with a seat map. Type commands to kill the leader or to change the release.
+ */
 import { createInterface } from 'node:readline';
 import { Command } from 'commander';
 import { parseArguments, strict } from '../helpers/command-line.js';
@@ -27,7 +29,7 @@ async function main(): Promise<number> {
   return 0;
 }
 
-/** Runs commands until the input ends, or the reader types quit. */
+/** Runs typed commands until `quit` or the end of input. */
 async function obey(cluster: Cluster): Promise<void> {
   let killed: Id | undefined;
   for await (const line of createInterface({ input: process.stdin })) {

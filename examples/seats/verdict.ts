@@ -2,11 +2,11 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Sale } from './buyers.js';
 import type { Contents } from './protocol.js';
 
-/** How the members compare with what the buyers were told. */
+/** The result of comparing the members' data with the acknowledged purchases. */
 export interface Verdict {
   /** Acknowledged sales. */
   readonly sold: number;
-  /** Those of them whose seat is free, only held, or another user's on some member. */
+  /** Acknowledged sales whose seat is free, merely held or owned by another user on some member. */
   readonly changed: number;
   /** Whether all members have the same seats and the same index. */
   readonly areEqual: boolean;

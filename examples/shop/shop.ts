@@ -1,4 +1,7 @@
-/** The logic of a small shop. It knows no engine: `main.ts` opens a real app for it, and tests open a simulated one. */
+/**
+ * The logic of a small shop. It is independent of the engine: `main.ts` opens a real app for it, and tests open a
+ * simulated one.
+ */
 import type { App } from 'quorate/app';
 import { IdBlocks, Mutex } from 'quorate/coordination';
 import { isQuorateError } from 'quorate/core';
@@ -39,7 +42,7 @@ export const api = defineService(
   { exact: true },
 );
 
-/** The bank and the mail server. After a crash, a call may come again with the same key or order. */
+/** The bank and the mail server. After a crash, a call may be repeated with the same key or order. */
 export interface Outside {
   /** Resolves with whether the card was accepted. */
   charge(key: string, user: string, order: string): Promise<boolean>;
@@ -53,7 +56,7 @@ interface Sale {
   readonly user: string;
 }
 
-/** A database keeps no state. The shop then keeps no stock, and sells without a limit. */
+/** SQL engines do not support replicated state. On them, the shop tracks no stock and sells without a limit. */
 type ShopApp = Omit<App<typeof shopState>, 'state'> & { readonly state: App<typeof shopState>['state'] | undefined };
 
 /** Starts the shop's workers on an app, and returns its service. Call it once in each process. */

@@ -1,17 +1,17 @@
 import { connectStore } from 'quorate/coordination/node';
 
-/** How the calls went. */
+/** The outcome of the clients' calls. */
 export interface LoadReport {
   readonly calls: number;
   readonly failed: number;
-  /** Values that were acknowledged and are not there. */
+  /** Acknowledged writes that the following read did not return. */
   readonly lost: number;
   readonly slowestMs: number;
 }
 
 const CLIENTS = 4;
 
-/** Clients that write and read all the time, each its own key. */
+/** Clients that each continuously write and read their own key. */
 export class Load {
   readonly #members: Readonly<Record<string, string>>;
   readonly #work: Promise<void>[] = [];

@@ -1,6 +1,7 @@
 /**
- * An agent runs three members of a replicated store, while clients write and read. Then it deploys a version that fails after a while, notices it, and
- * goes back by itself. No call fails. With `--keep` there is a page from the start on which people watch, kill members, and deploy that version again.
+ * An agent supervises three members of a replicated store under load. It then deploys a version that crashes after a
+ * while, detects the failure, and rolls back automatically. No call fails. `--keep` also opens a web page where you can
+ * watch, kill members and redeploy that version.
  */
 import { randomBytes } from 'node:crypto';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -48,11 +49,11 @@ function openClusterAgent(
     mkdirSync(join(versions, version), { recursive: true });
     writeFileSync(join(versions, version, 'version.json'), JSON.stringify({ failsAfterMs }));
   }
-  // The loader that this process runs TypeScript with serves members, too.
+  // Members reuse this process's TypeScript loader.
   const node = [process.execPath, ...process.execArgv];
   const program = (id: string) => ({
     command: [...node, MEMBER, id, join(folder, `member-${id}`), JSON.stringify(members), versions],
-    cwd: process.cwd(), // where the loader is found
+    cwd: process.cwd(), // so that the loader can be resolved
     ready: 'message',
   });
   return openAgent({

@@ -1,6 +1,6 @@
 /**
- * A member of a replicated store, as a program that an agent runs. It tells the agent when it takes part and whether it leads. What differs between
- * versions is in the file `version.json` of their folders: the bad one ends by itself after a while.
+ * A store member that runs under an agent, and notifies the agent of its readiness and leadership. Versions differ only
+ * in their `version.json`: the bad version exits after a delay.
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,11 +1,11 @@
 import { Command } from 'commander';
 import { parseArguments, strict, wholeNumber } from '../helpers/command-line.js';
 
-/** What was asked for. */
+/** The command-line options. */
 export interface Options {
-  /** Whether to go on afterwards, with a page on which people can do it themselves. */
+  /** Whether to open an interactive page and keep running after the rollback. */
   readonly keep: boolean;
-  /** The port of that page; 0 for any. */
+  /** The page's port; 0 selects any free port. */
   readonly port: number;
   /** How long members of the bad version run until they fail, in seconds. */
   readonly failsAfter: number;
@@ -14,7 +14,7 @@ export interface Options {
 }
 
 /**
- * Reads the arguments behind the name of the program. `--help` prints and ends the process.
+ * Parses the command-line arguments. `--help` prints the usage and exits.
  *
  * @throws UsageError
  */

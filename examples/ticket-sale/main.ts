@@ -20,14 +20,14 @@ const changes = {
   },
 };
 
-const awake = setInterval(() => {}, 1000); // sockets would keep the process alive, a network in memory does not
+const awake = setInterval(() => {}, 1000); // unlike sockets, an in-memory network does not keep the process alive
 const network = new MemoryNetwork();
 const members = { a: null, b: null, c: null };
 const start = (id: string): Promise<RegisterNode<typeof changes>> =>
   RegisterNode.open({ transport: network.transport(id), journal: new MemoryJournal(), members, changes });
 const [a, b, c] = await Promise.all([start('a'), start('b'), start('c')]);
 
-/** A customer has one order, however often it is sent. */
+/** Buys a ticket. `once` deduplicates a guest's retries. */
 async function buy(node: typeof a, guest: string, signal?: AbortSignal): Promise<string> {
   const once = { client: guest, sequence: 1 };
   try {

@@ -6,10 +6,10 @@ import { implement, type Implementation } from 'quorate/rpc';
 import { BranchFence, sqliteDatabase, type FencedOperation } from 'quorate/transaction';
 import { bank, type Change, type Manners } from './contracts.js';
 
-/** The accounts of each bank when it opens. A closed one takes no money. */
+/** The opening balances at each bank. The `closed` account rejects all changes. */
 const ACCOUNTS = { ann: 1000, ben: 1000, eve: 10, closed: 0 };
 
-/** A bank with a database of its own. */
+/** A bank with its own database. */
 export async function openBank(directory: string, name: string): Promise<Implementation> {
   const database = sqliteDatabase(new Sqlite(join(directory, `${name}.db`)));
   const fence = new BranchFence(database);

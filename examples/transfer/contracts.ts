@@ -1,23 +1,23 @@
 import { defineService, method, type, type ServiceClient } from 'quorate/rpc';
 
-/** A part of a transfer: a bank does it once, however often it is asked to. */
+/** One leg of a transfer. A bank applies it only once, even if it is retried. */
 export interface Change {
   readonly transaction: string;
   readonly branch: string;
   readonly account: string;
-  /** What is added to the account; below 0 it is taken from it. */
+  /** The amount to add to the account; negative for a withdrawal. */
   readonly amount: number;
 }
 
-/** How a bank treats its callers. */
+/** The faults that a bank simulates. */
 export interface Manners {
-  /** How long it takes for each change, in milliseconds. */
+  /** The delay before each change, in milliseconds. */
   readonly slowMs?: number;
-  /** Whether it does its work and then answers only one call in three. */
+  /** Whether to lose two of every three responses, after applying the change. */
   readonly losesAnswers?: boolean;
 }
 
-/** What banks do for the teller. */
+/** The bank service, called by the teller. */
 export const bank = defineService(
   'bank',
   {
@@ -29,7 +29,7 @@ export const bank = defineService(
   { exact: true },
 );
 
-/** The functions of a bank, for its clients. */
+/** A typed client for a bank. */
 export type BankClient = ServiceClient<typeof bank.methods>;
 
 /** An account of a bank. */
@@ -49,11 +49,11 @@ export interface Transfer {
 /** How a transfer ended. */
 export interface Receipt {
   readonly isDone: boolean;
-  /** Why not; empty if it is done. */
+  /** The reason for a failure; empty on success. */
   readonly reason: string;
 }
 
-/** What the teller does for customers. */
+/** The teller service, called by customers. */
 export const teller = defineService(
   'teller',
   {

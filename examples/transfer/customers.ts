@@ -9,7 +9,7 @@ const NAMES = ['ann', 'ben', 'eve'];
 
 const ACCOUNTS: readonly Account[] = BANKS.flatMap((bank) => NAMES.map((name) => ({ bank, name })));
 
-/** Lets customers move money, some to an account that is closed. */
+/** Starts customers who transfer money, sometimes to a closed account. */
 export function customersOf({ teller }: Town): Customers {
   return new Crowd({
     people: 5,
@@ -24,7 +24,7 @@ export function customersOf({ teller }: Town): Customers {
   });
 }
 
-/** By how much the receipts changed an account. */
+/** An account's net change according to the receipts. */
 export function changeOf({ bank, name }: Account, customers: Customers): number {
   const isThis = (account: Account): boolean => account.bank === bank && account.name === name;
   const done = customers.answered.filter(({ answer }) => answer.isDone).map(({ order }) => order);

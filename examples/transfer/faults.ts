@@ -1,7 +1,7 @@
 import type { Faults } from '../helpers/faults.js';
 import type { Town } from './town.js';
 
-/** What the reader can switch on, by name. */
+/** The faults that the user can toggle, by name. */
 export const FAULTS: Faults<Town> = {
   bank: {
     what: 'the bank "south" is killed',

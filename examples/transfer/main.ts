@@ -1,6 +1,7 @@
 /**
- * Customers move money between two banks, each with a database of its own, and a teller sees to it that each transfer happens in both or in none.
- * All are processes of their own. The reader switches faults on and off. At the end every balance is compared with the receipts.
+ * Customers transfer money between two banks with separate databases. A teller runs each transfer as a saga, so it
+ * takes effect in both banks or in neither. The banks and the teller are separate processes, and you can toggle faults.
+ * At the end, every balance is compared with the receipts.
  */
 import { playFaults, sayTo, type FaultOptions, type Say } from '../helpers/faults.js';
 import { interrupted, runProgram } from '../helpers/program.js';
@@ -11,13 +12,13 @@ import { FAULTS } from './faults.js';
 import { parseOptions } from './options.js';
 import { Town } from './town.js';
 
-/** Does what was asked for and returns the exit code. */
+/** Runs the example and returns the exit code. */
 async function main(): Promise<number> {
   const options = parseOptions(process.argv.slice(2));
   const stories = new Stories();
   await using town = await Town.open(stories.add);
   const work = run(options, town, stories, sayTo(options));
-  work.catch(() => {}); // it ends with the processes when a signal has come
+  work.catch(() => {}); // after a signal, `work` fails when the processes are killed
   return await Promise.race([work, interrupted]);
 }
 
@@ -46,7 +47,7 @@ async function balancesOf(town: Town): Promise<Balances> {
   return new Map(await Promise.all(BANKS.map(async (bank) => [bank, await town.banks[bank]!.balances()] as const)));
 }
 
-/** Compares each account with what its receipts say. @returns the exit code */
+/** Compares each balance with the receipts. @returns the exit code */
 function compare(before: Balances, after: Balances, customers: Customers, say: Say): number {
   let wrong = 0;
   for (const [bank, accounts] of after) {

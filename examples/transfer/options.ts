@@ -2,7 +2,7 @@ import { parseFaultOptions, type FaultOptions } from '../helpers/faults.js';
 import { FAULTS } from './faults.js';
 
 /**
- * Reads the arguments behind the name of the program. `--help` prints and ends the process.
+ * Parses the command-line arguments. `--help` prints the usage and exits.
  *
  * @throws UsageError
  */

@@ -6,7 +6,7 @@ import { openCoordinator, saga, sqliteDatabase, TransactionTable, type StepConte
 import { note } from '../helpers/stories.js';
 import { teller, type Account, type BankClient, type Change, type Transfer } from './contracts.js';
 
-/** Moves money between banks, and remembers in a database of its own how far each transfer is. */
+/** Coordinates transfers as sagas, and stores their progress in its own database. */
 export async function openTeller(
   directory: string,
   banks: Readonly<Record<string, BankClient>>,
@@ -33,7 +33,7 @@ export async function openTeller(
 
   const store = new TransactionTable(sqliteDatabase(new Sqlite(join(directory, 'teller.db'))));
   await store.createTables();
-  const leaseMs = 1000; // after a crash, transfers go on soon
+  const leaseMs = 1000; // short, so that transfers resume soon after a crash
   const coordinator = openCoordinator({ store, leaseMs });
   coordinator.work([transfer]);
   return implement(teller, {

@@ -14,7 +14,7 @@ export class Town implements AsyncDisposable {
     this.teller = processes.client('teller', teller);
   }
 
-  /** @param onMessage - gets what the processes tell */
+  /** @param onMessage - receives the processes' messages */
   static async open(onMessage: (message: unknown) => void): Promise<Town> {
     return new Town(await Processes.open(new URL('./service.ts', import.meta.url), [...BANKS, 'teller'], onMessage));
   }

@@ -13,7 +13,9 @@ import {
 import { note } from '../helpers/stories.js';
 import { agency, SELLERS, type SellerClient, type Trip } from './contracts.js';
 
-/** Books all parts of a trip or none, and remembers in a database of its own how far each trip is. */
+/**
+ * Books all parts of a trip or none, using try-confirm-cancel (TCC). Stores each trip's progress in its own database.
+ */
 export async function openAgency(
   directory: string,
   sellers: Readonly<Record<string, SellerClient>>,
@@ -38,7 +40,7 @@ export async function openAgency(
 
   const store = new TransactionTable(sqliteDatabase(new Sqlite(join(directory, 'agency.db'))));
   await store.createTables();
-  const leaseMs = 1000; // after a crash, trips go on soon
+  const leaseMs = 1000; // short, so that bookings resume soon after a crash
   const coordinator = openCoordinator({ store, leaseMs });
   coordinator.work([trip]);
   return implement(agency, {

@@ -1,19 +1,19 @@
 import { defineService, method, type, type ServiceClient } from 'quorate/rpc';
 
-/** Who sells the parts of a trip. */
+/** The sellers of a trip's parts. */
 export const SELLERS = ['flight', 'hotel', 'car'] as const;
 
 /** The days on which trips begin. */
 export const DAYS = ['monday', 'tuesday', 'wednesday', 'thursday', 'friday'] as const;
 
-/** A part of a trip: a seller does it once, however often it is asked. */
+/** One part of a trip. A seller applies each operation on it only once, even if it is retried. */
 export interface Part {
   readonly transaction: string;
   readonly branch: string;
   readonly day: string;
 }
 
-/** The places of a day. */
+/** A seller's inventory for one day. */
 export interface Places {
   readonly free: number;
   /** Reserved for trips that are not booked yet. */
@@ -21,7 +21,7 @@ export interface Places {
   readonly sold: number;
 }
 
-/** What sellers do for the agency. */
+/** The seller service, called by the agency. */
 export const seller = defineService(
   'seller',
   {
@@ -29,27 +29,27 @@ export const seller = defineService(
     confirm: method({ input: type<Part>(), idempotent: true, timeoutMs: 1000 }),
     cancel: method({ input: type<Part>(), idempotent: true, timeoutMs: 1000 }),
     places: method({ output: type<Readonly<Record<string, Places>>>(), idempotent: true }),
-    /** Does its work from now on, and then answers only one call in three. */
+    /** Toggles a fault that loses two of every three responses, after applying the operation. */
     loseAnswers: method({ input: type<boolean>(), idempotent: true }),
   },
   { exact: true },
 );
 
-/** The functions of a seller, for its clients. */
+/** A typed client for a seller. */
 export type SellerClient = ServiceClient<typeof seller.methods>;
 
-/** A trip that someone wants. */
+/** A request to book a trip. */
 export interface Trip {
   readonly id: string;
   readonly day: string;
 }
 
-/** How an order ended. */
+/** The result of a booking request. */
 export interface Booking {
   readonly isBooked: boolean;
 }
 
-/** What the agency does for travellers. */
+/** The agency service, called by travellers. */
 export const agency = defineService(
   'agency',
   {

@@ -2,7 +2,7 @@ import type { Faults } from '../helpers/faults.js';
 import type { Processes } from '../helpers/processes.js';
 import { seller } from './contracts.js';
 
-/** What the reader can switch on, by name. */
+/** The faults that the user can toggle, by name. */
 export const FAULTS: Faults<Processes> = {
   hotel: {
     what: 'the hotels are killed, some with reservations that wait',

@@ -1,6 +1,7 @@
 /**
- * Travellers book trips: a flight, a hotel and a car, from three sellers with databases of their own. An agency sees to it that a trip has all of
- * them or none. All are processes of their own. The reader switches faults on and off. At the end the places are compared with the bookings.
+ * Travellers book a flight, a hotel and a car from three sellers with separate databases. An agency ensures that a trip
+ * gets all three or none. The sellers and the agency are separate processes, and you can toggle faults. At the end, the
+ * inventory is compared with the bookings.
  */
 import { Crowd } from '../helpers/crowd.js';
 import { parseFaultOptions, playFaults, sayTo, type FaultOptions, type Say } from '../helpers/faults.js';
@@ -10,7 +11,7 @@ import { Stories } from '../helpers/stories.js';
 import { agency, DAYS, seller, SELLERS, type Booking, type Trip } from './contracts.js';
 import { FAULTS } from './faults.js';
 
-/** Does what was asked for and returns the exit code. */
+/** Runs the example and returns the exit code. */
 async function main(): Promise<number> {
   const description = 'Travellers book trips of a flight, a hotel and a car.';
   const exitCodes = '0 all places are accounted for, 1 some are not';
@@ -20,7 +21,7 @@ async function main(): Promise<number> {
   const file = new URL('./service.ts', import.meta.url);
   await using processes = await Processes.open(file, [...SELLERS, 'agency'], stories.add);
   const work = run(options, processes, stories, sayTo(options));
-  work.catch(() => {}); // it ends with the processes when a signal has come
+  work.catch(() => {}); // after a signal, `work` fails when the processes are killed
   return await Promise.race([work, interrupted]);
 }
 
@@ -46,7 +47,7 @@ async function run(options: FaultOptions, processes: Processes, stories: Stories
   return compare(travellers, processes, say);
 }
 
-/** Compares the places of each seller with the trips that were booked. @returns the exit code */
+/** Compares each seller's inventory with the trips that were booked. @returns the exit code */
 async function compare(travellers: Crowd<Trip, Booking>, processes: Processes, say: Say): Promise<number> {
   let wrong = 0;
   for (const name of SELLERS) {

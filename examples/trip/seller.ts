@@ -5,10 +5,10 @@ import { implement, type Implementation } from 'quorate/rpc';
 import { BranchFence, sqliteDatabase } from 'quorate/transaction';
 import { DAYS, seller, type Part } from './contracts.js';
 
-/** How many places each seller has a day: cars run out first. */
+/** Each seller's daily capacity. Cars sell out first. */
 const PLACES: Readonly<Record<string, number>> = { flight: 30, hotel: 25, car: 20 };
 
-/** A seller with a database of its own. It holds places for a trip until the agency confirms or cancels them. */
+/** A seller with its own database. It holds a reservation until the agency confirms or cancels it. */
 export async function openSeller(directory: string, name: string): Promise<Implementation> {
   const database = sqliteDatabase(new Sqlite(join(directory, `${name}.db`)));
   const fence = new BranchFence(database);
@@ -21,7 +21,7 @@ export async function openSeller(directory: string, name: string): Promise<Imple
   let losesAnswers = false;
   let calls = 0;
 
-  /** Runs a statement for the day of a part, once. */
+  /** Updates one day's inventory at most once, guarded by the fence. */
   const once = async ({ day, transaction, branch }: Part, operation: string, text: string): Promise<void> => {
     const undoes = operation === 'cancel' && { undoes: 'reserve' };
     await fence.run({ transaction, branch, operation, ...undoes }, async (query) => {

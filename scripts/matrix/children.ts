@@ -1,36 +1,33 @@
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 
-/** How a process is to be run. */
+/** Options for running a child process. */
 export interface RunOptions {
   readonly cwd: string;
-  /** After so long it is killed. */
+  /** The process is killed after this time. */
   readonly timeoutMs: number;
-  /** In place of those of this process, where they differ. */
+  /** Overrides for the inherited environment variables. */
   readonly env?: Readonly<Record<string, string>>;
   /** Called with each line of its standard output. */
   readonly onLine?: (line: string) => void;
 }
 
-/** How a process ended. */
+/** The result of a child process. */
 export interface Ended {
-  /** `null` when a signal ended it. */
+  /** The exit code; `null` if the process was killed by a signal. */
   readonly code: number | null;
   readonly stdout: string;
   readonly stderr: string;
-  /** What to tell when that was not as wished. */
+  /** A description of the exit, for error messages. */
   readonly how: string;
 }
 
-/**
- * Runs processes, each in a process group of its own, so that it ends with all that it started: when it takes too long,
- * and when the signal aborts.
- */
+/** Runs each child in its own process group, so that a timeout or abort also kills its descendants. */
 export class Children {
   readonly #aborted: AbortSignal;
   readonly #temporary: string;
 
-  /** @param temporary - their folder for temporary files: npm leaves some there, depending on the version of Node */
+  /** @param temporary - the children's `TMPDIR`; npm leaves files there on some Node versions */
   constructor(aborted: AbortSignal, temporary: string) {
     this.#aborted = aborted;
     this.#temporary = temporary;
@@ -80,6 +77,6 @@ function killGroup(group: number | undefined): void {
   try {
     process.kill(-group, 'SIGKILL');
   } catch {
-    // nobody is left in it
+    // the group has already exited
   }
 }

@@ -9,7 +9,7 @@ const PROGRAM_MS = 120_000;
 const TESTS_MS = 3_600_000;
 const ERROR_LINES = 8;
 
-/** What one runtime showed, as `--json` prints it; `null` is what was not run. */
+/** One runtime's results, as printed by `--json`. `null` marks a step that did not run. */
 export interface Row {
   readonly runtime: string;
   readonly version: string | null;
@@ -19,29 +19,29 @@ export interface Row {
   readonly smoke: boolean | null;
 }
 
-/** A row, and what is to be told of it. */
+/** A runtime's results and their explanations. */
 export interface Outcome {
   readonly row: Row;
-  /** What does not hold, a line each. */
+  /** One message per failure. */
   readonly problems: readonly string[];
-  /** Why the runtime could not be had; `null` when it could. */
+  /** Why the runtime is unavailable; `null` if it is available. */
   readonly missing: string | null;
 }
 
-/** What all runtimes share. */
+/** The context shared by all runtimes. */
 export interface Bench {
   /** The copy of the checkout, where the tests run. */
   readonly checkout: string;
   /** The project that has the packed tarball. */
   readonly project: string;
-  /** For whatever else has to be written. */
+  /** A folder for other temporary files. */
   readonly temporary: string;
   readonly children: Children;
-  /** Leaves the tests out. */
+  /** Whether to skip the test suite. */
   readonly quick: boolean;
-  /** Tells what is being done. */
+  /** Logs the current step. */
   readonly say: (what: string) => void;
-  /** Called with how many test files are done, from 0 on. */
+  /** Called with the number of finished test files, starting at 0. */
   readonly tested: (files: number) => void;
 }
 
@@ -84,7 +84,7 @@ class Entry {
     return { row, problems: this.#problems, missing: null };
   }
 
-  /** Runs one of the programs, which print an object of findings. Returns whether all of them are good. */
+  /** Runs a check program, which prints its results as a JSON object. Returns whether all checks passed. */
   async #program(
     step: string,
     file: string,
@@ -149,12 +149,12 @@ class Entry {
   }
 }
 
-/** The first lines of an error: behind them comes the stack. */
+/** Keeps the first lines of an error, dropping the rest of the stack trace. */
 function shortened(text: string): string {
   return text.trim().split('\n').slice(0, ERROR_LINES).join('\n');
 }
 
-/** What a program printed in its last line; `null` when it ended badly. */
+/** Parses the last line of a program's output; `null` if the program failed. */
 function parseFindings({ code, stdout }: Ended): Readonly<Record<string, unknown>> | null {
   if (code !== 0) return null;
   try {

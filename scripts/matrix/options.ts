@@ -1,7 +1,7 @@
 import { Command, CommanderError, InvalidArgumentError, Option } from 'commander';
 import { runtimes, type Runtime } from './runtimes.js';
 
-/** What the command was asked for. */
+/** The command-line options. */
 export interface Options {
   readonly runtimes: readonly Runtime[];
   readonly quick: boolean;
@@ -9,7 +9,7 @@ export interface Options {
   readonly allowMissing: boolean;
 }
 
-/** Reads the arguments. Ends the process where there is nothing to run: `--help`, or a call that is wrong (2). */
+/** Parses the arguments. Exits after `--help`, or with code 2 on a usage error. */
 export function parseOptions(): Options {
   const names = runtimes.map(({ name }) => name).join(', ');
   const command = new Command('npm run matrix --')

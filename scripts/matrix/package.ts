@@ -5,10 +5,10 @@ import type { Children } from './children.js';
 
 const BUILD_MS = 300_000;
 
-/** What is made by tools and needs no copy; what of it is needed is linked, built or installed. */
+/** Generated paths that are not copied. They are linked, built or installed as needed. */
 const GENERATED = new Set(['node_modules', '.git', 'dist', 'coverage', '.mutants', 'docs/api', 'bench/.data']);
 
-/** Copies a checkout, so that neither its changes meanwhile nor what the tests write get mixed up; links its packages. */
+/** Copies the checkout to isolate it from concurrent edits and from test output. Symlinks `node_modules`. */
 export function copyCheckout(root: string, copy: string): void {
   cpSync(root, copy, {
     recursive: true,
@@ -19,8 +19,8 @@ export function copyCheckout(root: string, copy: string): void {
 }
 
 /**
- * Makes a project that has the packed tarball installed: the package as npm would unpack it, its runtime dependencies as
- * the lockfile has them, `ws`, and nothing else. With them the programs that try it out, and certificates for them.
+ * Creates a project that has only the unpacked tarball, its locked runtime dependencies and `ws` installed. Also adds
+ * the check programs and their certificates.
  */
 export async function makeProject(checkout: string, project: string, children: Children): Promise<void> {
   const tool = async (cwd: string, command: string, ...args: readonly string[]): Promise<void> => {
@@ -32,12 +32,12 @@ export async function makeProject(checkout: string, project: string, children: C
   await tool(checkout, 'npm', 'run', '--silent', 'build:code');
   await tool(checkout, 'npm', 'pack', '--ignore-scripts', '--loglevel=error', '--pack-destination', project);
   const tarball = readdirSync(project).find((file) => file.endsWith('.tgz'))!;
-  const manifest = { private: true, dependencies: { quorate: `file:${tarball}` } }; // deno resolves nothing that it lacks
+  const manifest = { private: true, dependencies: { quorate: `file:${tarball}` } }; // Deno resolves only the dependencies in the manifest
   writeFileSync(join(project, 'package.json'), JSON.stringify(manifest));
   await tool(project, 'tar', '-xzf', tarball, '-C', installed, '--strip-components=1');
   for (const path of runtimePackages(checkout))
     if (existsSync(join(checkout, path)))
-      // an optional one of another platform is not
+      // optional packages for other platforms are not installed
       cpSync(join(checkout, path), join(project, path), { recursive: true, dereference: true });
   cpSync(join(checkout, 'scripts/matrix/programs'), project, { recursive: true });
   const authority = await Authority.create();
@@ -45,7 +45,7 @@ export async function makeProject(checkout: string, project: string, children: C
   writeFileSync(join(project, 'certificates.json'), JSON.stringify(certificates));
 }
 
-/** The folders of what the package needs at run time, by the lockfile, and that of `ws`, which the programs use. */
+/** The folders of the runtime dependencies in the lockfile, plus `ws` for the check programs. */
 function runtimePackages(checkout: string): string[] {
   const lock = JSON.parse(readFileSync(join(checkout, 'package-lock.json'), 'utf8')) as {
     readonly packages: Readonly<Record<string, { readonly dev?: boolean; readonly devOptional?: boolean }>>;

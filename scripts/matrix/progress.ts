@@ -1,10 +1,10 @@
 import { readdirSync } from 'node:fs';
 import { SingleBar } from 'cli-progress';
 
-/** How many test files pass between two lines where no bar can be drawn. */
+/** Without a terminal, progress is printed once per this many test files. */
 const LINE_FILES = 20;
 
-/** Tells on standard error how far the matrix is: a line for each step, and within the tests a bar or some more lines. */
+/** Reports progress on standard error: a line per step, and a bar or periodic lines during the tests. */
 export class MatrixProgress {
   readonly #start = performance.now();
   readonly #files: number;
@@ -16,14 +16,14 @@ export class MatrixProgress {
     ).length;
   }
 
-  /** Tells what begins. */
+  /** Logs the start of a step. */
   say(what: string): void {
     this.stop();
     const seconds = ((performance.now() - this.#start) / 1000).toFixed(1);
     process.stderr.write(`${seconds.padStart(7)} s  ${what}\n`);
   }
 
-  /** So many test files are done. */
+  /** Updates the number of finished test files. */
   tested(files: number): void {
     const done = Math.min(files, this.#files);
     if (!process.stderr.isTTY) {
@@ -34,7 +34,7 @@ export class MatrixProgress {
     this.#bar.update(done);
   }
 
-  /** Takes the bar away. */
+  /** Removes the progress bar. */
   stop(): void {
     this.#bar?.stop();
     this.#bar = null;
@@ -51,7 +51,7 @@ export class MatrixProgress {
       barsize: 30,
       hideCursor: true,
       clearOnComplete: true,
-      gracefulExit: false, // the command itself sees to Ctrl-C
+      gracefulExit: false, // the script handles Ctrl-C itself
     });
     bar.start(this.#files, 0);
     return bar;

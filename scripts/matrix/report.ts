@@ -1,7 +1,7 @@
 import { formatTable } from '../table.js';
 import type { Outcome } from './entry.js';
 
-/** A table for people: a row for each runtime. */
+/** Formats the results as a table with one row per runtime. */
 export function table(outcomes: readonly Outcome[]): string {
   const rows = outcomes.map(({ row, missing }) => [
     row.runtime,
@@ -13,7 +13,10 @@ export function table(outcomes: readonly Outcome[]): string {
   return formatTable(columns as Record<string, 'left'>, rows);
 }
 
-/** Whether all is as wished. A runtime that could not be had is not, unless that is allowed and another one was there. */
+/**
+ * Whether the matrix passed. At least one runtime must have run, and a missing runtime fails unless `allowMissing` is
+ * set.
+ */
 export function isGood(outcomes: readonly Outcome[], allowMissing: boolean): boolean {
   const run = outcomes.filter(({ missing }) => missing === null);
   return (
@@ -23,7 +26,7 @@ export function isGood(outcomes: readonly Outcome[], allowMissing: boolean): boo
   );
 }
 
-/** A paragraph for each outcome that is not good. */
+/** Formats a runtime's failures; empty if it passed. */
 export function complaints({ row, problems, missing }: Outcome): string {
   const lines = missing === null ? problems : [`${row.runtime}: not run: ${missing}`];
   return lines.map((line) => `${line}\n`).join('');

@@ -2,20 +2,20 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFil
 import { join } from 'node:path';
 import type { Children, Ended } from './children.js';
 
-/** Something that the package is to work in. */
+/** A JavaScript runtime that the package must support. */
 export interface Runtime {
   readonly name: string;
-  /** The usual name of its program. */
+  /** The name of the executable. */
   readonly program: string;
-  /** The environment variable that may name its program. */
+  /** The environment variable that overrides the executable's path. */
   readonly variable: string;
-  /** The package of the npm registry that brings it along, or names the packages that do. */
+  /** The npm package that provides the runtime, directly or through platform packages. */
   readonly npmPackage: string;
-  /** The major version that it must have. */
+  /** The required major version. */
   readonly major?: number;
-  /** Arguments in front of the file of a program. */
+  /** Arguments that precede the script's path. */
   readonly args: readonly string[];
-  /** Whether the tests run in it: the others get the package only. */
+  /** Whether to run the test suite, in addition to the package checks. */
   readonly runsTests: boolean;
 }
 
@@ -23,11 +23,11 @@ export interface Runtime {
 export interface Found {
   readonly path: string;
   readonly version: string;
-  /** A folder that holds nothing but the program under its usual name, for PATH. */
+  /** A folder for `PATH` that contains only the executable, under its standard name. */
   readonly folder: string;
 }
 
-/** A runtime that cannot be had here. */
+/** An unavailable runtime, with the reason. */
 export interface Missing {
   readonly missing: string;
 }
@@ -36,7 +36,7 @@ const INSTALL_MS = 300_000;
 const VERSION_MS = 20_000;
 
 const manifest = readFileSync(new URL('../../package.json', import.meta.url), 'utf8');
-/** The least version that `engines` allows, such as `20.19.0`. */
+/** The minimum version that `engines` allows, such as `20.19.0`. */
 const oldest = `${(JSON.parse(manifest) as { engines: { node: string } }).engines.node.replace(/^>=(\d+\.\d+)$/, '$1')}.0`;
 
 export const runtimes: readonly Runtime[] = [
@@ -55,7 +55,7 @@ export const runtimes: readonly Runtime[] = [
 ];
 
 function nodeRuntime(name: string, version: string): Runtime {
-  // Of Macs with ARM there were none yet when these packages got their names, and one name was taken since.
+  // The package for ARM Macs has a different prefix, because the regular name was already taken.
   const prefix = process.platform === 'darwin' && process.arch === 'arm64' ? 'node-bin' : 'node';
   const npmPackage = `${prefix}-${process.platform}-${process.arch}@${version}`;
   const variable = (name.startsWith('node') ? name : `node_${name}`).toUpperCase();
@@ -63,9 +63,8 @@ function nodeRuntime(name: string, version: string): Runtime {
 }
 
 /**
- * Looks for a runtime: where its environment variable says, then in the Node that runs this, then in the npm registry,
- * from which it is installed below `folder`. Nothing of the installed packages is run, so nothing is downloaded from
- * elsewhere.
+ * Finds a runtime through its environment variable, then tries the current Node, then installs it from npm under
+ * `folder`. Install scripts are disabled, so nothing is downloaded from outside the registry.
  */
 export async function findRuntime(runtime: Runtime, folder: string, children: Children): Promise<Found | Missing> {
   const named = process.env[runtime.variable];
@@ -86,7 +85,7 @@ export async function findRuntime(runtime: Runtime, folder: string, children: Ch
   return result;
 }
 
-/** The programs in the packages of one platform: of bun there are several, for older processors too. */
+/** Lists the executables in the platform packages. Bun has several, including builds for older CPUs. */
 function programs(modules: string): string[] {
   const platformPackages = readdirSync(modules).flatMap((name) =>
     name.startsWith('@') ? readdirSync(join(modules, name)).map((inner) => join(name, inner)) : [name],

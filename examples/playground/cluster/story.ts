@@ -5,19 +5,19 @@ import type { Cluster } from './cluster.js';
 import { logOf } from './look.js';
 import { Run } from './run.js';
 
-/** A step of the tour: what people see and can do, and what it meant once they did it. */
+/** A step of the tour: the instructions, and the explanation shown once the user has followed them. */
 export interface Step {
   readonly title: string;
   readonly text: string;
-  /** Makes the run of this step out of the one before. */
+  /** Creates this step's run, given the previous run. */
   readonly begin: (before: Run) => Run;
-  /** Whether people have seen what the step is about. */
+  /** Whether the user has reached the step's goal. */
   readonly reached: (run: Run) => boolean;
   readonly meaning: string;
   readonly guide: Guide;
 }
 
-/** The page before the tour. */
+/** The step shown before the tour starts. */
 export const opening = {
   title: 'Stop the leader',
   text: 'Five servers keep one value, x. They are the real Raft machines of quorate on a simulated network. Click a server to stop it, and again to start it.',
@@ -93,17 +93,17 @@ function fresh(size: number): Run {
 
 /** Seeds whose first elections are easy to follow. */
 const FRIENDLY_SEEDS: Readonly<Record<number, number>> = { 1: 1, 3: 1, 5: 4 };
-/** An election takes less, unless chance is against it many times. */
+/** An election almost always finishes within this time. */
 const PATIENCE_MS = 2000;
 
-/** A run in which a server leads, and has told the others. */
+/** Creates a run with an elected leader and up-to-date followers. */
 function led(size: number): Run {
   const run = fresh(size);
   while (run.now < PATIENCE_MS && !settled(run.cluster)) run.goTo(run.now + 5);
   return run;
 }
 
-/** Whether a server leads, and all that run know the whole log. */
+/** Whether there is a leader and all running servers have the whole log. */
 function settled(cluster: Cluster): boolean {
   return cluster.lastLeader?.state().role === 'leader' && logsAreEqual(cluster);
 }
@@ -123,7 +123,7 @@ function split(): Run {
   return run;
 }
 
-/** Mends the links once both sides have something that the other lacks. */
+/** Heals the partition once the logs on the two sides have diverged. */
 function mendAll(before: Run): Run {
   const isSplit = before.cluster.cut.size > 0 && elections(before.cluster) > 1;
   const run = isSplit ? before : split();
@@ -150,7 +150,7 @@ function committed({ chronicle }: Cluster): number {
   return chronicle.events.filter(({ event }) => event.type === 'committed').length;
 }
 
-/** Whether all servers that run have the same committed entries, and no others. */
+/** Whether all running servers have the same, fully committed log. */
 function logsAreEqual(cluster: Cluster): boolean {
   const logs = cluster
     .members()

@@ -16,7 +16,7 @@ import { TimeBar } from './time-bar.js';
 import { ToolBar } from './tool-bar.js';
 import { tools, use } from './tools.js';
 
-/** A cluster to play with: picture, controls, events, and the servers with their logs. */
+/** The interactive Raft tab: diagram, controls, event feed and server logs. */
 export class ClusterTab {
   readonly element: HTMLElement;
   readonly #player = new Player(opening.begin());
@@ -51,14 +51,14 @@ export class ClusterTab {
     );
   }
 
-  /** Shows the run that a link describes, unless it is this one. */
+  /** Shows the run encoded in a URL fragment, unless it is the current run. */
   follow(fragment: string): void {
     const { run } = this.#player;
     const shared = parseLink(fragment);
     if (shared !== null && fragment !== formatLink(run, run.end)) this.#player.show(Run.upTo(shared));
   }
 
-  /** Lets real milliseconds pass, and draws. */
+  /** Advances the simulation by `elapsedMs` of real time, and redraws. */
   frame(passedMs: number): void {
     const still = this.#still.matches;
     this.#player.pass(passedMs, still);
@@ -73,7 +73,7 @@ export class ClusterTab {
     this.#tellLeader(run.cluster);
   }
 
-  /** A key that no control took. Says whether it means something here. */
+  /** Handles a keyboard shortcut. Returns whether the key was recognized. */
   key(key: string): boolean {
     const tool = tools.find((one) => one.key === key);
     if (tool !== undefined) this.#tools.tool = tool;
@@ -95,7 +95,7 @@ export class ClusterTab {
     this.#player.act({ type: this.#player.run.cluster.isCut(a, b) ? 'mend' : 'cut', links: [[a, b]] });
   }
 
-  /** Says who leads to people who do not see it. */
+  /** Announces the leader to screen readers. */
   #tellLeader({ lastLeader }: Cluster): void {
     if (lastLeader?.state().role !== 'leader') return;
     write(this.#news, `${lastLeader.id} leads in term ${lastLeader.state().currentTerm}`);

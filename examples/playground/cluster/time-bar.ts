@@ -1,7 +1,7 @@
 import { h, set, write } from '../dom.js';
 import { DEFAULT_SPEED, type Player } from './player.js';
 
-/** Simulated milliseconds in a second, by name. */
+/** The playback speeds, in simulated milliseconds per real second. */
 const SPEEDS: readonly (readonly [name: string, msPerSecond: number])[] = [
   ['1/100 speed', 10],
   ['1/50 speed', 20],
@@ -10,10 +10,10 @@ const SPEEDS: readonly (readonly [name: string, msPerSecond: number])[] = [
   ['real time', 1000],
 ];
 
-/** How far a step goes, in simulated milliseconds: a third of what a message needs. */
+/** The size of a manual step in simulated milliseconds: about a third of the message latency. */
 const STEP_MS = 5;
 
-/** Stops time, and slides it forth and back. */
+/** Playback controls: pause, step, seek and speed. */
 export class TimeBar {
   readonly element;
   readonly #player: Player;
@@ -39,7 +39,7 @@ export class TimeBar {
     this.#player.play(!this.#player.playing);
   }
 
-  /** Goes on by so many steps, and stops there. */
+  /** Moves by `steps` (backward if negative) and pauses. */
   step(steps: number): void {
     this.#player.goTo(this.#player.run.now + steps * STEP_MS);
   }

@@ -3,14 +3,14 @@ import type { Action, Pair } from './actions.js';
 import { linkOf, type Cluster } from './cluster.js';
 import { lookAt, type Look } from './look.js';
 
-/** What a click on a server does. */
+/** An action that the user applies by clicking a server. */
 export interface Tool {
   readonly name: string;
-  /** The key that chooses it. */
+  /** The keyboard shortcut that selects the tool. */
   readonly key: string;
-  /** What it would do to a server; `null` if it can do nothing. */
+  /** The button label for a server; `null` if the tool does not apply to it. */
   label(look: Look): string | null;
-  /** What it does to a server. */
+  /** Creates the action for a server. */
   action(look: Look, cluster: Cluster): Action;
 }
 
@@ -59,13 +59,13 @@ const remove: Tool = {
 /** All tools; the first one is chosen when the page opens. */
 export const tools: readonly [Tool, ...Tool[]] = [stop, pause, cutOff, wipe, write, remove];
 
-/** The links of a server to other members that are cut, or those that are not. */
+/** Returns a server's cut links if `cut` is true, and its working links otherwise. */
 function linksOf(cluster: Cluster, id: NodeId, cut: boolean): Pair[] {
   const others = cluster.members().filter((other) => other !== id);
   return others.filter((other) => cluster.cut.has(linkOf(id, other)) === cut).map((other) => [id, other]);
 }
 
-/** What a tool does to a server now; `null` if it can do nothing. */
+/** Returns a tool's action for a server; `null` if the tool does not apply. */
 export function use(tool: Tool, cluster: Cluster, id: NodeId): Action | null {
   if (!cluster.members().includes(id)) return null;
   const look = lookAt(cluster, id);

@@ -4,14 +4,14 @@ import { guides, type Guide } from '../guides.js';
 import type { Action } from './actions.js';
 import type { Event } from './chronicle.js';
 
-/** An event for people: what happened, why, and where to read more. */
+/** The explanation of an event: what happened, why, and where to read more. */
 export interface Account {
   readonly what: string;
   readonly why: string;
   readonly guide: Guide;
 }
 
-/** Says what an event was. */
+/** Explains an event for the feed. */
 export function tell(event: Event): Account {
   switch (event.type) {
     case 'acted':

@@ -1,9 +1,9 @@
 import type { Cancel, Clock } from 'quorate/core';
 
-/** The clock of a process that can be paused: then none of its timers fires. They fire when it goes on, and time has passed. */
+/** Simulates a process pause: time keeps passing, but timers that come due fire only on `resume`. */
 export class PausingClock implements Clock {
   readonly #clock: Clock;
-  /** The timers that came due while it was paused; `null` while it runs. */
+  /** The timers that came due during the pause; `null` when not paused. */
   #missed: (() => void)[] | null = null;
 
   constructor(clock: Clock) {

@@ -6,17 +6,17 @@ import { VirtualClock } from 'quorate/testing';
 import { MemoryNetwork } from 'quorate/transport/memory';
 import { PausingClock } from './pausing-clock.js';
 
-/** How long a lock stays with an owner that is silent. */
+/** How long an unresponsive owner keeps the lock. */
 export const TTL_MS = 2000;
 /** How long a sale takes, and the pause after it. */
 const SALE_MS = 1200;
 const REST_MS = 400;
 /** How many tickets there are when a sale begins. */
 const TICKETS = 50;
-/** How much of the past is kept. */
+/** The length of history kept for the timeline. */
 export const HISTORY_MS = 15_000;
 
-/** A time in which somebody had the lock, or thought so; `until` is null while it lasts. */
+/** A period in which a seller was paused, or believed that it held the lock. `until` is `null` while it lasts. */
 export interface Span {
   readonly seller: string;
   readonly type: 'lock' | 'pause';
@@ -28,20 +28,20 @@ export interface Span {
 export interface Write {
   readonly seller: string;
   readonly at: number;
-  /** What was written; `null` if it was refused. */
+  /** The value written; `null` if the write was rejected. */
   readonly left: number | null;
-  /** Whether it wrote over the sale of another one. */
+  /** Whether the write overwrote another seller's sale. */
   readonly overwrote: boolean;
   readonly token: bigint;
 }
 
-/** Sellers who share one number of tickets, and take turns by a lock of `quorate/coordination`. */
+/** Sellers who share a ticket count, guarded by a `Mutex` from `quorate/coordination`. */
 export class Sale {
   readonly spans: Span[] = [];
   readonly writes: Write[] = [];
-  /** Whether writes carry tokens, which are checked. */
+  /** Whether fencing tokens are checked. */
   fenced: boolean;
-  /** What the shared number says. */
+  /** The stored ticket count. */
   left = TICKETS;
   #sold = 0;
   readonly #clock = new VirtualClock();
@@ -53,7 +53,7 @@ export class Sale {
     this.fenced = fenced;
   }
 
-  /** Opens a store, and lets sellers begin. */
+  /** Opens a store and starts the sellers. */
   static open(sellers: readonly string[], fenced: boolean): Sale {
     const sale = new Sale(fenced);
     void sale.#begin(sellers);
@@ -83,7 +83,7 @@ export class Sale {
     }
   }
 
-  /** What the shared number would say if nothing had been written over. */
+  /** The correct ticket count, had no update been lost. */
   get shouldBeLeft(): number {
     return TICKETS - this.#sold;
   }
@@ -96,7 +96,7 @@ export class Sale {
     return this.#clocks.get(seller)?.isPaused === true;
   }
 
-  /** Pauses a seller, or lets it go on. */
+  /** Pauses or resumes a seller. */
   togglePause(seller: string): void {
     const clock = this.#clocks.get(seller);
     if (clock === undefined) return;
@@ -109,7 +109,7 @@ export class Sale {
     }
   }
 
-  /** Lets simulated time pass, after what was asked for before. */
+  /** Advances simulated time, after earlier calls have finished. */
   run(ms: number): Promise<void> {
     this.#running = this.#running.then(() => this.#clock.run(ms));
     const oldest = this.now - HISTORY_MS;
@@ -123,18 +123,18 @@ export class Sale {
     for (;;) {
       const grant = await mutex.lock();
       this.spans.push({ seller, type: 'lock', from: this.now, until: null });
-      this.#accepts(grant); // also when it reads: from now on no earlier owner may write
+      this.#accepts(grant); // reads present the token too, which fences off all earlier owners
       const { left } = this;
       const sold = this.#sold;
       await pause(store.clock, SALE_MS);
       this.#write(seller, grant, left - 1, sold !== this.#sold);
       this.#end(seller, 'lock');
-      await grant.release().catch(() => {}); // it may have been lost meanwhile
+      await grant.release().catch(() => {}); // the lock may have expired
       await pause(store.clock, REST_MS);
     }
   }
 
-  /** What the server of the tickets does with a write. */
+  /** Handles a write as the ticket server would. */
   #write(seller: string, grant: Grant, left: number, overwrote: boolean): void {
     const write = { seller, at: this.now, token: grant.token };
     if (!this.#accepts(grant)) return void this.writes.push({ ...write, left: null, overwrote: false });
@@ -143,7 +143,7 @@ export class Sale {
     this.writes.push({ ...write, left, overwrote });
   }
 
-  /** Whether the server of the tickets takes a request under this lock. */
+  /** Whether the ticket server accepts this grant's token. */
   #accepts(grant: Grant): boolean {
     try {
       if (this.fenced) this.#fence.check(grant);

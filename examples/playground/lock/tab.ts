@@ -5,7 +5,7 @@ import { Timeline } from './timeline.js';
 
 const SELLERS = ['Ann', 'Ben'];
 
-/** Two owners of a lock, of whom one is paused, with and without tokens. */
+/** Shows what happens when a lock's owner is paused, with and without fencing tokens. */
 export class LockTab {
   readonly element: HTMLElement;
   readonly #timeline = new Timeline(SELLERS);
@@ -46,7 +46,7 @@ export class LockTab {
     );
   }
 
-  /** Lets real milliseconds pass, and draws. */
+  /** Advances the simulation by `elapsedMs` of real time, and redraws. */
   frame(passedMs: number): void {
     const sale = this.#sale;
     void sale.run(passedMs);
@@ -63,7 +63,7 @@ export class LockTab {
     if (remarkable !== undefined) write(this.#verdict, judge(remarkable));
   }
 
-  /** Keys pause the sellers by their first letters. */
+  /** A seller's initial toggles that seller's pause, and `t` toggles fencing. */
   key(key: string): boolean {
     const seller = SELLERS.find((name) => name[0]!.toLowerCase() === key);
     if (seller !== undefined) this.#sale.togglePause(seller);

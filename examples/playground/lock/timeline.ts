@@ -1,14 +1,14 @@
 import { set, svg } from '../dom.js';
 import { HISTORY_MS, type Sale, type Span, type Write } from './sale.js';
 
-/** How wide the picture is, and where it has few pixels, so that marks stay legible. */
+/** The diagram's width. Small screens use `NARROW` instead, to keep marks legible. */
 const WIDTH = 900;
 const NARROW = 400;
 const LEFT = 60;
 const LANE = 74;
 const BAR = 34;
 
-/** Who had the lock, or thought so, and what was written, from the left to now. */
+/** A scrolling timeline of each seller's lock ownership, pauses and writes. */
 export class Timeline {
   readonly element;
   readonly #marks = svg('g');

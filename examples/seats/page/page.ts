@@ -1,4 +1,4 @@
-/** A seat map. The page is a client of the members: it calls them and follows two queries, over WebSockets. */
+/** A seat map. The page is a client of the members: it calls them and watches two queries, over WebSockets. */
 import { openClient } from 'quorate/state';
 import { openWebSocketTransport } from 'quorate/transport/websocket';
 import { booking } from '../booking.js';

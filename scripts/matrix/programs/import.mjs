@@ -1,4 +1,4 @@
-/** Imports each entry that is named; prints for each how many names it exports, or the error. */
+/** Imports each entry point given as an argument, and prints its number of exports or its error. */
 /** @type {Record<string, number | string>} */
 const found = {};
 for (const name of process.argv.slice(2)) {

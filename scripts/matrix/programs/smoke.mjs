@@ -1,7 +1,6 @@
 /**
- * What the matrix does with the package in each runtime, as a user would: it runs in a project that has the packed
- * tarball installed and nothing else. Prints one JSON object: for each check `null`, or what went wrong. Takes a folder
- * to write to.
+ * The smoke test for each runtime. It runs as a user's code would, in a project with only the packed tarball installed.
+ * Prints a JSON object that maps each check to `null` or an error. Its argument is a writable folder.
  */
 import { strict as assert } from 'node:assert';
 import { readFileSync } from 'node:fs';
@@ -9,7 +8,7 @@ import { readFileSync } from 'node:fs';
 /** Longer than any check needs on a slow machine. */
 const CHECK_MS = 20_000;
 
-/** How often a message is sent again that may have gone before the peer was there. */
+/** The resend interval for a message, which may be dropped before the peer is connected. */
 const REPEAT_MS = 20;
 
 const CLUSTER = 'smoke';
@@ -20,7 +19,7 @@ const folder = process.argv[2] ?? '.';
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
-/** Three nodes elect a leader on virtual time, and all apply what it takes. */
+/** Three nodes elect a leader in virtual time, and all apply its proposals. */
 async function election() {
   const { RaftNode } = await import('quorate/raft');
   const { MemoryJournal } = await import('quorate/storage/memory');
@@ -54,7 +53,7 @@ async function election() {
   await closed;
 }
 
-/** Published vectors of MurmurHash3. */
+/** Checks the published MurmurHash3 test vectors. */
 async function hash() {
   const { hashKey32 } = await import('quorate/hashing');
   assert.equal(hashKey32('', 1), 0x514e28b7);
@@ -84,7 +83,7 @@ async function tcp() {
   await exchange(await openTcpTransport({ id: 'a', cluster: CLUSTER, listen: null, addresses, secret: SECRET }), b);
 }
 
-/** With certificates on both sides. */
+/** Exchanges messages over mutual TLS. */
 async function tls() {
   const { openTcpTransport } = await import('quorate/transport/tcp');
   /** @type {Record<'a' | 'b', { cert: string, key: string, ca: string }>} */
@@ -95,7 +94,7 @@ async function tls() {
   await exchange(await openTcpTransport({ id: 'a', ...options }), b);
 }
 
-/** As a browser does, where the platform has WebSockets: Node has them from 22 on. */
+/** Uses the browser client if the platform has a global `WebSocket`, as Node 22 and later do. */
 async function websocket() {
   const forNode = await import('quorate/transport/websocket/node');
   const dials = 'WebSocket' in globalThis ? await import('quorate/transport/websocket') : forNode;
@@ -118,7 +117,7 @@ async function worker() {
   await exchange(a, openPortTransport({ id: 'b', cluster: CLUSTER, ports: { a: port2 } }));
 }
 
-/** What is appended is there when the journal is opened again, and a journal in use is not opened twice. */
+/** Appended records survive reopening, and an open journal cannot be opened again. */
 async function journal() {
   const { openFileJournal } = await import('quorate/storage/file');
   const options = { directory: `${folder}/journal`, cluster: CLUSTER, node: 'a' };
@@ -143,7 +142,7 @@ async function* pieces(...texts) {
 }
 
 /**
- * One message each way. Closes both, however it ends.
+ * Sends one message each way, and always closes both transports.
  *
  * @param {import('quorate/core').Transport} a
  * @param {import('quorate/core').Transport} b
