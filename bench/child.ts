@@ -28,9 +28,9 @@ export class Child<Question, Value> {
 
   /** Sends a request once all earlier requests have been answered. */
   ask(question: Question): Promise<Value> {
-    const asked = this.#last.then(() => this.#ask(question));
-    this.#last = asked.catch(() => {});
-    return asked;
+    const result = this.#last.then(() => this.#ask(question));
+    this.#last = result.catch(() => {});
+    return result;
   }
 
   async #ask(question: Question): Promise<Value> {
@@ -60,14 +60,14 @@ export class Child<Question, Value> {
 }
 
 /** Runs in the child: handles requests until the parent disconnects. */
-export function answer<Question>(how: (question: Question) => unknown): void {
-  const tell = (value: Answer): void => void process.send!(value);
+export function answer<Question>(handler: (question: Question) => unknown): void {
+  const reply = (value: Answer): void => void process.send!(value);
   process.on('message', (question) => {
     Promise.resolve()
-      .then(() => how(question as Question))
+      .then(() => handler(question as Question))
       .then(
-        (value) => tell({ value }),
-        (error: unknown) => tell({ error: error instanceof Error ? (error.stack ?? error.message) : String(error) }),
+        (value) => reply({ value }),
+        (error: unknown) => reply({ error: error instanceof Error ? (error.stack ?? error.message) : String(error) }),
       );
   });
   process.on('disconnect', () => process.exit(0));

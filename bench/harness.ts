@@ -92,9 +92,9 @@ interface Series {
  */
 export async function runSuite(suite: string, cases: readonly Case[], options: RunOptions): Promise<Result[]> {
   const results: Result[] = [];
-  for (const stage of new Set(cases.map((one) => one.stage))) {
-    const ofStage = cases.filter((one) => one.stage === stage);
-    results.push(...(await runStage(suite, ofStage, options)));
+  for (const stage of new Set(cases.map((benchCase) => benchCase.stage))) {
+    const stageCases = cases.filter((benchCase) => benchCase.stage === stage);
+    results.push(...(await runStage(suite, stageCases, options)));
   }
   return results;
 }
@@ -102,26 +102,26 @@ export async function runSuite(suite: string, cases: readonly Case[], options: R
 async function runStage(suite: string, cases: readonly Case[], options: RunOptions): Promise<Result[]> {
   const { rounds, seconds, warmUp = 0, progress } = options;
   const comparisons = [...new Set(cases.map(({ name }) => name))].map((name) =>
-    cases.filter((one) => one.name === name).map((of): Series => ({ of, samples: [] })),
+    cases.filter((benchCase) => benchCase.name === name).map((of): Series => ({ of, samples: [] })),
   );
   const pace = new Map<TimedCase, number>();
   let done = 0;
   for (let round = -warmUp; round < rounds; round++) {
     for (const comparison of comparisons) {
       const isSkipped = round < 0 && comparison.every(isWarm);
-      for (const { of, samples } of isSkipped ? [] : inOrder(comparison, Math.max(round, 0))) {
-        const value = await ('measure' in of ? of.measure(seconds) : time(of, seconds, pace));
+      for (const { of, samples } of isSkipped ? [] : orderForRound(comparison, Math.max(round, 0))) {
+        const value = await ('measure' in of ? of.measure(seconds) : timeRound(of, seconds, pace));
         samples.push(typeof value === 'number' ? { value, details: [] } : value);
       }
       progress?.(++done, (warmUp + rounds) * comparisons.length, comparison[0]!.of.name);
     }
   }
-  for (const one of cases) await one.close?.();
+  for (const benchCase of cases) await benchCase.close?.();
   return comparisons.flatMap((comparison) => resultsOf(suite, comparison, rounds));
 }
 
 /** A balanced Latin square: over the rounds, each contender runs in each position, and after each of the others. */
-function inOrder(comparison: readonly Series[], round: number): Series[] {
+function orderForRound(comparison: readonly Series[], round: number): Series[] {
   const zigzag = (position: number): number => (position % 2 === 0 ? -position / 2 : (position + 1) / 2);
   const order = comparison.map((_, position) => comparison.at(((round >> 1) + zigzag(position)) % comparison.length)!);
   return round % 2 === 0 ? order : order.reverse();
@@ -162,27 +162,27 @@ function resultsOf(suite: string, comparison: readonly Series[], rounds: number)
 /**
  * Runs one round of a timed case, and returns the result in its unit. `pace` caches each case's iterations per second.
  */
-async function time(one: TimedCase, seconds: number, pace: Map<TimedCase, number>): Promise<number> {
-  let perSecond = pace.get(one) ?? (await calibrate(one, seconds / 4));
+async function timeRound(benchCase: TimedCase, seconds: number, pace: Map<TimedCase, number>): Promise<number> {
+  let perSecond = pace.get(benchCase) ?? (await calibrate(benchCase, seconds / 4));
   const iterations = Math.max(1, Math.round(perSecond * seconds));
-  perSecond = iterations / (await secondsOf(one, iterations));
-  pace.set(one, perSecond);
-  return one.unit === 'ops/s' ? perSecond : 1e9 / perSecond;
+  perSecond = iterations / (await timeIterations(benchCase, iterations));
+  pace.set(benchCase, perSecond);
+  return benchCase.unit === 'ops/s' ? perSecond : 1e9 / perSecond;
 }
 
 /**
  * Doubles the iteration count until a run lasts `seconds`, which also warms up the JIT. Returns iterations per second.
  */
-async function calibrate(one: TimedCase, seconds: number): Promise<number> {
+async function calibrate(benchCase: TimedCase, seconds: number): Promise<number> {
   for (let iterations = 1; ; iterations *= 2) {
-    const took = await secondsOf(one, iterations);
+    const took = await timeIterations(benchCase, iterations);
     if (took >= seconds) return iterations / took;
   }
 }
 
-async function secondsOf(one: TimedCase, iterations: number): Promise<number> {
+async function timeIterations(benchCase: TimedCase, iterations: number): Promise<number> {
   const start = performance.now();
-  await one.run(iterations);
+  await benchCase.run(iterations);
   return Math.max(performance.now() - start, 1e-6) / 1000;
 }
 

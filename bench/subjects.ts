@@ -10,15 +10,15 @@ import type {
 import type { Usage } from './histories.js';
 
 /** A reference implementation and its input generator: a `Usage` without seed and size. */
-export type Kind<Input, Output> = Pick<Usage<Input, Output>, 'subject' | 'input'>;
+export type HistoryWorkload<Input, Output> = Pick<Usage<Input, Output>, 'subject' | 'input'>;
 
 /** Returns a random integer below `limit`. */
-function below(random: () => number, limit: number): number {
+function randomInt(random: () => number, limit: number): number {
   return Math.floor(random() * limit);
 }
 
 /** Reads, writes and compare-and-sets of five values. */
-export const casRegister: Kind<CasRegisterInput, unknown> = {
+export const casRegister: HistoryWorkload<CasRegisterInput, unknown> = {
   subject() {
     let value: unknown = null;
     return {
@@ -31,15 +31,15 @@ export const casRegister: Kind<CasRegisterInput, unknown> = {
     };
   },
   input(random) {
-    const op = (['read', 'write', 'cas'] as const)[below(random, 3)]!;
+    const op = (['read', 'write', 'cas'] as const)[randomInt(random, 3)]!;
     if (op === 'read') return { op };
-    if (op === 'write') return { op, value: below(random, 5) };
-    return { op, from: below(random, 5), to: below(random, 5) };
+    if (op === 'write') return { op, value: randomInt(random, 5) };
+    return { op, from: randomInt(random, 5), to: randomInt(random, 5) };
   },
 };
 
 /** Gets, puts, appends and deletes over `keys` distinct keys. */
-export function keyValue(keys: number): Kind<KeyValueInput, KeyValueOutput> {
+export function keyValue(keys: number): HistoryWorkload<KeyValueInput, KeyValueOutput> {
   return {
     subject() {
       const map = new Map<string, unknown>();
@@ -55,7 +55,7 @@ export function keyValue(keys: number): Kind<KeyValueInput, KeyValueOutput> {
       };
     },
     input(random, _caller, number) {
-      const key = `k${below(random, keys)}`;
+      const key = `k${randomInt(random, keys)}`;
       const dice = random();
       if (dice < 0.5) return { op: 'get', key };
       if (dice < 0.6) return { op: 'put', key, value: `${number}.` };
@@ -65,7 +65,7 @@ export function keyValue(keys: number): Kind<KeyValueInput, KeyValueOutput> {
 }
 
 /** Enqueues and dequeues numbers, with slightly more enqueues than dequeues. */
-export const queue: Kind<QueueInput, QueueOutput> = {
+export const queue: HistoryWorkload<QueueInput, QueueOutput> = {
   subject() {
     const items: unknown[] = [];
     return {
@@ -80,7 +80,7 @@ export const queue: Kind<QueueInput, QueueOutput> = {
 };
 
 /** Acquires and releases a lock whose fencing tokens have gaps. */
-export const lock: Kind<LockInput, LockOutput> = {
+export const lock: HistoryWorkload<LockInput, LockOutput> = {
   subject() {
     let holder: string | null = null;
     let token = 0;

@@ -12,13 +12,15 @@ const docstringOf = (node) => node && ts.getJSDocCommentsAndTags(node).find(ts.i
 function withDescriptions(text) {
   const { statements } = ts.createSourceFile('file.d.ts', text, ts.ScriptTarget.Latest, true);
   // Edit from the end, so that earlier positions stay valid.
-  for (const declared of statements.filter(ts.isClassDeclaration).reverse()) {
-    const about = docstringOf(declared);
-    if (about === undefined) continue;
-    const description = text.slice(about.pos, about.tags?.[0]?.pos ?? about.end - 2).replace(/(\s+\*)*\s*$/, '');
-    for (const own of declared.members.filter(ts.isConstructorDeclaration).map(docstringOf).reverse())
-      if (own !== undefined)
-        text = `${text.slice(0, own.pos)}${description}\n *\n *${text.slice(own.pos + '/**'.length)}`;
+  for (const declaration of statements.filter(ts.isClassDeclaration).reverse()) {
+    const classDoc = docstringOf(declaration);
+    if (classDoc === undefined) continue;
+    const description = text
+      .slice(classDoc.pos, classDoc.tags?.[0]?.pos ?? classDoc.end - 2)
+      .replace(/(\s+\*)*\s*$/, '');
+    for (const constructorDoc of declaration.members.filter(ts.isConstructorDeclaration).map(docstringOf).reverse())
+      if (constructorDoc !== undefined)
+        text = `${text.slice(0, constructorDoc.pos)}${description}\n *\n *${text.slice(constructorDoc.pos + '/**'.length)}`;
   }
   return text;
 }

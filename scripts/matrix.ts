@@ -6,12 +6,12 @@ import { chmodSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { Children } from './matrix/children.js';
+import { ProcessRunner } from './matrix/children.js';
 import { runEntry, type Outcome } from './matrix/entry.js';
 import { parseOptions, type Options } from './matrix/options.js';
 import { copyCheckout, makeProject } from './matrix/package.js';
 import { MatrixProgress } from './matrix/progress.js';
-import { complaints, isGood, table } from './matrix/report.js';
+import { formatProblems, hasPassed, table } from './matrix/report.js';
 
 /** Signals that stop the run, with their conventional exit codes. */
 const SIGNALS = { SIGINT: 130, SIGTERM: 143, SIGHUP: 129 } as const;
@@ -34,7 +34,7 @@ async function runMatrix(options: Options, folder: string, progress: MatrixProgr
     string,
   ];
   mkdirSync(temporary);
-  const children = new Children(interruption.signal, temporary);
+  const children = new ProcessRunner(interruption.signal, temporary);
   progress.say('packing a copy of the checkout');
   copyCheckout(root, checkout);
   await makeProject(checkout, project, children);
@@ -50,7 +50,7 @@ async function runMatrix(options: Options, folder: string, progress: MatrixProgr
       tested: (files) => progress.tested(files),
     });
     progress.stop();
-    process.stderr.write(complaints(outcome));
+    process.stderr.write(formatProblems(outcome));
     if (options.json) process.stdout.write(`${JSON.stringify(outcome.row)}\n`);
     outcomes.push(outcome);
   }
@@ -65,7 +65,7 @@ async function main(): Promise<number> {
   try {
     const outcomes = await runMatrix(options, folder, progress);
     if (!options.json) process.stdout.write(table(outcomes));
-    return isGood(outcomes, options.allowMissing) ? 0 : 1;
+    return hasPassed(outcomes, options.allowMissing) ? 0 : 1;
   } catch (error) {
     if (interruptedWith === null) process.stderr.write(`${error instanceof Error ? error.message : String(error)}\n`);
     return interruptedWith ?? 1;

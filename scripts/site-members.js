@@ -8,7 +8,7 @@ import { resultOf } from './typedoc-order.js';
 /** @param {import('typedoc').SignatureReflection} signature */
 export function optionsOf({ parameters = [] }) {
   const options = membersOf(parameters.find(({ name }) => name === 'options')?.type);
-  return options.filter((one) => !one.isDeprecated());
+  return options.filter((member) => !member.isDeprecated());
 }
 
 /** @param {Declaration} owner @returns {Declaration[]} */
@@ -25,8 +25,11 @@ export function eventsOf({ extendedTypes = [] }) {
 export function factoriesOf(owner) {
   return owner.project
     .getReflectionsByKind(ReflectionKind.Function | ReflectionKind.Method)
-    .filter((one) => one.isDeclaration())
-    .filter((one) => resultOf(one) === owner && one.parent !== owner && !one.flags.isInherited && !one.isDeprecated());
+    .filter((member) => member.isDeclaration())
+    .filter(
+      (member) =>
+        resultOf(member) === owner && member.parent !== owner && !member.flags.isInherited && !member.isDeprecated(),
+    );
 }
 
 /** @param {Type | undefined} type @returns {Declaration[]} none for a union or a computed type, which keep only their link */

@@ -9,11 +9,11 @@ export function load(app) {
   app.renderer.defineTheme('short', ShortTheme);
   app.renderer.markdownHooks.on('content.begin', ({ page: { model } }) => {
     const module = model.kindOf(ReflectionKind.Module) ? model : model.parent;
-    const ofModule = guides.filter(({ api }) => api.includes(module?.name ?? ''));
+    const moduleGuides = guides.filter(({ api }) => api.includes(module?.name ?? ''));
     const name = new RegExp(`\\b${model.name}\\b`);
-    const naming = ofModule.filter(({ path }) => name.test(readFileSync(`docs/${path}`, 'utf8')));
-    const own = model === module || naming.length === 0 ? ofModule : naming;
-    const links = own.map(({ title, path }) => `[${title}](/${path})`).join(' ');
-    return own.length === 0 ? '' : `<div class="related">\n\nGuides ${links}\n\n</div>`;
+    const mentioning = moduleGuides.filter(({ path }) => name.test(readFileSync(`docs/${path}`, 'utf8')));
+    const related = model === module || mentioning.length === 0 ? moduleGuides : mentioning;
+    const links = related.map(({ title, path }) => `[${title}](/${path})`).join(' ');
+    return related.length === 0 ? '' : `<div class="related">\n\nGuides ${links}\n\n</div>`;
   });
 }

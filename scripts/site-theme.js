@@ -62,18 +62,18 @@ function classPage(context, model) {
 
 /** @param {MarkdownThemeContext} context @param {import('typedoc').ReflectionGroup} group */
 function members(context, { children }) {
-  const all = children.filter((one) => one.isDeclaration());
-  if (all.every((one) => one.kindOf(ReflectionKind.Property))) return table(context, 'Property', all);
-  return paragraphs(...all.map((one) => context.partials.memberContainer(one, { headingLevel: 3 })));
+  const all = children.filter((member) => member.isDeclaration());
+  if (all.every((member) => member.kindOf(ReflectionKind.Property))) return table(context, 'Property', all);
+  return paragraphs(...all.map((member) => context.partials.memberContainer(member, { headingLevel: 3 })));
 }
 
 /** How to get an instance of a class without a public constructor. @param {MarkdownThemeContext} context @param {Declaration} model */
 function factories(context, model) {
-  const all = factoriesOf(model).filter((one) => context.router.hasUrl(one));
+  const all = factoriesOf(model).filter((member) => context.router.hasUrl(member));
   if (all.length === 0) return '';
-  const links = all.map((one) => {
-    const owner = one.kindOf(ReflectionKind.Method) ? `${one.parent?.name}.` : '';
-    return `[\`${owner}${one.name}()\`](${context.urlTo(one)})`;
+  const links = all.map((member) => {
+    const owner = member.kindOf(ReflectionKind.Method) ? `${member.parent?.name}.` : '';
+    return `[\`${owner}${member.name}()\`](${context.urlTo(member)})`;
   });
   const only = all.length === 1 ? all[0]?.signatures?.at(-1) : undefined;
   return paragraphs(
@@ -93,8 +93,8 @@ function signature(context, model, options) {
   const comment = model.comment ?? (options.multipleSignatures ? undefined : parent.comment);
   const isEntry = parent.flags.isStatic || parent.kindOf(ReflectionKind.Constructor | ReflectionKind.Function);
   // Methods share option types, so a method shows only inline options, which have no page of their own.
-  const shown = optionsOf(model).filter((one) => isEntry || one.parent?.kindOf(ReflectionKind.TypeLiteral));
-  const described = parameters.filter((one) => one.comment ?? (one.name !== 'options' && fieldsOf(one)));
+  const shown = optionsOf(model).filter((member) => isEntry || member.parent?.kindOf(ReflectionKind.TypeLiteral));
+  const described = parameters.filter((member) => member.comment ?? (member.name !== 'options' && fieldsOf(member)));
   const returns = comment?.getTag('@returns');
   return paragraphs(
     !options.hideTitle && partials.signatureTitle(model, options),
@@ -139,7 +139,7 @@ function typeParameters(context, model) {
 function optionTables(context, options) {
   // `members` is optional for a node that joins, but every new cluster needs it.
   const main = options.filter(({ flags, name }) => !flags.isOptional || name === 'members');
-  const optional = options.filter((one) => !main.includes(one));
+  const optional = options.filter((member) => !main.includes(member));
   if (optional.length <= MAX_UNFOLDED) return table(context, 'Option', [...main, ...optional]);
   return paragraphs(
     table(context, main.some(({ flags }) => flags.isOptional) ? 'Main option' : 'Required option', main),
@@ -158,18 +158,19 @@ function optionTables(context, options) {
  */
 function table(context, title, all) {
   const { partials, helpers, router, page } = context;
-  const rows = helpers.getFlattenedDeclarations(all).map((one) => {
-    const anchor = one.parent === page.model && router.hasUrl(one) ? `<a id="${router.getAnchor(one)}"></a> ` : '';
-    const type = one.signatures
-      ? partials.functionType(one.signatures)
-      : partials.someType(helpers.getDeclarationType(one));
-    const comment = one.comment ?? one.signatures?.[0]?.comment;
-    const byDefault = helpers.getPropertyDefaultValue(one);
+  const rows = helpers.getFlattenedDeclarations(all).map((member) => {
+    const anchor =
+      member.parent === page.model && router.hasUrl(member) ? `<a id="${router.getAnchor(member)}"></a> ` : '';
+    const type = member.signatures
+      ? partials.functionType(member.signatures)
+      : partials.someType(helpers.getDeclarationType(member));
+    const comment = member.comment ?? member.signatures?.[0]?.comment;
+    const defaultValue = helpers.getPropertyDefaultValue(member);
     const cells = [
-      `${anchor}**\`${one.name}${one.flags.isOptional ? '?' : ''}\`** <small>${type}</small>`,
+      `${anchor}**\`${member.name}${member.flags.isOptional ? '?' : ''}\`** <small>${type}</small>`,
       paragraphs(
         comment && partials.comment(comment, { isTableColumn: true }),
-        byDefault && `**Default** ${byDefault}`,
+        defaultValue && `**Default** ${defaultValue}`,
       ),
     ];
     return `| ${cells

@@ -49,7 +49,7 @@ async function build(): Promise<void> {
   run('typedoc', '--options', 'typedoc.site.js', '--logLevel', 'Error', ...output);
 
   console.log('3/3 The pages, which take some minutes');
-  for (const file of readdirSync(PAGES, { recursive: true, encoding: 'utf8' }).filter((one) => one.endsWith('.md')))
+  for (const file of readdirSync(PAGES, { recursive: true, encoding: 'utf8' }).filter((name) => name.endsWith('.md')))
     writeFileSync(join(PAGES, file), await withNarrowCode(readFileSync(join(PAGES, file), 'utf8'), COLUMNS));
   run('vitepress', 'build', 'docs');
   rmSync(PAGES, { recursive: true });
@@ -57,11 +57,11 @@ async function build(): Promise<void> {
 
 /** The site merges the repository root and `docs` into one folder, so this rewrites the page's links. */
 function copyPage(file: string): void {
-  const placeOf = (path: string): string => `/${path.replace(/^docs\//, '')}`;
+  const sitePathOf = (path: string): string => `/${path.replace(/^docs\//, '')}`;
   const text = readFileSync(file, 'utf8').replace(/(?<=\]\()[\w./-]+\.[a-z]+(?=[#)])/g, (link) =>
-    placeOf(posix.join(dirname(file), link)),
+    sitePathOf(posix.join(dirname(file), link)),
   );
-  const copy = join(PAGES, placeOf(file));
+  const copy = join(PAGES, sitePathOf(file));
   mkdirSync(dirname(copy), { recursive: true });
   writeFileSync(copy, file === 'docs/guide/errors.md' ? withCodeAnchors(text) : text);
 }

@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { formatTable } from './table.js';
 
 /** One entry in the output of `size-limit --json`. */
-interface Measured {
+interface SizeResult {
   readonly name: string;
   readonly size: number;
   readonly sizeLimit?: number;
@@ -13,7 +13,7 @@ if (!stdout.startsWith('[')) {
   process.stderr.write(`size-limit could not measure; is the package built?\n${stdout}${stderr}`);
   process.exit(2);
 }
-const entries = JSON.parse(stdout) as Measured[];
+const entries = JSON.parse(stdout) as SizeResult[];
 if (process.argv.includes('--json'))
   for (const { name, size, sizeLimit } of entries)
     process.stdout.write(`${JSON.stringify({ entry: name, bytes: size, budget: sizeLimit ?? null })}\n`);

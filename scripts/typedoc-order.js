@@ -22,9 +22,9 @@ function order(project) {
     for (const names of [index.childrenIncludingDocuments, ...index.groups.map(({ children }) => children)])
       names?.sort((a, b) => a.name.localeCompare(b.name, 'en'));
   }
-  for (const one of modules.flatMap(({ children = [] }) => children)) {
-    if (isClassLike(one)) regroup(one);
-    hideInnerBases(one, inner);
+  for (const declaration of modules.flatMap(({ children = [] }) => children)) {
+    if (isClassLike(declaration)) regroup(declaration);
+    hideInnerBases(declaration, inner);
   }
 }
 
@@ -33,36 +33,40 @@ function isInner({ title }) {
   return title === 'Inner';
 }
 
-/** @param {Declaration} one @param {ReadonlySet<unknown>} inner */
-function hideInnerBases(one, inner) {
-  const bases = one.typeHierarchy;
+/** @param {Declaration} declaration @param {ReadonlySet<unknown>} inner */
+function hideInnerBases(declaration, inner) {
+  const bases = declaration.typeHierarchy;
   if (bases?.next === undefined || bases.isTarget) return;
   bases.types = bases.types.filter((type) => {
     if (type.type !== 'reference') return true;
     return type.reflection === undefined ? type.package === 'typescript' : !inner.has(type.reflection);
   });
   if (bases.types.length > 0) return;
-  if (bases.next.next === undefined) delete one.typeHierarchy;
-  else one.typeHierarchy = bases.next;
+  if (bases.next.next === undefined) delete declaration.typeHierarchy;
+  else declaration.typeHierarchy = bases.next;
 }
 
 /** @param {Declaration} owner */
 function regroup(owner) {
-  const members = owner.children?.filter((one) => !one.isDeprecated()) ?? [];
+  const members = owner.children?.filter((declaration) => !declaration.isDeprecated()) ?? [];
   const creators = members.filter(
-    (one) => one.kindOf(ReflectionKind.Constructor) || (one.flags.isStatic && resultOf(one) === owner),
+    (declaration) =>
+      declaration.kindOf(ReflectionKind.Constructor) || (declaration.flags.isStatic && resultOf(declaration) === owner),
   );
   const example = Comment.combineDisplayParts(owner.comment?.summary.filter(isExample));
-  const placeOf = (/** @type {Declaration} */ { name }) => example.indexOf(`.${name}(`);
+  const positionOf = (/** @type {Declaration} */ { name }) => example.indexOf(`.${name}(`);
   // A call without arguments, such as `ready()` or `close()`, is seldom what the class is for.
   const rankOf = (/** @type {Declaration} */ { name }) => Number(example.includes(`.${name}()`));
   const main = members
-    .filter((one) => one.kindOf(ReflectionKind.Method) && !creators.includes(one) && placeOf(one) !== -1)
-    .sort((a, b) => rankOf(a) - rankOf(b) || placeOf(a) - placeOf(b));
+    .filter(
+      (declaration) =>
+        declaration.kindOf(ReflectionKind.Method) && !creators.includes(declaration) && positionOf(declaration) !== -1,
+    )
+    .sort((a, b) => rankOf(a) - rankOf(b) || positionOf(a) - positionOf(b));
   /** @type {Set<unknown>} */
   const moved = new Set([...creators, ...main]);
   const rest = owner.groups ?? [];
-  for (const group of rest) group.children = group.children.filter((one) => !moved.has(one));
+  for (const group of rest) group.children = group.children.filter((declaration) => !moved.has(declaration));
   owner.groups = [
     Object.assign(new ReflectionGroup(CREATE, owner), { children: creators }),
     Object.assign(new ReflectionGroup(MAIN, owner), { children: main }),
@@ -70,11 +74,12 @@ function regroup(owner) {
   ].filter(({ children }) => children.length > 0);
 }
 
-/** TypeDoc reports a class that is exported only as a type as an interface. @param {Declaration} one */
-export function isClassLike(one) {
-  if (one.kindOf(ReflectionKind.Class)) return true;
-  const isPlain = one.kindOf(ReflectionKind.Interface) && !one.signatures && !one.indexSignatures;
-  return isPlain && one.getChildrenByKind(ReflectionKind.Method).length > 0;
+/** TypeDoc reports a class that is exported only as a type as an interface. @param {Declaration} declaration */
+export function isClassLike(declaration) {
+  if (declaration.kindOf(ReflectionKind.Class)) return true;
+  const isPlain =
+    declaration.kindOf(ReflectionKind.Interface) && !declaration.signatures && !declaration.indexSignatures;
+  return isPlain && declaration.getChildrenByKind(ReflectionKind.Method).length > 0;
 }
 
 /** @param {import('typedoc').CommentDisplayPart} part */
@@ -82,9 +87,9 @@ export function isExample({ kind, text }) {
   return kind === 'code' && text.includes('```ts');
 }
 
-/** The class or interface that a function returns or resolves to. @param {Declaration} one */
-export function resultOf(one) {
-  const type = one.signatures?.[0]?.type;
+/** The class or interface that a function returns or resolves to. @param {Declaration} declaration */
+export function resultOf(declaration) {
+  const type = declaration.signatures?.[0]?.type;
   const result = type?.type === 'reference' && type.name === 'Promise' ? type.typeArguments?.[0] : type;
   return result?.type === 'reference' ? result.reflection : undefined;
 }

@@ -20,16 +20,19 @@ export function load(app) {
     const examples = examplesIn(project);
     for (const module of project.children ?? []) {
       const deprecated = deprecatedExports(module.name);
-      for (const one of module.children?.filter((child) => !child.isReference()) ?? []) {
-        const comment = one.signatures?.[0]?.comment ?? one.comment;
+      for (const declaration of module.children?.filter((child) => !child.isReference()) ?? []) {
+        const comment = declaration.signatures?.[0]?.comment ?? declaration.comment;
         if (comment === undefined) continue;
-        if (deprecated.includes(one.name)) comment.blockTags.push(new CommentTag('@deprecated', [INTERNAL]));
-        const group = groupOf(one);
+        if (deprecated.includes(declaration.name)) comment.blockTags.push(new CommentTag('@deprecated', [INTERNAL]));
+        const group = groupOf(declaration);
         if (group !== undefined) {
           comment.removeTags('@group');
           comment.blockTags.push(new CommentTag('@group', [{ kind: 'text', text: group }]));
         }
-        comment.summary = afterFirstParagraph(comment.summary, usageOf(one, module.name, examples.get(one)));
+        comment.summary = afterFirstParagraph(
+          comment.summary,
+          usageOf(declaration, module.name, examples.get(declaration)),
+        );
       }
     }
   });
@@ -44,7 +47,13 @@ function examplesIn(project) {
     const children = project.children?.find(({ name }) => `quorate/${name}` === module)?.children ?? [];
     return children
       .filter(({ name }) => names.includes(name))
-      .map((one) => /** @type {const} */ ([one.isReference() ? one.getTargetReflectionDeep() : one, text]));
+      .map(
+        (declaration) =>
+          /** @type {const} */ ([
+            declaration.isReference() ? declaration.getTargetReflectionDeep() : declaration,
+            text,
+          ]),
+      );
   });
   return new Map(pairs);
 }
@@ -57,21 +66,22 @@ function deprecatedExports(module) {
 }
 
 /**
- * @param {Declaration} one
+ * @param {Declaration} declaration
  * @returns {string | undefined} `undefined` to keep the group from the docstring or the kind
  */
-function groupOf(one) {
-  if (one.isDeprecated()) return 'Deprecated';
-  if ([one, ...(one.signatures ?? [])].some(({ comment }) => comment?.getTag('@group'))) return undefined;
-  if (one.kindOf(TYPES)) return 'Types';
-  if (one.kindOf(ReflectionKind.Class) && one.name.endsWith('Error')) return 'Errors';
+function groupOf(declaration) {
+  if (declaration.isDeprecated()) return 'Deprecated';
+  if ([declaration, ...(declaration.signatures ?? [])].some(({ comment }) => comment?.getTag('@group')))
+    return undefined;
+  if (declaration.kindOf(TYPES)) return 'Types';
+  if (declaration.kindOf(ReflectionKind.Class) && declaration.name.endsWith('Error')) return 'Errors';
   return undefined;
 }
 
-/** @param {Declaration} one @param {string} module @param {string} [example] */
-function usageOf(one, module, example = '') {
-  if (new RegExp(`^import [^;]*\\b${one.name}\\b[^;]* from `, 'm').test(example)) return example;
-  const line = `import ${one.kindOf(TYPES) ? 'type ' : ''}{ ${one.name} } from 'quorate/${module}';`;
+/** @param {Declaration} declaration @param {string} module @param {string} [example] */
+function usageOf(declaration, module, example = '') {
+  if (new RegExp(`^import [^;]*\\b${declaration.name}\\b[^;]* from `, 'm').test(example)) return example;
+  const line = `import ${declaration.kindOf(TYPES) ? 'type ' : ''}{ ${declaration.name} } from 'quorate/${module}';`;
   return `\`\`\`ts\n${line}\n\`\`\`\n\n${example}`;
 }
 

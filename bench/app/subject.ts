@@ -5,8 +5,8 @@ import { promisify } from 'node:util';
 import { openApp } from 'quorate/app';
 import { counter, defineState } from 'quorate/state';
 import { saga } from 'quorate/transaction';
-import { closing, countWith, durablePostgres, scratchOfProcess } from '../compare/servers.js';
-import { calling, serve, type Load } from '../compare/subject.js';
+import { closeAtEnd, setCounterReader, durablePostgres, scratchOfProcess } from '../compare/servers.js';
+import { closedLoop, serve, type Load } from '../compare/subject.js';
 import { freePort } from '../ports.js';
 import { median } from '../statistics.js';
 
@@ -23,7 +23,7 @@ const newMember = async (name: string) => ({
 });
 
 /** Restarts a member in plain Node.js, without a TypeScript loader. */
-async function starting(): Promise<Load> {
+async function restartLoad(): Promise<Load> {
   const { url, options } = await newMember('restarted');
   const program = `
     import { openApp } from ${JSON.stringify(import.meta.resolve('quorate/app'))};
@@ -48,23 +48,23 @@ async function starting(): Promise<Load> {
 
 async function onOneMember(): Promise<Record<string, Load>> {
   const { url, options } = await newMember('loaded');
-  const app = closing(await openApp(url, { ...options, state, sagas: [order] }));
+  const app = closeAtEnd(await openApp(url, { ...options, state, sagas: [order] }));
   await app.ready();
-  countWith(async () => ({ 'log entries': app.member!.node.status().lastIndex }));
+  setCounterReader(async () => ({ 'log entries': app.member!.node.status().lastIndex }));
   const [queue, stream] = [app.jobs.queue('mails'), app.streams.stream('sales')];
   return {
-    'put a key': calling(CALLERS, (number) => app.store.put(`key-${number % 1000}`, 'value')),
-    'add a job': { ...calling(CALLERS, (number) => queue.add(number)), after: () => queue.clear() },
-    'append a record': calling(CALLERS, (data) => stream.append({ data })),
-    'run a command': calling(CALLERS, () => app.state.add()),
-    'run a saga': calling(CALLERS, (number) => app.sagas.run(order, `order-${number}`)),
-    'start and first write': await starting(),
+    'put a key': closedLoop(CALLERS, (number) => app.store.put(`key-${number % 1000}`, 'value')),
+    'add a job': { ...closedLoop(CALLERS, (number) => queue.add(number)), after: () => queue.clear() },
+    'append a record': closedLoop(CALLERS, (data) => stream.append({ data })),
+    'run a command': closedLoop(CALLERS, () => app.state.add()),
+    'run a saga': closedLoop(CALLERS, (number) => app.sagas.run(order, `order-${number}`)),
+    'start and first write': await restartLoad(),
   };
 }
 
 async function onPostgres(): Promise<Record<string, Load>> {
-  const app = closing(await openApp(await durablePostgres(), { sagas: [order] }));
-  return { 'run a saga': calling(CALLERS, (number) => app.sagas.run(order, `order-${number}`)) };
+  const app = closeAtEnd(await openApp(await durablePostgres(), { sagas: [order] }));
+  return { 'run a saga': closedLoop(CALLERS, (number) => app.sagas.run(order, `order-${number}`)) };
 }
 
 const SETUPS = { 'one member': onOneMember, PostgreSQL: onPostgres };

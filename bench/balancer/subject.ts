@@ -20,7 +20,7 @@ export interface Question {
 type Pick = (key: string) => Lease | null;
 
 /** Creates a balancer over the named nodes. Imports only the library under test. */
-type Maker = (names: readonly string[]) => Promise<Pick>;
+type PickerFactory = (names: readonly string[]) => Promise<Pick>;
 
 const PER_NODE = 2;
 const WARM_UP_SECONDS = 0.5;
@@ -29,7 +29,7 @@ const KEYS = 65_536;
 const keys = Array.from({ length: KEYS }, (_, i) => `session:${String(i * 97).padStart(8, '0')}`);
 const clients = Array.from({ length: KEYS }, (_, i) => `10.${i >> 8}.${i & 255}.${(i * 7919) & 255}`);
 
-const makers: Readonly<Record<string, Maker>> = {
+const factories: Readonly<Record<string, PickerFactory>> = {
   RoundRobin: ours(({ RoundRobin }, names) => new RoundRobin(names)),
   SmoothWeightedRoundRobin: ours(
     ({ SmoothWeightedRoundRobin }, names) => new SmoothWeightedRoundRobin(weighted(names)),
@@ -63,12 +63,12 @@ const makers: Readonly<Record<string, Maker>> = {
   'load-balancers P2cBalancer': async (names) => {
     const { P2cBalancer } = await import('load-balancers');
     const balancer = new P2cBalancer(names.length);
-    return () => nothing(names[balancer.pick()]);
+    return () => noLease(names[balancer.pick()]);
   },
   'load-balancers RandomBalancer': async (names) => {
     const { RandomBalancer } = await import('load-balancers');
     const balancer = new RandomBalancer(names.length);
-    return () => nothing(names[balancer.pick()]);
+    return () => noLease(names[balancer.pick()]);
   },
   'moleculer RoundRobin': moleculer('RoundRobin'),
   'moleculer Random': moleculer('Random'),
@@ -81,9 +81,9 @@ function weighted(names: readonly string[]): [string, number][] {
   return names.map((name, i) => [name, 1 + (i % 4)]);
 }
 
-type Make = (balancers: typeof Balancers, names: readonly string[]) => { pick(): Lease };
+type BalancerFactory = (balancers: typeof Balancers, names: readonly string[]) => { pick(): Lease };
 
-function ours(make: Make): Maker {
+function ours(make: BalancerFactory): PickerFactory {
   return async (names) => {
     const balancer = make(await import('quorate/balancer'), names);
     return () => balancer.pick();
@@ -91,13 +91,13 @@ function ours(make: Make): Maker {
 }
 
 /** Peer libraries do not track completion, so they have no lease. */
-function nothing(chosen: unknown): null {
+function noLease(chosen: unknown): null {
   keep(chosen);
   return null;
 }
 
 /** A Moleculer strategy on a broker that is never started. It receives the endpoint list on every call. */
-function moleculer(name: 'RoundRobin' | 'Random' | 'Shard'): Maker {
+function moleculer(name: 'RoundRobin' | 'Random' | 'Shard'): PickerFactory {
   return async (names) => {
     const { default: library } = await import('moleculer');
     const broker = new library.ServiceBroker({ logger: false });
@@ -106,7 +106,7 @@ function moleculer(name: 'RoundRobin' | 'Random' | 'Shard'): Maker {
     const context = { params: { key: '' } };
     return (key) => {
       context.params.key = key;
-      return nothing(strategy.select(endpoints, context as never));
+      return noLease(strategy.select(endpoints, context as never));
     };
   };
 }
@@ -169,18 +169,18 @@ class Requests {
   }
 }
 
-const made = new Map<number, Requests>();
+const requestsByNodeCount = new Map<number, Requests>();
 
 answer(async ({ subject, part, nodes, seconds }: Question): Promise<number> => {
-  let requests = made.get(nodes);
+  let requests = requestsByNodeCount.get(nodes);
   if (requests === undefined) {
     const names = Array.from({ length: nodes }, (_, i) => `10.0.${i >> 8}.${i & 255}:8080`);
-    requests = new Requests(await makers[subject]!(names), nodes);
-    made.set(nodes, requests);
-    time(requests, WARM_UP_SECONDS); // JIT warm-up
+    requests = new Requests(await factories[subject]!(names), nodes);
+    requestsByNodeCount.set(nodes, requests);
+    timeRequests(requests, WARM_UP_SECONDS); // JIT warm-up
   }
-  time(requests, seconds / 4); // warm the CPU caches, which other processes have used since the last round
-  return part === 'pick' ? timePicks(requests, nodes, seconds) : time(requests, seconds);
+  timeRequests(requests, seconds / 4); // warm the CPU caches, which other processes have used since the last round
+  return part === 'pick' ? timePicks(requests, nodes, seconds) : timeRequests(requests, seconds);
 });
 
 /** Returns nanoseconds per pick. */
@@ -194,7 +194,7 @@ function timePicks(requests: Requests, nodes: number, seconds: number): number {
 }
 
 /** Returns CPU nanoseconds per request, including garbage collection. Wall time would depend on other processes. */
-function time(requests: Requests, seconds: number): number {
+function timeRequests(requests: Requests, seconds: number): number {
   const end = performance.now() + seconds * 1000;
   const before = process.cpuUsage();
   let count = 0;

@@ -24,7 +24,7 @@ const HOUR = 3_600_000;
 const keys = Array.from({ length: KEYS }, (_, i) => `session:${String(i * 97).padStart(8, '0')}`);
 
 /** Each factory imports only the library under test. */
-const makers: Readonly<Record<string, (ttlMs: number | undefined) => Promise<Subject>>> = {
+const factories: Readonly<Record<string, (ttlMs: number | undefined) => Promise<Subject>>> = {
   Sieve: (ttlMs) => ours('Sieve', ttlMs),
   Lru: (ttlMs) => ours('Lru', ttlMs),
   WTinyLfu: (ttlMs) => ours('WTinyLfu', ttlMs),
@@ -50,13 +50,13 @@ function write(subject: Subject, from: number): void {
   for (let i = from; i < from + BATCH; i++) subject.set(keys[i & (KEYS - 1)]!, 'value');
 }
 
-const made = new Map<string, { readonly subject: Subject; at: number }>();
+const runs = new Map<string, { readonly subject: Subject; at: number }>();
 
 answer(async ({ subject: name, what, expire, seconds }: Question): Promise<number> => {
   const id = `${what} ${expire}`;
-  const run = made.get(id) ?? { subject: await makers[name]!(expire ? HOUR : undefined), at: 0 };
-  if (!made.has(id)) for (const key of keys.slice(0, ENTRIES)) run.subject.set(key, 'value');
-  made.set(id, run);
+  const run = runs.get(id) ?? { subject: await factories[name]!(expire ? HOUR : undefined), at: 0 };
+  if (!runs.has(id)) for (const key of keys.slice(0, ENTRIES)) run.subject.set(key, 'value');
+  runs.set(id, run);
   await time(run, what, seconds / 4); // warm up the JIT and the CPU caches
   return time(run, what, seconds);
 });

@@ -1,5 +1,5 @@
 import type { Case, Detail, Sample } from '../harness.js';
-import type { Load } from './client.js';
+import type { LoadResult } from './client.js';
 import type { Cost, LoadOptions } from './cluster.js';
 
 /** The numbers of concurrent clients to measure. */
@@ -9,14 +9,14 @@ const VALUE_BYTES = 128;
 
 /** A cluster that can be put under load. */
 export interface Subject {
-  load(options: LoadOptions): Promise<Load>;
+  load(options: LoadOptions): Promise<LoadResult>;
   /** Like `load`, but also reports the CPU time per put. */
-  measure?(options: LoadOptions): Promise<Load & { readonly cost: Cost }>;
+  measure?(options: LoadOptions): Promise<LoadResult & { readonly cost: Cost }>;
   stop(): Promise<void>;
 }
 
 /** Returns the load options for a number of clients, without a duration. */
-export function loadBy(clients: number): Omit<LoadOptions, 'seconds'> {
+export function loadOptionsFor(clients: number): Omit<LoadOptions, 'seconds'> {
   return { clients, connections: Math.min(CONNECTIONS, clients), valueBytes: VALUE_BYTES };
 }
 
@@ -34,15 +34,15 @@ export function sideBySide(contenders: Contenders, loads: readonly number[] = CL
 
 function caseOf(clients: number, subject: Subject, peer: string | null): Case {
   const measure = async (seconds: number): Promise<Sample> => {
-    const options = { ...loadBy(clients), seconds };
+    const options = { ...loadOptionsFor(clients), seconds };
     const measured = await subject.measure?.(options);
     const { opsPerSecond, p50Ms, p99Ms } = measured ?? (await subject.load(options));
     const details: Detail[] = [
       { name: 'p50', unit: 'ms', value: p50Ms },
       { name: 'p99', unit: 'ms', value: p99Ms },
     ];
-    for (const [who, value] of Object.entries<number>({ ...measured?.cost }))
-      details.push({ name: `CPU of the ${who}`, unit: 'ns/op', value });
+    for (const [role, value] of Object.entries<number>({ ...measured?.cost }))
+      details.push({ name: `CPU of the ${role}`, unit: 'ns/op', value });
     return { value: opsPerSecond, details };
   };
   return { name: `${clients} clients`, unit: 'ops/s', measure, ...(peer !== null && { peer }) };

@@ -37,18 +37,18 @@ export interface Run {
   readonly keys?: number;
 }
 
-/** A message to the client process: `run` starts a run, and `end` stops it early. */
+/** A message to the client process: `run` starts a run, and `deadline` stops it early. */
 export type ToClient = { readonly type: 'run'; readonly run: Run } | { readonly type: 'end' };
 
 /** The result of a {@link Run}. */
-export interface Load {
+export interface LoadResult {
   readonly opsPerSecond: number;
   readonly p50Ms: number;
   readonly p99Ms: number;
 }
 
 /** The response of the client process. */
-export interface ClientLoad extends Load {
+export interface ClientLoadResult extends LoadResult {
   readonly puts: number;
   /** The CPU time of the client process. */
   readonly cpuUs: number;
@@ -57,9 +57,9 @@ export interface ClientLoad extends Load {
 const KEYS = 1000;
 
 /** The time at which the current run ends. */
-let end = 0;
+let deadline = 0;
 
-function tell(answer: ClientLoad | { readonly error: string }): void {
+function reply(answer: ClientLoadResult | { readonly error: string }): void {
   process.send!(answer);
 }
 
@@ -96,7 +96,7 @@ async function openStoreClient({ leader, address, does }: Run): Promise<Connecti
 }
 
 /** How a client connects to each engine. */
-const connections = {
+const connectors = {
   raft: openRaw,
   paxos: openRaw,
   zab: openRaw,
@@ -106,45 +106,45 @@ const connections = {
   zookeeper: ({ address }: Run) => connectZooKeeper(address),
 };
 
-async function run(options: Run): Promise<ClientLoad> {
+async function run(options: Run): Promise<ClientLoadResult> {
   const { engine = 'raft', clients, connections: count, valueBytes, seconds, puts = Infinity, keys = KEYS } = options;
-  const pool = await Promise.all(Array.from({ length: count }, (_, i) => connections[engine](options, i)));
+  const pool = await Promise.all(Array.from({ length: count }, (_, i) => connectors[engine](options, i)));
   try {
     const value = new Uint8Array(valueBytes).fill(118);
     const latencies: number[][] = [];
     const cpuBefore = process.cpuUsage();
     const start = performance.now();
-    end = start + seconds * 1000;
+    deadline = start + seconds * 1000;
     let left = puts;
     const client = async (i: number, connection: Connection): Promise<void> => {
-      const own: number[] = [];
-      latencies.push(own);
-      for (let n = 0, sent = start; sent < end && left-- > 0; n++) {
+      const clientLatencies: number[] = [];
+      latencies.push(clientLatencies);
+      for (let n = 0, sent = start; sent < deadline && left-- > 0; n++) {
         sent = performance.now();
         await connection.put(`k/${i}/${n % keys}`, value);
-        own.push(performance.now() - sent);
+        clientLatencies.push(performance.now() - sent);
       }
     };
     await Promise.all(Array.from({ length: clients }, (_, i) => client(i, pool[i % count]!)));
     const { user, system } = process.cpuUsage(cpuBefore);
-    return loadOf(latencies, (performance.now() - start) / 1000, user + system);
+    return summarize(latencies, (performance.now() - start) / 1000, user + system);
   } finally {
     await Promise.all(pool.map((connection) => connection.close()));
   }
 }
 
-function loadOf(latencies: readonly (readonly number[])[], seconds: number, cpuUs: number): ClientLoad {
+function summarize(latencies: readonly (readonly number[])[], seconds: number, cpuUs: number): ClientLoadResult {
   const all = Float64Array.from(latencies.flat()).sort();
   const at = (quantile: number): number => all[Math.floor(quantile * (all.length - 1))]!;
   return { opsPerSecond: all.length / seconds, p50Ms: at(0.5), p99Ms: at(0.99), puts: all.length, cpuUs };
 }
 
-const failed = (error: unknown): { readonly error: string } => ({ error: String(error) });
+const toErrorResponse = (error: unknown): { readonly error: string } => ({ error: String(error) });
 
-function obey(message: ToClient): void {
-  if (message.type === 'end') end = 0;
-  else void run(message.run).then(tell, (error: unknown) => tell(failed(error)));
+function handleMessage(message: ToClient): void {
+  if (message.type === 'end') deadline = 0;
+  else void run(message.run).then(reply, (error: unknown) => reply(toErrorResponse(error)));
 }
 
-process.on('message', (message) => obey(message as ToClient));
+process.on('message', (message) => handleMessage(message as ToClient));
 process.on('disconnect', () => process.exit(1));

@@ -1,9 +1,9 @@
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
-import type { ClientLoad, Run, ToClient } from './client.js';
+import type { ClientLoadResult, Run, ToClient } from './client.js';
 
-type Answer = ClientLoad | { readonly error: string };
+type Answer = ClientLoadResult | { readonly error: string };
 
 /** Controls the `client.ts` process, which runs all clients of a cluster and exits when its parent does. */
 export class Clients {
@@ -15,14 +15,14 @@ export class Clients {
   /** Performs one run, and resolves with its results or its error. */
   async run(run: Run): Promise<Answer> {
     const answered = once(this.#process, 'message') as Promise<[Answer]>;
-    this.#tell({ type: 'run', run });
+    this.#send({ type: 'run', run });
     const ended = this.#ended.then(() => Promise.reject(new Error('the client process has ended')));
     return (await Promise.race([answered, ended]))[0];
   }
 
   /** Stops the current run. Clients finish their in-flight puts. */
   endRun(): void {
-    this.#tell({ type: 'end' });
+    this.#send({ type: 'end' });
   }
 
   /** Kills the process. */
@@ -31,7 +31,7 @@ export class Clients {
     await this.#ended;
   }
 
-  #tell(message: ToClient): void {
+  #send(message: ToClient): void {
     this.#process.send(message);
   }
 }

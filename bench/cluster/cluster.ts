@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import type { NodeId } from 'quorate/core';
-import type { ClientLoad, Load, Run } from './client.js';
+import type { ClientLoadResult, LoadResult, Run } from './client.js';
 import { Clients } from './clients.js';
 import { Scratch } from './scratch.js';
 import type { CaughtUp, FromServer, ServerOptions, ToServer } from './server.js';
@@ -34,12 +34,12 @@ export class Cluster {
   readonly #addresses: Record<NodeId, string> = {};
   readonly #clients = new Clients();
   readonly #leaderKnown: Promise<void>;
-  #knowLeader!: () => void;
+  #resolveLeaderKnown!: () => void;
   #leader: NodeId | null = null;
 
   private constructor(options: ServerOptions) {
     this.#options = options;
-    this.#leaderKnown = new Promise((resolve) => (this.#knowLeader = resolve));
+    this.#leaderKnown = new Promise((resolve) => (this.#resolveLeaderKnown = resolve));
   }
 
   /** Starts all servers, with journals in a new folder, and waits for a leader. */
@@ -53,7 +53,7 @@ export class Cluster {
   }
 
   /** Puts the leader under load. Retries if leadership changes, which can happen on a busy machine. */
-  async load(options: LoadOptions): Promise<ClientLoad> {
+  async load(options: LoadOptions): Promise<ClientLoadResult> {
     for (let attempt = 1; ; attempt++) {
       const leader = this.#leader!;
       const { engine } = this.#options;
@@ -66,27 +66,27 @@ export class Cluster {
   }
 
   /** Like {@link load}, but also measures the CPU time per put. All servers must stay up. */
-  async measure(options: LoadOptions): Promise<Load & { readonly cost: Cost }> {
+  async measure(options: LoadOptions): Promise<LoadResult & { readonly cost: Cost }> {
     const ids = [...this.#servers.keys()];
     const before = await Promise.all(ids.map((id) => this.#cpuUs(id)));
     const load = await this.load(options);
     const used = await Promise.all(ids.map(async (id, i) => (await this.#cpuUs(id)) - before[i]!));
     const leader = used[ids.indexOf(this.#leader!)]!;
     const follower = (used.reduce((sum, us) => sum + us, 0) - leader) / (ids.length - 1);
-    const each = (us: number): number => (us * 1000) / load.puts;
-    return { ...load, cost: { client: each(load.cpuUs), leader: each(leader), follower: each(follower) } };
+    const nsPerPut = (us: number): number => (us * 1000) / load.puts;
+    return { ...load, cost: { client: nsPerPut(load.cpuUs), leader: nsPerPut(leader), follower: nsPerPut(follower) } };
   }
 
   async #cpuUs(id: NodeId): Promise<number> {
     const server = this.#servers.get(id)!;
-    tell(server, { type: 'cpu' });
+    send(server, { type: 'cpu' });
     return new Promise((resolve) => {
-      const hear = (message: FromServer): void => {
+      const onMessage = (message: FromServer): void => {
         if (message.type !== 'cpu') return;
-        server.off('message', hear);
+        server.off('message', onMessage);
         resolve(message.us);
       };
-      server.on('message', hear);
+      server.on('message', onMessage);
     });
   }
 
@@ -99,7 +99,7 @@ export class Cluster {
   async inspect(): Promise<() => string> {
     const urls = new Map<NodeId, string>();
     for (const [id, server] of this.#servers) {
-      tell(server, { type: 'inspect' });
+      send(server, { type: 'inspect' });
       for await (const [message] of on(server, 'message') as AsyncIterable<[FromServer]>) {
         if (message.type !== 'inspected') continue;
         urls.set(id, message.url);
@@ -134,14 +134,14 @@ export class Cluster {
   /** Resolves when a follower lacks only in-flight entries, and reports whether it needed a snapshot. */
   async caughtUp(id: NodeId): Promise<CaughtUp> {
     const leader = this.#servers.get(this.#leader!)!;
-    tell(leader, { type: 'catch-up', of: id });
+    send(leader, { type: 'catch-up', of: id });
     return new Promise((resolve) => {
-      const hear = (message: FromServer): void => {
+      const onMessage = (message: FromServer): void => {
         if (message.type !== 'caught-up' || message.of !== id) return;
-        leader.off('message', hear);
+        leader.off('message', onMessage);
         resolve(message);
       };
-      leader.on('message', hear);
+      leader.on('message', onMessage);
     });
   }
 
@@ -160,7 +160,7 @@ export class Cluster {
     this.#servers.set(id, server);
     const listening = once(server, 'message') as Promise<[FromServer & { type: 'listening' }]>;
     const address = this.#addresses[id] ?? null;
-    tell(server, { type: 'listen', id, address, directory: join(this.#scratch.directory, id) });
+    send(server, { type: 'listen', id, address, directory: join(this.#scratch.directory, id) });
     this.#addresses[id] = (await listening)[0].address;
   }
 
@@ -169,12 +169,12 @@ export class Cluster {
     server.on('message', (message: FromServer) => {
       if (message.type !== 'leading') return;
       this.#leader = id;
-      this.#knowLeader();
+      this.#resolveLeaderKnown();
     });
-    tell(server, { type: 'join', members: this.#addresses, options: this.#options });
+    send(server, { type: 'join', members: this.#addresses, options: this.#options });
   }
 }
 
-function tell(server: ChildProcess, message: ToServer): void {
+function send(server: ChildProcess, message: ToServer): void {
   server.send(message);
 }

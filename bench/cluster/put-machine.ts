@@ -2,7 +2,7 @@ import { allocateBytes } from 'quorate/core';
 import type { CommittedCommand, StateMachine } from 'quorate/host';
 
 /** The number of commands per snapshot chunk. */
-const PIECE = 1000;
+const PUTS_PER_CHUNK = 1000;
 
 /** Encodes a put as a two-byte key length, the ASCII key and the value. */
 export function put(key: string, value: Uint8Array): Uint8Array {
@@ -29,7 +29,7 @@ export class PutMachine implements StateMachine<null> {
   }
 
   snapshot(): Iterable<Uint8Array> {
-    return pieces([...this.#puts.values()]);
+    return encodeChunks([...this.#puts.values()]);
   }
 
   async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
@@ -37,10 +37,10 @@ export class PutMachine implements StateMachine<null> {
     for await (const chunk of chunks) all.push(chunk.slice());
     const bytes = Buffer.concat(all);
     this.#puts.clear();
-    for (let at = 0; at < bytes.length;) {
-      const end = at + 4 + bytes.readUInt32BE(at);
-      this.#put(bytes.subarray(at + 4, end));
-      at = end;
+    for (let offset = 0; offset < bytes.length;) {
+      const end = offset + 4 + bytes.readUInt32BE(offset);
+      this.#put(bytes.subarray(offset + 4, end));
+      offset = end;
     }
   }
 
@@ -50,15 +50,15 @@ export class PutMachine implements StateMachine<null> {
   }
 }
 
-function* pieces(puts: readonly Uint8Array[]): Iterable<Uint8Array> {
-  for (let i = 0; i < puts.length; i += PIECE) {
-    const some = puts.slice(i, i + PIECE);
-    const piece = Buffer.allocUnsafe(some.reduce((sum, data) => sum + 4 + data.length, 0));
-    let at = 0;
-    for (const data of some) {
-      piece.set(data, piece.writeUInt32BE(data.length, at));
-      at += 4 + data.length;
+function* encodeChunks(puts: readonly Uint8Array[]): Iterable<Uint8Array> {
+  for (let i = 0; i < puts.length; i += PUTS_PER_CHUNK) {
+    const batch = puts.slice(i, i + PUTS_PER_CHUNK);
+    const chunk = Buffer.allocUnsafe(batch.reduce((sum, data) => sum + 4 + data.length, 0));
+    let offset = 0;
+    for (const data of batch) {
+      chunk.set(data, chunk.writeUInt32BE(data.length, offset));
+      offset += 4 + data.length;
     }
-    yield piece;
+    yield chunk;
   }
 }

@@ -68,7 +68,7 @@ export type FromServer =
 
 /** A follower within this many entries has caught up: a loaded cluster has about this many in flight. */
 const CAUGHT_UP_LAG = 1000;
-const LOOK_MS = 10;
+const POLL_MS = 10;
 
 /** The events common to the nodes of all engines. */
 interface Node {
@@ -87,21 +87,21 @@ async function listen({ id, address, directory: folder }: ToServer & { type: 'li
   directory = folder;
   const at = address === null ? { host: '127.0.0.1', port: 0 } : parseAddress('address', address);
   transport = await openTcpTransport({ id, cluster: 'bench', listen: at });
-  tell({ type: 'listening', address: transport.address! });
+  send({ type: 'listening', address: transport.address! });
 }
 
 async function join({ members, options: { engine = 'raft', ...options } }: ToServer & { type: 'join' }): Promise<void> {
   const isMember = engine === 'typed' || engine === 'store';
-  node = await (isMember ? openWhole(engine, members, options) : openNode(engine, members, options));
+  node = await (isMember ? openAsMember(engine, members, options) : openNode(engine, members, options));
   const fail = (error: unknown): void => {
     console.error(error);
     process.exit(1);
   };
-  const hear = ({ role }: { readonly role: string }): void => {
-    if (role === 'leader') tell({ type: 'leading' });
+  const onRole = ({ role }: { readonly role: string }): void => {
+    if (role === 'leader') send({ type: 'leading' });
   };
   node.on('failed', fail);
-  node.on('role', hear);
+  node.on('role', onRole);
 }
 
 type NodeOptions = Omit<ServerOptions, 'engine'>;
@@ -114,8 +114,10 @@ async function openNode(
 ): Promise<Node> {
   journal = await openFileJournal({ directory, cluster: 'bench', node: transport.id });
   const stateMachine = new PutMachine();
-  const all = { ...options, transport, journal, stateMachine, members };
-  const opened = await (engine === 'primary-backup' ? openPrimaryOrBackup(all, backups!) : protocols[engine].open(all));
+  const nodeOptions = { ...options, transport, journal, stateMachine, members };
+  const opened = await (engine === 'primary-backup'
+    ? openPrimaryOrBackup(nodeOptions, backups!)
+    : protocols[engine].open(nodeOptions));
   const requests = openRequests(transport.channel('put'), { clock: systemClock });
   if (opened instanceof AsyncPrimaryBackupNode) requests.serve((body) => opened.propose(body as Uint8Array));
   else serveClients(requests, opened);
@@ -126,34 +128,37 @@ async function openPrimaryOrBackup(
   options: Pick<RaftNodeOptions, 'transport' | 'journal' | 'stateMachine' | 'members'>,
   { store: members, key, acks }: Backups,
 ): Promise<PrimaryBackupNode | AsyncPrimaryBackupNode> {
-  const all = { ...options, key, store: await connectStore({ cluster: 'bench', members }) };
+  const nodeOptions = { ...options, key, store: await connectStore({ cluster: 'bench', members }) };
   // If the primary could drop a slow backup, the benchmark would measure unreplicated writes.
-  const neverAlone = { ...all, minInSync: 2 };
-  if (acks === 0) return AsyncPrimaryBackupNode.open(neverAlone);
-  return PrimaryBackupNode.open(acks === 'all' ? neverAlone : { ...all, acks });
+  const withMinInSync = { ...nodeOptions, minInSync: 2 };
+  if (acks === 0) return AsyncPrimaryBackupNode.open(withMinInSync);
+  return PrimaryBackupNode.open(acks === 'all' ? withMinInSync : { ...nodeOptions, acks });
 }
 
 /** A member opens its own transport, so this first closes the transport that reserved the address. */
-async function openWhole(engine: 'typed' | 'store', members: Members, options: NodeOptions): Promise<Node> {
+async function openAsMember(engine: 'typed' | 'store', members: Members, options: NodeOptions): Promise<Node> {
   const { id } = transport;
   await transport.close();
-  const all = { ...options, id, cluster: 'bench', members, directory };
-  return engine === 'typed' ? (await openMember({ ...all, state: puts })).node : (await openStore(all)).node;
+  const nodeOptions = { ...options, id, cluster: 'bench', members, directory };
+  return engine === 'typed'
+    ? (await openMember({ ...nodeOptions, state: puts })).node
+    : (await openStore(nodeOptions)).node;
 }
 
 /** Runs on the leader: polls a follower's progress, and reports when it has caught up. */
-function watch(of: NodeId, snapshot: boolean): void {
+function watchFollower(followerId: NodeId, snapshot: boolean): void {
   if (!(node instanceof RaftNode)) return;
-  const peer = node.status().peers.find(({ id }) => id === of);
+  const peer = node.status().peers.find(({ id }) => id === followerId);
   const seen = snapshot || peer?.flow === 'snapshot';
-  if (peer?.flow === 'replicate' && peer.lag <= CAUGHT_UP_LAG) tell({ type: 'caught-up', of, snapshot: seen });
-  else setTimeout(watch, LOOK_MS, of, seen);
+  if (peer?.flow === 'replicate' && peer.lag <= CAUGHT_UP_LAG)
+    send({ type: 'caught-up', of: followerId, snapshot: seen });
+  else setTimeout(watchFollower, POLL_MS, followerId, seen);
 }
 
 /** Requires the `raft` engine. The import is lazy so that other benchmarks do not load the code. */
 async function inspect(): Promise<void> {
   const { openInspected } = await import('./inspected.js');
-  tell({ type: 'inspected', url: await openInspected(node as RaftNode, journal, transport) });
+  send({ type: 'inspected', url: await openInspected(node as RaftNode, journal, transport) });
 }
 
 function cpuUs(): number {
@@ -161,17 +166,17 @@ function cpuUs(): number {
   return user + system;
 }
 
-function tell(message: FromServer): void {
+function send(message: FromServer): void {
   process.send!(message);
 }
 
-async function obey(message: ToServer): Promise<void> {
+async function handleMessage(message: ToServer): Promise<void> {
   if (message.type === 'listen') await listen(message);
   else if (message.type === 'join') await join(message);
-  else if (message.type === 'cpu') tell({ type: 'cpu', us: cpuUs() });
+  else if (message.type === 'cpu') send({ type: 'cpu', us: cpuUs() });
   else if (message.type === 'inspect') await inspect();
-  else watch(message.of, false);
+  else watchFollower(message.of, false);
 }
 
-process.on('message', (message) => void obey(message as ToServer));
+process.on('message', (message) => void handleMessage(message as ToServer));
 process.on('disconnect', () => process.exit(1));

@@ -10,7 +10,7 @@ import type { Question } from './subject.js';
 export const SHORT_ROUNDS = { seconds: 0.3, rounds: 12 };
 
 /** The work of one case. Every contender gets the same number of operations. */
-export interface Work<Load extends string> {
+export interface Workload<Load extends string> {
   readonly load: Load;
   /** The operations per round, multiplied by `--seconds`. */
   readonly perSecond: number;
@@ -34,7 +34,7 @@ export class Contender<Setup extends string> {
     this.#child = new Child(program, flags);
   }
 
-  caseOf(title: string, { load, perSecond, priming = 0, unit = 'ops/s' }: Work<string>): MeasuredCase {
+  caseOf(title: string, { load, perSecond, priming = 0, unit = 'ops/s' }: Workload<string>): MeasuredCase {
     const { setup, peer } = this;
     return {
       name: `${title}: ${load}`,
@@ -76,8 +76,8 @@ function unpackRelease(): URL {
 /** Returns one case for each combination of workload and contender. */
 export function compare(
   title: string,
-  works: readonly Work<string>[],
+  workloads: readonly Workload<string>[],
   contenders: readonly Contender<string>[],
 ): MeasuredCase[] {
-  return works.flatMap((work) => contenders.map((contender) => contender.caseOf(title, work)));
+  return workloads.flatMap((workload) => contenders.map((contender) => contender.caseOf(title, workload)));
 }

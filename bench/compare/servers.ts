@@ -24,7 +24,7 @@ let read = async (): Promise<Counters> => ({});
 export const readCounters = (): Promise<Counters> => read();
 
 /** Sets the function behind {@link readCounters}. */
-export function countWith(counters: typeof read): void {
+export function setCounterReader(counters: typeof read): void {
   read = counters;
 }
 
@@ -37,13 +37,13 @@ export function atEnd(stop: () => unknown): void {
 }
 
 /** Registers a client to be closed before its server stops. */
-export function closing<Client extends { close(): unknown }>(client: Client): Client {
+export function closeAtEnd<Client extends { close(): unknown }>(client: Client): Client {
   atEnd(() => client.close());
   return client;
 }
 
 /** Stops a server at the end, even if this process is killed. */
-export function owned<Server extends EngineServer>(server: Server): Server {
+export function stopAtEnd<Server extends EngineServer>(server: Server): Server {
   scratchOfProcess().watch(server.process);
   atEnd(() => server.stop());
   return server;
@@ -55,15 +55,17 @@ export async function stopServers(): Promise<void> {
 
 /** Starts PostgreSQL with fsync on, and returns its URL. */
 export async function durablePostgres(): Promise<string> {
-  const { port } = owned(await startPostgres(true, { settings: ["shared_preload_libraries = 'pg_stat_statements'"] }));
-  const observer = poolOf(postgresUrl(port));
+  const { port } = stopAtEnd(
+    await startPostgres(true, { settings: ["shared_preload_libraries = 'pg_stat_statements'"] }),
+  );
+  const observer = createPool(postgresUrl(port));
   await observer.query('CREATE EXTENSION pg_stat_statements');
-  countWith(async () => (await observer.query<Counters>(POSTGRES_COUNTERS)).rows[0]!);
+  setCounterReader(async () => (await observer.query<Counters>(POSTGRES_COUNTERS)).rows[0]!);
   return postgresUrl(port);
 }
 
 /** A pool that keeps its connections between rounds. */
-export function poolOf(connectionString: string): pg.Pool {
+export function createPool(connectionString: string): pg.Pool {
   const pool = new pg.Pool({ connectionString, idleTimeoutMillis: 0 });
   atEnd(() => pool.end());
   // Queries report their own errors, and graphile-worker insists on these listeners.
@@ -72,7 +74,7 @@ export function poolOf(connectionString: string): pg.Pool {
 
 /** Starts Redis with an fsync before each reply, and returns its URL. */
 export async function durableRedis(): Promise<string> {
-  const { port } = owned(
+  const { port } = stopAtEnd(
     await startRedis('appendonly yes', 'appendfsync always', `dir ${scratchOfProcess().directory}`),
   );
   return `redis://127.0.0.1:${port}`;
@@ -84,11 +86,11 @@ export async function startMembers(part: Member['part'], size: number): Promise<
   const cluster = { cluster: 'bench', members };
   const [first] = await Promise.all(
     Object.keys(members).map(async (id) => {
-      const child = closing(new Child<Member | 'entries', number>(new URL('member.ts', import.meta.url)));
+      const child = closeAtEnd(new Child<Member | 'entries', number>(new URL('member.ts', import.meta.url)));
       await child.ask({ part, id, directory: join(scratchOfProcess().directory, id), ...cluster });
       return child;
     }),
   );
-  countWith(async () => ({ 'log entries': await first!.ask('entries') }));
+  setCounterReader(async () => ({ 'log entries': await first!.ask('entries') }));
   return cluster;
 }

@@ -1,6 +1,6 @@
 /** The code that runs inside a contender's process. */
 import { answer } from '../child.js';
-import { cpuSecondsBelow, cpuSecondsOf } from '../cpu-time.js';
+import { descendantCpuSeconds, cpuSecondsOf } from '../cpu-time.js';
 import type { Detail, Sample, Unit } from '../harness.js';
 import { readCounters, stopServers } from './servers.js';
 
@@ -46,22 +46,22 @@ export function serve<Setup extends string>(open: (setup: Setup) => Promise<Load
     loads ??= await open(question.setup as Setup);
     const { count, unit, priming } = question;
     const load = loads[question.load]!;
-    const sample = await sampleOf(load, count, unit);
-    if (priming > 0 && !primed.has(load)) await sampleOf(load, priming * count, unit);
+    const sample = await measureRound(load, count, unit);
+    if (priming > 0 && !primed.has(load)) await measureRound(load, priming * count, unit);
     primed.add(load);
     return sample;
   });
 }
 
-async function sampleOf(load: Load, wanted: number, unit: Unit): Promise<Sample> {
-  await load.before?.(wanted);
+async function measureRound(load: Load, targetCount: number, unit: Unit): Promise<Sample> {
+  await load.before?.(targetCount);
   const counters = await readCounters();
-  const [othersBefore, ownBefore] = [cpuSecondsBelow(process.pid), cpuSecondsOf(process.pid)];
+  const [othersBefore, ownBefore] = [descendantCpuSeconds(process.pid), cpuSecondsOf(process.pid)];
   const start = performance.now();
-  const timing = (await load.run(wanted)) ?? {};
-  const { count = wanted, opsPerSecond = (1000 * count) / (performance.now() - start), p50Ms, p99Ms } = timing;
+  const timing = (await load.run(targetCount)) ?? {};
+  const { count = targetCount, opsPerSecond = (1000 * count) / (performance.now() - start), p50Ms, p99Ms } = timing;
   await load.settle?.();
-  const [own, others] = [cpuSecondsOf(process.pid) - ownBefore, cpuSecondsBelow(process.pid) - othersBefore];
+  const [own, others] = [cpuSecondsOf(process.pid) - ownBefore, descendantCpuSeconds(process.pid) - othersBefore];
   const details: Detail[] = [
     { name: 'CPU', unit: 'ns/op', value: (1e9 * (own + others)) / count },
     { name: 'CPU of child processes', unit: 'ns/op', value: (1e9 * others) / count },
@@ -74,7 +74,7 @@ async function sampleOf(load: Load, wanted: number, unit: Unit): Promise<Sample>
 }
 
 /** A closed-loop load: each caller awaits its call before making the next. Calls are numbered across rounds. */
-export function calling(callers: number, call: (number: number) => Promise<unknown>): Load {
+export function closedLoop(callers: number, call: (number: number) => Promise<unknown>): Load {
   let next = 0;
   return {
     async run(count) {

@@ -4,10 +4,10 @@ import { connectPostgres } from 'quorate/coordination/postgres';
 import { sqlStore } from 'quorate/coordination/sql';
 import { postgresDatabase } from 'quorate/sql';
 import { Child } from '../child.js';
-import { loadBy, type Subject } from '../cluster/cases.js';
+import { loadOptionsFor, type Subject } from '../cluster/cases.js';
 import { Cluster } from '../cluster/cluster.js';
-import { atEnd, closing, durablePostgres, poolOf } from '../compare/servers.js';
-import { calling, serve, type Load } from '../compare/subject.js';
+import { atEnd, closeAtEnd, durablePostgres, createPool } from '../compare/servers.js';
+import { closedLoop, serve, type Load } from '../compare/subject.js';
 import { Etcd } from '../peers/etcd-load/run.js';
 import type { Puts } from './writer.js';
 
@@ -19,7 +19,7 @@ const LONGEST_ROUND_SECONDS = 3600;
 function clusterLoads(cluster: Subject): Record<string, Load> {
   atEnd(() => cluster.stop());
   const load = (does: 'put' | 'lock', clients: number): Load => ({
-    run: (puts) => cluster.load({ ...loadBy(clients), does, puts, seconds: LONGEST_ROUND_SECONDS }),
+    run: (puts) => cluster.load({ ...loadOptionsFor(clients), does, puts, seconds: LONGEST_ROUND_SECONDS }),
   });
   return {
     'put, 1 client': load('put', 1),
@@ -32,15 +32,17 @@ function clusterLoads(cluster: Subject): Record<string, Load> {
 function storeLoads(store: CoordinationStore): Record<string, Load> {
   const put = (number: number) => store.put(`key-${number % 1000}`, VALUE);
   return {
-    'put, 1 caller': calling(1, put),
-    'put, 64 callers': calling(64, put),
-    'lock and unlock, 64 callers': calling(64, (number) => new Mutex(store, `lock-${number % 1000}`).run(() => {})),
+    'put, 1 caller': closedLoop(1, put),
+    'put, 64 callers': closedLoop(64, put),
+    'lock and unlock, 64 callers': closedLoop(64, (number) => new Mutex(store, `lock-${number % 1000}`).run(() => {})),
   };
 }
 
 /** With one caller in each process, no puts can share a request. */
 function fromProcesses(length: number, url: string): Load {
-  const writers = Array.from({ length }, () => closing(new Child<Puts, void>(new URL('writer.ts', import.meta.url))));
+  const writers = Array.from({ length }, () =>
+    closeAtEnd(new Child<Puts, void>(new URL('writer.ts', import.meta.url))),
+  );
   const put = (count: number) => Promise.all(writers.map((writer) => writer.ask({ url, value: VALUE, count })));
   return {
     before: () => put(1),
@@ -55,10 +57,11 @@ function fromProcesses(length: number, url: string): Load {
 const SETUPS = {
   embedded: async () => clusterLoads(await Cluster.start(3, { engine: 'store' })),
   etcd: async () => clusterLoads((await Etcd.start())!),
-  sqlStore: async () => storeLoads(closing(sqlStore({ database: postgresDatabase(poolOf(await durablePostgres())) }))),
+  sqlStore: async () =>
+    storeLoads(closeAtEnd(sqlStore({ database: postgresDatabase(createPool(await durablePostgres())) }))),
   async connectPostgres() {
     const url = await durablePostgres();
-    return { ...storeLoads(closing(await connectPostgres({ url }))), 'put, 8 processes': fromProcesses(8, url) };
+    return { ...storeLoads(closeAtEnd(await connectPostgres({ url }))), 'put, 8 processes': fromProcesses(8, url) };
   },
 };
 

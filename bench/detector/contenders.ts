@@ -24,7 +24,7 @@ export interface Contender {
 }
 
 /** As in the paper: no acceptable pause and no minimum standard deviation. */
-const asMeasured = { acceptablePauseMs: 0, minStandardDeviationMs: 0.001 };
+const paperOptions = { acceptablePauseMs: 0, minStandardDeviationMs: 0.001 };
 const DURATIONS = [0.001, 10_000] as const;
 const THRESHOLDS = [0.001, 300] as const;
 /** The typical WAN delay, used only for an initial estimate. */
@@ -68,13 +68,13 @@ export const contenders: readonly Contender[] = [
     name: 'LogisticPhi',
     knob: 'threshold',
     range: THRESHOLDS,
-    make: (threshold, intervalMs) => new LogisticPhi({ intervalMs, threshold, ...asMeasured }),
+    make: (threshold, intervalMs) => new LogisticPhi({ intervalMs, threshold, ...paperOptions }),
   },
   {
     name: 'NormalPhi',
     knob: 'threshold',
     range: THRESHOLDS,
-    make: (threshold, intervalMs) => new NormalPhi({ intervalMs, threshold, ...asMeasured }),
+    make: (threshold, intervalMs) => new NormalPhi({ intervalMs, threshold, ...paperOptions }),
   },
   {
     name: 'ExponentialPhi',
@@ -91,64 +91,70 @@ export const bertier = {
 };
 
 /** A detector's results on a trace, and the knob value that produced them. */
-export interface Tuned {
+export interface TunedResult {
   readonly knob: number;
   readonly measured: MeasuredDetector;
 }
 
 /** The allowed relative error between the mean detection time and its target. */
-const CLOSE = 0.001;
+const TOLERANCE = 0.001;
 /** The number of heartbeats used for the initial bisection. */
-const FIRST = 30_000;
+const PREFIX_LENGTH = 30_000;
 
 /**
  * Tunes the knob until the mean detection time is within 0.1 % of the target, and returns the results; `null` if no
  * value comes within 1 %. Bisects on a prefix of the trace (unless `guess` is given), then uses the secant method on
  * the whole trace.
  */
-export function atDetectionTime(one: Contender, trace: HeartbeatTrace, targetMs: number, guess?: number): Tuned | null {
-  const play = (on: HeartbeatTrace, knob: number): MeasuredDetector =>
-    measureDetector(one.make(knob, trace.intervalMs, targetMs), on);
-  const off = (measured: MeasuredDetector): number => measured.detectionTimeMs.value / targetMs - 1;
-  const begin = {
+export function tuneToDetectionTime(
+  contender: Contender,
+  trace: HeartbeatTrace,
+  targetMs: number,
+  guess?: number,
+): TunedResult | null {
+  const replay = (on: HeartbeatTrace, knob: number): MeasuredDetector =>
+    measureDetector(contender.make(knob, trace.intervalMs, targetMs), on);
+  const relativeError = (measured: MeasuredDetector): number => measured.detectionTimeMs.value / targetMs - 1;
+  const prefix = {
     intervalMs: trace.intervalMs,
-    sentAt: trace.sentAt.subarray(0, FIRST),
-    arrivedAt: trace.arrivedAt.subarray(0, FIRST),
+    sentAt: trace.sentAt.subarray(0, PREFIX_LENGTH),
+    arrivedAt: trace.arrivedAt.subarray(0, PREFIX_LENGTH),
   };
-  const from = guess ?? byBisection((knob) => off(play(begin, knob)), one.range);
-  return from === null ? null : bySecants((knob) => play(trace, knob), off, from, one.range);
+  const from = guess ?? bisect((knob) => relativeError(replay(prefix, knob)), contender.range);
+  return from === null ? null : secantSearch((knob) => replay(trace, knob), relativeError, from, contender.range);
 }
 
 /** Finds an approximate root of an increasing function; `null` if the range has none. */
-function byBisection(off: (knob: number) => number, [least, most]: readonly [number, number]): number | null {
-  let [low, high] = [least, most];
-  if (off(low) > 20 * CLOSE || off(high) < -20 * CLOSE) return null; // allow slack, since a prefix only approximates the trace
-  while (high / low - 1 > CLOSE / 100) {
+function bisect(relativeError: (knob: number) => number, [min, max]: readonly [number, number]): number | null {
+  let [low, high] = [min, max];
+  if (relativeError(low) > 20 * TOLERANCE || relativeError(high) < -20 * TOLERANCE) return null; // allow slack, since a prefix only approximates the trace
+  while (high / low - 1 > TOLERANCE / 100) {
     const middle = high > 2 * low ? Math.sqrt(low * high) : (low + high) / 2;
-    const found = off(middle);
-    if (Math.abs(found) < CLOSE / 4) return middle;
+    const found = relativeError(middle);
+    if (Math.abs(found) < TOLERANCE / 4) return middle;
     if (found < 0) low = middle;
     else high = middle;
   }
   return low;
 }
 
-function bySecants(
-  play: (knob: number) => MeasuredDetector,
-  off: (measured: MeasuredDetector) => number,
+function secantSearch(
+  replay: (knob: number) => MeasuredDetector,
+  relativeError: (measured: MeasuredDetector) => number,
   guess: number,
-  [least, most]: readonly [number, number],
-): Tuned | null {
-  let best = { knob: guess, measured: play(guess) };
-  let [knob, error] = [guess, off(best.measured)];
+  [min, max]: readonly [number, number],
+): TunedResult | null {
+  let best = { knob: guess, measured: replay(guess) };
+  let [knob, error] = [guess, relativeError(best.measured)];
   let slope = 1 / guess; // assume at first that detection time is proportional to the knob
-  for (let step = 0; step < 6 && Math.abs(off(best.measured)) > CLOSE; step++) {
-    const next = Math.min(Math.max(knob - error / slope, knob / 1.5, least), knob * 1.5, most);
+  for (let step = 0; step < 6 && Math.abs(relativeError(best.measured)) > TOLERANCE; step++) {
+    const next = Math.min(Math.max(knob - error / slope, knob / 1.5, min), knob * 1.5, max);
     if (next === knob) break;
-    const measured = play(next);
-    if (off(measured) !== error) slope = Math.max((off(measured) - error) / (next - knob), 0.01 / knob);
-    [knob, error] = [next, off(measured)];
-    if (Math.abs(error) < Math.abs(off(best.measured))) best = { knob, measured };
+    const measured = replay(next);
+    if (relativeError(measured) !== error)
+      slope = Math.max((relativeError(measured) - error) / (next - knob), 0.01 / knob);
+    [knob, error] = [next, relativeError(measured)];
+    if (Math.abs(error) < Math.abs(relativeError(best.measured))) best = { knob, measured };
   }
-  return Math.abs(off(best.measured)) > 10 * CLOSE ? null : best;
+  return Math.abs(relativeError(best.measured)) > 10 * TOLERANCE ? null : best;
 }

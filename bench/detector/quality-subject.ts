@@ -5,7 +5,7 @@
 import { exponentialTrace, measureDetector, wideAreaTrace } from 'quorate/testing';
 import { answer } from '../child.js';
 import { link, methods, rows, type Method } from './chen-simulation.js';
-import { atDetectionTime, bertier, contenders, type Tuned } from './contenders.js';
+import { tuneToDetectionTime, bertier, contenders, type TunedResult } from './contenders.js';
 
 /** The trace to replay: a WAN trace for a contender, or Chen's link for a detector from that paper. */
 export type Question =
@@ -20,12 +20,12 @@ export type Question =
   | { readonly trace: 'chen'; readonly seed: number; readonly heartbeats: number; readonly method: Method };
 
 /** One result per target (or per bound in Chen's simulation); `null` where the detector cannot reach the target. */
-export type Played = readonly (Tuned | null)[];
+export type ReplayResults = readonly (TunedResult | null)[];
 
 /** Knob values from earlier rounds, used as initial guesses for other seeds. */
 const knobs = new Map<string, number>();
 
-answer((question: Question): Played => {
+answer((question: Question): ReplayResults => {
   const { trace: kind, seed, heartbeats } = question;
   if (kind === 'chen') {
     const trace = exponentialTrace({ seed, heartbeats, ...link });
@@ -35,11 +35,11 @@ answer((question: Question): Played => {
     }));
   }
   const trace = wideAreaTrace({ seed, heartbeats, bursts: kind === 'bursts' });
-  const one = contenders.find(({ name }) => name === question.contender);
-  if (one === undefined) return [{ knob: NaN, measured: measureDetector(bertier.make(trace.intervalMs), trace) }];
+  const contender = contenders.find(({ name }) => name === question.contender);
+  if (contender === undefined) return [{ knob: NaN, measured: measureDetector(bertier.make(trace.intervalMs), trace) }];
   return question.targets.map((target) => {
     const key = `${kind} ${target}`;
-    const tuned = atDetectionTime(one, trace, target, knobs.get(key));
+    const tuned = tuneToDetectionTime(contender, trace, target, knobs.get(key));
     if (tuned !== null) knobs.set(key, tuned.knob);
     return tuned;
   });

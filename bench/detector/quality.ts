@@ -2,21 +2,21 @@ import { availableParallelism } from 'node:os';
 import type { Estimate } from 'quorate/testing';
 import { Child } from '../child.js';
 import { methods, type Method } from './chen-simulation.js';
-import { bertier, contenders, type Tuned } from './contenders.js';
-import type { Played, Question } from './quality-subject.js';
+import { bertier, contenders, type TunedResult } from './contenders.js';
+import type { ReplayResults, Question } from './quality-subject.js';
 
 /** The mean detection times at which detectors are compared, in milliseconds. */
 export const TARGETS = [200, 225, 250, 275, 300, 325, 350, 375, 400, 450, 500, 750, 1000, 1500, 2000];
 
 /** The two kinds of WAN trace. */
-export const AREAS = ['stationary', 'bursts'] as const;
-type Area = (typeof AREAS)[number];
+export const WAN_TRACES = ['stationary', 'bursts'] as const;
+type WanTrace = (typeof WAN_TRACES)[number];
 
 /** The number of heartbeats replayed per second of a round's duration. */
 const HEARTBEATS = { stationary: 800_000, bursts: 800_000, chen: 8_000_000 };
 
 /** A detector's results pooled over all rounds. Each round uses a different trace. */
-export interface Pooled {
+export interface PooledResult {
   readonly knob: number;
   readonly detectionTimeMs: number;
   readonly mistakes: number;
@@ -27,14 +27,14 @@ export interface Pooled {
 }
 
 /** One detector on one kind of trace. The seed of a round is its number. */
-export class Play {
-  readonly #child: Child<Question, Played>;
+export class Replay {
+  readonly #child: Child<Question, ReplayResults>;
   readonly #question: (seed: number, heartbeats: number) => Question;
-  readonly #rounds: Played[] = [];
+  readonly #rounds: ReplayResults[] = [];
   readonly name: string;
-  readonly kind: Area | 'chen';
+  readonly kind: WanTrace | 'chen';
 
-  constructor(kind: Area | 'chen', name: string, child: Child<Question, Played>) {
+  constructor(kind: WanTrace | 'chen', name: string, child: Child<Question, ReplayResults>) {
     this.kind = kind;
     this.name = name;
     this.#child = child;
@@ -51,25 +51,25 @@ export class Play {
   }
 
   /** Pools all rounds for the target or bound at `index`; `null` if the detector cannot reach it. */
-  pooled(index: number): Pooled | null {
-    const rounds = this.#rounds.map((played) => played[index] ?? null);
-    return rounds.length === 0 || rounds.includes(null) ? null : pool(rounds as Tuned[]);
+  pooled(index: number): PooledResult | null {
+    const rounds = this.#rounds.map((results) => results[index] ?? null);
+    return rounds.length === 0 || rounds.includes(null) ? null : pool(rounds as TunedResult[]);
   }
 }
 
-function pool(rounds: readonly Tuned[]): Pooled {
-  const sum = (of: (tuned: Tuned) => number): number => rounds.reduce((total, tuned) => total + of(tuned), 0);
+function pool(rounds: readonly TunedResult[]): PooledResult {
+  const sum = (of: (tuned: TunedResult) => number): number => rounds.reduce((total, tuned) => total + of(tuned), 0);
   /** Combines the estimates of all rounds, weighted by `count`. */
-  const together = (of: (tuned: Tuned) => Estimate, count: (tuned: Tuned) => number): Estimate => {
-    const with_ = rounds.filter((tuned) => count(tuned) > 0);
+  const weightedMean = (of: (tuned: TunedResult) => Estimate, count: (tuned: TunedResult) => number): Estimate => {
+    const nonEmpty = rounds.filter((tuned) => count(tuned) > 0);
     const all = sum(count);
-    const squares = with_.reduce((total, tuned) => total + (count(tuned) * of(tuned).standardError) ** 2, 0);
-    const value = with_.reduce((total, tuned) => total + count(tuned) * of(tuned).value, 0) / all;
+    const squares = nonEmpty.reduce((total, tuned) => total + (count(tuned) * of(tuned).standardError) ** 2, 0);
+    const value = nonEmpty.reduce((total, tuned) => total + count(tuned) * of(tuned).value, 0) / all;
     return { value: all === 0 ? 0 : value, standardError: Math.sqrt(squares) / all };
   };
   const mistakes = sum(({ measured }) => measured.mistakes);
   const observedMs = sum(({ measured }) => measured.observedMs);
-  const rate = together(
+  const rate = weightedMean(
     ({ measured }) => measured.mistakesPerSecond,
     ({ measured }) => measured.observedMs,
   );
@@ -79,7 +79,7 @@ function pool(rounds: readonly Tuned[]): Pooled {
     mistakes,
     observedMs,
     recurrenceMs: { value: observedMs / mistakes, standardError: (1000 * rate.standardError) / rate.value ** 2 },
-    durationMs: together(
+    durationMs: weightedMean(
       ({ measured }) => measured.mistakeDurationMs,
       ({ measured }) => measured.mistakes,
     ),
@@ -89,25 +89,25 @@ function pool(rounds: readonly Tuned[]): Pooled {
 
 /** Runs all replays, with one process per detector and at most one active replay per core. */
 export class Comparison {
-  readonly #children: Child<Question, Played>[] = [];
+  readonly #children: Child<Question, ReplayResults>[] = [];
   readonly #rounds: Promise<void>[] = [];
   /** Replays that share a process are far apart in this list, so that they do not wait for each other. */
-  readonly plays: readonly Play[];
+  readonly plays: readonly Replay[];
 
   constructor() {
-    const child = (): Child<Question, Played> => {
-      const made = new Child<Question, Played>(new URL('quality-subject.ts', import.meta.url));
-      this.#children.push(made);
-      return made;
+    const child = (): Child<Question, ReplayResults> => {
+      const subprocess = new Child<Question, ReplayResults>(new URL('quality-subject.ts', import.meta.url));
+      this.#children.push(subprocess);
+      return subprocess;
     };
-    const knobless = child();
-    const makers = [...contenders].reverse().map(({ name }) => ({ name, process: child() }));
-    const play = (area: Area): Play[] => makers.map(({ name, process }) => new Play(area, name, process));
+    const bertierProcess = child();
+    const detectors = [...contenders].reverse().map(({ name }) => ({ name, process: child() }));
+    const play = (area: WanTrace): Replay[] => detectors.map(({ name, process }) => new Replay(area, name, process));
     this.plays = [
       ...play('stationary'),
-      ...(Object.keys(methods) as Method[]).map((method) => new Play('chen', method, child())),
+      ...(Object.keys(methods) as Method[]).map((method) => new Replay('chen', method, child())),
       ...play('bursts'),
-      ...AREAS.map((area) => new Play(area, bertier.name, knobless)),
+      ...WAN_TRACES.map((area) => new Replay(area, bertier.name, bertierProcess)),
     ];
   }
 
@@ -117,14 +117,14 @@ export class Comparison {
   }
 
   async #run(round: number, seconds: number): Promise<void> {
-    const left = [...this.plays];
+    const pending = [...this.plays];
     const work = async (): Promise<void> => {
-      for (let play = left.shift(); play !== undefined; play = left.shift()) await play.run(round, seconds);
+      for (let play = pending.shift(); play !== undefined; play = pending.shift()) await play.run(round, seconds);
     };
     await Promise.all(Array.from({ length: availableParallelism() }, work));
   }
 
-  find(kind: Area | 'chen', name: string): Play {
+  find(kind: WanTrace | 'chen', name: string): Replay {
     return this.plays.find((play) => play.kind === kind && play.name === name)!;
   }
 

@@ -23,14 +23,14 @@ interface Subject {
   deadline?(): number;
 }
 
-interface Maker {
+interface DetectorLoader {
   /** The default window size in samples; 0 if the detector has no window. */
   readonly window: number;
   /** Imports only the library under test. */
   load(): Promise<(windowSize: number) => Subject>;
 }
 
-const own: Readonly<Record<string, Maker>> = {
+const ourLoaders: Readonly<Record<string, DetectorLoader>> = {
   FixedTimeout: ours(
     0,
     ({ FixedTimeout }) =>
@@ -88,23 +88,25 @@ const own: Readonly<Record<string, Maker>> = {
 };
 
 /** Calls all of our detectors, to measure their cost in a program that uses every kind. */
-const together: Maker = {
+const together: DetectorLoader = {
   window: 1000,
   load: async () => {
-    const all = await Promise.all(Object.values(own).map(async (maker) => (await maker.load())(maker.window || 1)));
+    const all = await Promise.all(
+      Object.values(ourLoaders).map(async (loader) => (await loader.load())(loader.window || 1)),
+    );
     return () => ({
       heartbeat: (at, sequence) => {
-        for (const one of all) one.heartbeat(at, sequence);
+        for (const instance of all) instance.heartbeat(at, sequence);
       },
-      isSuspect: (now) => all.filter((one) => one.isSuspect(now)).length > 0,
-      suspicion: (now) => all.reduce((sum, one) => sum + one.suspicion(now), 0),
-      deadline: () => all.reduce((sum, one) => sum + one.deadline!(), 0),
+      isSuspect: (now) => all.filter((instance) => instance.isSuspect(now)).length > 0,
+      suspicion: (now) => all.reduce((sum, instance) => sum + instance.suspicion(now), 0),
+      deadline: () => all.reduce((sum, instance) => sum + instance.deadline!(), 0),
     });
   },
 };
 
-const makers: Readonly<Record<string, Maker>> = {
-  ...own,
+const loaders: Readonly<Record<string, DetectorLoader>> = {
+  ...ourLoaders,
   together,
   'adaptive-accrual-failure-detector': {
     window: 1000,
@@ -137,9 +139,9 @@ const makers: Readonly<Record<string, Maker>> = {
 };
 
 /** Takes the module's exports, and returns a function that creates a detector with a given window size. */
-type Make = (detectors: typeof Detectors) => (windowSize: number) => FailureDetector;
+type DetectorFactory = (detectors: typeof Detectors) => (windowSize: number) => FailureDetector;
 
-function ours(window: number, make: Make): Maker {
+function ours(window: number, make: DetectorFactory): DetectorLoader {
   return { window, load: async () => make(await import('quorate/detector')) };
 }
 
@@ -154,27 +156,27 @@ let detector: Subject | undefined;
 let sent = 1; // some libraries treat time 0 as unset
 
 answer(async ({ subject, what, seconds }: Question): Promise<number> => {
-  const maker = makers[subject]!;
-  const { window } = maker;
-  const make = await maker.load();
-  if (what === 'bytes') return bytes(() => make(100), window === 0 ? 0 : 100);
+  const loader = loaders[subject]!;
+  const { window } = loader;
+  const make = await loader.load();
+  if (what === 'bytes') return measureBytes(() => make(100), window === 0 ? 0 : 100);
   if (detector === undefined) {
     detector = make(window);
     for (; sent < 2 * window + 100; sent++) detector.heartbeat(arrivalOf(sent), sent);
   }
-  return what === 'heartbeat' ? heartbeats(detector, seconds) : questions(detector, what, seconds);
+  return what === 'heartbeat' ? timeHeartbeats(detector, seconds) : timeQueries(detector, what, seconds);
 });
 
-function heartbeats(subject: Subject, seconds: number): number {
-  return timed(seconds, (calls) => {
+function timeHeartbeats(subject: Subject, seconds: number): number {
+  return nsPerCall(seconds, (calls) => {
     for (const end = sent + calls; sent < end; sent++) subject.heartbeat(arrivalOf(sent), sent);
   });
 }
 
-type Asked = Exclude<Question['what'], 'heartbeat' | 'bytes'>;
+type QueryMethod = Exclude<Question['what'], 'heartbeat' | 'bytes'>;
 
 /** One loop per method keeps call sites monomorphic. Summing the results avoids boxing numbers. */
-const loops: Readonly<Record<Asked, (subject: Subject, last: number, calls: number) => number>> = {
+const loops: Readonly<Record<QueryMethod, (subject: Subject, last: number, calls: number) => number>> = {
   isSuspect: (subject, last, calls) => {
     let sum = 0;
     for (let i = 0; i < calls; i++) if (subject.isSuspect(last + waits[i & 4095]!)) sum++;
@@ -192,13 +194,13 @@ const loops: Readonly<Record<Asked, (subject: Subject, last: number, calls: numb
   },
 };
 
-function questions(subject: Subject, what: Asked, seconds: number): number {
+function timeQueries(subject: Subject, what: QueryMethod, seconds: number): number {
   const last = arrivalOf(sent - 1);
-  return timed(seconds, (calls) => keep(loops[what](subject, last, calls)));
+  return nsPerCall(seconds, (calls) => keep(loops[what](subject, last, calls)));
 }
 
 /** Returns CPU nanoseconds per call. Nothing here waits, and CPU time is largely unaffected by other processes. */
-function timed(seconds: number, run: (calls: number) => void): number {
+function nsPerCall(seconds: number, run: (calls: number) => void): number {
   const start = process.cpuUsage().user;
   let took = 0;
   let calls = 0;
@@ -207,15 +209,15 @@ function timed(seconds: number, run: (calls: number) => void): number {
 }
 
 /** Returns the mean size of 100,000 detectors with full windows, excluding their 8-byte samples. */
-function bytes(make: () => Subject, samples: number): number {
+function measureBytes(make: () => Subject, samples: number): number {
   const COUNT = 100_000;
   const all = new Array<Subject | undefined>(COUNT).fill(undefined);
   const before = liveBytes();
   for (let i = 0; i < COUNT; i++) {
-    const one = (all[i] = make());
-    for (let sequence = 1; sequence <= samples + 2; sequence++) one.heartbeat(arrivalOf(sequence), sequence);
+    const instance = (all[i] = make());
+    for (let sequence = 1; sequence <= samples + 2; sequence++) instance.heartbeat(arrivalOf(sequence), sequence);
   }
-  const taken = (liveBytes() - before) / COUNT - 8 * samples;
+  const overhead = (liveBytes() - before) / COUNT - 8 * samples;
   keep(all);
-  return taken;
+  return overhead;
 }

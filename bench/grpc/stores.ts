@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { Scratch } from '../cluster/scratch.js';
-import { leaderOf, startEtcdMembers } from '../peers/etcd-load/run.js';
+import { findLeader, startEtcdMembers } from '../peers/etcd-load/run.js';
 import { freePorts } from '../ports.js';
 import { cpuSecondsOf } from '../cpu-time.js';
 import type { Server } from '../rpc/pair.js';
@@ -15,16 +15,24 @@ const QUORATE = fileURLToPath(new URL('../../dist/cli/main.js', import.meta.url)
 export async function startEtcd(): Promise<Server> {
   const scratch = new Scratch('etcd');
   const { members, addresses } = await startEtcdMembers(scratch);
-  return storeOf(scratch, members, leaderOf(addresses));
+  return storeOf(scratch, members, findLeader(addresses));
 }
 
 /** Starts three processes of `quorate cluster start --etcd-port`. */
 export async function startStore(): Promise<Server> {
   const [scratch, ports, ids] = [new Scratch('quorate'), await freePorts(6), ['a', 'b', 'c']];
-  const all = ids.flatMap((id, i) => ['--member', `${id}=127.0.0.1:${ports[i]}`]);
+  const memberArgs = ids.flatMap((id, i) => ['--member', `${id}=127.0.0.1:${ports[i]}`]);
   const members = ids.map((id, i) => {
-    const own = ['--id', id, '--directory', join(scratch.directory, id), '--etcd-port', `${ports[3 + i]}`, '--json'];
-    const args = [QUORATE, 'cluster', 'start', ...own, ...all];
+    const nodeArgs = [
+      '--id',
+      id,
+      '--directory',
+      join(scratch.directory, id),
+      '--etcd-port',
+      `${ports[3 + i]}`,
+      '--json',
+    ];
+    const args = [QUORATE, 'cluster', 'start', ...nodeArgs, ...memberArgs];
     return spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'inherit'] });
   });
   for (const member of members) scratch.watch(member);

@@ -10,7 +10,7 @@ export interface Question {
   readonly subject: string;
   readonly nodes: number;
   /**
-   * `lookup`: nanoseconds per lookup. `build`: milliseconds until the first lookup. `point`: bytes per virtual node.
+   * `timeLookups`: nanoseconds per lookup. `timeBuild`: milliseconds until the first lookup. `point`: bytes per virtual node.
    */
   readonly what: 'lookup' | 'build' | 'point';
   readonly seconds: number;
@@ -24,14 +24,14 @@ interface Getter {
 }
 
 const KEYS = 65_536;
-const POINTS = 160;
+const VIRTUAL_NODES = 160;
 const keys = Array.from({ length: KEYS }, (_, i) => `session:${String(i * 97).padStart(8, '0')}`);
 
 /** Each loader imports only the library under test. */
-const makers: Readonly<Record<string, () => Promise<(names: readonly string[]) => Getter>>> = {
+const loaders: Readonly<Record<string, () => Promise<(names: readonly string[]) => Getter>>> = {
   ring: async () => {
     const { HashRing } = await import('quorate/hashing');
-    return (names) => new HashRing(names, { pointsPerNode: POINTS });
+    return (names) => new HashRing(names, { pointsPerNode: VIRTUAL_NODES });
   },
   maglev: async () => {
     const { Maglev } = await import('quorate/hashing');
@@ -53,7 +53,7 @@ const makers: Readonly<Record<string, () => Promise<(names: readonly string[]) =
     const { default: ConsistentHash } = await import('consistent-hash');
     return (names) => {
       const ring = new ConsistentHash({ range: 16_777_213 }); // the default range is too small for this many virtual nodes
-      for (const name of names) ring.add(name, POINTS);
+      for (const name of names) ring.add(name, VIRTUAL_NODES);
       return ring;
     };
   },
@@ -70,21 +70,21 @@ const makers: Readonly<Record<string, () => Promise<(names: readonly string[]) =
   },
 };
 
-const made = new Map<number, Getter>();
+const hashByNodeCount = new Map<number, Getter>();
 
 async function answer({ subject, nodes, what, seconds }: Question): Promise<number> {
-  const make = await makers[subject]!();
+  const make = await loaders[subject]!();
   const names = Array.from({ length: nodes }, (_, i) => `10.0.${i >> 8}.${i & 255}:11211`);
-  if (what === 'build') return build(() => make(names));
-  if (what === 'point') return bytesOfPoint(() => make(names), nodes);
-  const hash = made.get(nodes) ?? make(names);
-  made.set(nodes, hash);
+  if (what === 'build') return timeBuild(() => make(names));
+  if (what === 'point') return bytesPerVirtualNode(() => make(names), nodes);
+  const hash = hashByNodeCount.get(nodes) ?? make(names);
+  hashByNodeCount.set(nodes, hash);
   keep(hash.get('key')); // the first lookup builds the lookup table
-  return lookup(hash, seconds);
+  return timeLookups(hash, seconds);
 }
 
 /** Cycles through many keys, so that result caches do not help. */
-function lookup(hash: Getter, seconds: number): number {
+function timeLookups(hash: Getter, seconds: number): number {
   const start = performance.now();
   const end = start + seconds * 1000;
   let now = start;
@@ -96,25 +96,25 @@ function lookup(hash: Getter, seconds: number): number {
   return ((now - start) * 1e6) / lookups;
 }
 
-function build(make: () => Getter): number {
+function timeBuild(make: () => Getter): number {
   const start = performance.now();
   keep(make().get('key'));
   return performance.now() - start;
 }
 
 /** Returns the typed-array bytes per virtual node of a ring. */
-function bytesOfPoint(make: () => Getter, nodes: number): number {
+function bytesPerVirtualNode(make: () => Getter, nodes: number): number {
   const before = liveMemory().arrayBuffers;
   const ring = make();
   ring.get('key');
   const bytes = liveMemory().arrayBuffers - before;
   keep(ring);
-  return bytes / (nodes * POINTS);
+  return bytes / (nodes * VIRTUAL_NODES);
 }
 
-const tell = (value: Answer): void => void process.send!(value);
+const reply = (value: Answer): void => void process.send!(value);
 
 process.on('message', (question) => {
-  answer(question as Question).then(tell, (error: unknown) => tell({ error: String(error) }));
+  answer(question as Question).then(reply, (error: unknown) => reply({ error: String(error) }));
 });
 process.on('disconnect', () => process.exit(0));

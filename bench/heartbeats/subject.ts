@@ -31,9 +31,11 @@ function newMachine(detector: Question['detector']): HeartbeatMachine {
 }
 
 /** A monitor whose peers send heartbeats in turn, each once per second of virtual time. Timers fire on time. */
-class Watched {
+class SimulatedMonitor {
   readonly #machine: HeartbeatMachine;
-  readonly #runs = ids.map((_, i) => `10.${i >> 16}.${(i >> 8) & 255}.${i & 255}:4100:1700000000000000:${i + 1}`);
+  readonly #incarnations = ids.map(
+    (_, i) => `10.${i >> 16}.${(i >> 8) & 255}.${i & 255}:4100:1700000000000000:${i + 1}`,
+  );
   #beats = 0;
   #now = 0;
 
@@ -50,7 +52,7 @@ class Watched {
       const sequence = Math.floor(this.#beats++ / PEERS);
       this.#now += INTERVAL_MS / PEERS;
       while (machine.wakeAt <= this.#now) this.#step(() => machine.step({ type: 'wake' }, this.#now));
-      const message = beatOf(this.#runs[peer]!, sequence, this.#now);
+      const message = beatOf(this.#incarnations[peer]!, sequence, this.#now);
       this.#step(() => machine.step({ type: 'message', from: ids[peer]!, message }, this.#now));
     }
   }
@@ -80,8 +82,8 @@ function time(seconds: number, batch: number, work: (count: number) => void): nu
 function timeParsing(seconds: number): number {
   const codec = messagePackCodec();
   const messages = ids.slice(0, 1000).map((id, i) => {
-    const said = { load: i / 1000, metadata: { zone: id, version: '1.2.3' } };
-    return codec.decode(codec.encode({ ...beatOf('10.0.0.1:4100:1700000000000000:1', i, i), ...said }));
+    const payload = { load: i / 1000, metadata: { zone: id, version: '1.2.3' } };
+    return codec.decode(codec.encode({ ...beatOf('10.0.0.1:4100:1700000000000000:1', i, i), ...payload }));
   });
   const parse = (): void => {
     for (const message of messages) keep(parseMessage(message));
@@ -100,21 +102,21 @@ function timeSending(seconds: number): number {
   return time(seconds, PEERS, tick);
 }
 
-let watched: Watched | null = null;
+let warmMonitor: SimulatedMonitor | null = null;
 
 function timeReceiving({ detector, seconds }: Question): number {
-  if (watched === null) {
-    watched = new Watched(detector);
-    watched.beat(10 * PEERS);
+  if (warmMonitor === null) {
+    warmMonitor = new SimulatedMonitor(detector);
+    warmMonitor.beat(10 * PEERS);
   }
-  return time(seconds, 10_000, (count) => watched!.beat(count));
+  return time(seconds, 10_000, (count) => warmMonitor!.beat(count));
 }
 
 /** A monitor's memory per peer after two heartbeats, excluding the peer's id and the detector's window. */
-function bytesOfPeer(detector: Question['detector']): number {
+function bytesPerPeer(detector: Question['detector']): number {
   keep(ids);
   const before = liveBytes();
-  const monitor = new Watched(detector);
+  const monitor = new SimulatedMonitor(detector);
   monitor.beat(PEERS);
   const bytes = (liveBytes() - before) / PEERS;
   keep(monitor);
@@ -125,5 +127,5 @@ answer<Question>((question) => {
   const { what, detector, seconds } = question;
   if (what === 'parsed') return timeParsing(seconds);
   if (what === 'sent') return timeSending(seconds);
-  return what === 'bytes' ? bytesOfPeer(detector) : timeReceiving(question);
+  return what === 'bytes' ? bytesPerPeer(detector) : timeReceiving(question);
 });

@@ -6,7 +6,7 @@ import { connectPostgresJobs } from 'quorate/jobs/sql';
 import { answer } from '../child.js';
 import { liveBytes } from '../memory.js';
 import { median } from '../statistics.js';
-import { AT_ONCE, INPUT, times } from './contenders.js';
+import { CONCURRENCY, INPUT, repeat } from './contenders.js';
 
 /**
  * Without `fillTo`, measures milliseconds per claim. With `fillTo`, measures heap bytes per new job, excluding its
@@ -26,11 +26,11 @@ const ENGINES = {
 
 const CLAIMS = 60;
 
-let opened: Jobs | undefined;
+let client: Jobs | undefined;
 let waiting = 0;
 
 const add = (jobs: Jobs, count: number): Promise<unknown> =>
-  jobs.queue('q', { maxJobs: Infinity }).addMany(times(count, { input: INPUT }));
+  jobs.queue('q', { maxJobs: Infinity }).addMany(repeat(count, { input: INPUT }));
 
 async function fill(jobs: Jobs, size: number): Promise<number> {
   const [bytes, count] = [liveBytes(), size - waiting];
@@ -39,28 +39,28 @@ async function fill(jobs: Jobs, size: number): Promise<number> {
 }
 
 async function claimMs(jobs: Jobs): Promise<number> {
-  const took: number[] = [];
-  while (took.length < CLAIMS) {
+  const durations: number[] = [];
+  while (durations.length < CLAIMS) {
     const claim = crypto.randomUUID();
     const start = performance.now();
-    const given = await jobs.engine.claim('q', {
+    const batch = await jobs.engine.claim('q', {
       id: claim,
       isRepeat: false,
-      maxJobs: AT_ONCE,
+      maxJobs: CONCURRENCY,
       ttlMs: 60_000,
       limits: {},
     });
-    took.push(performance.now() - start);
+    durations.push(performance.now() - start);
     await jobs.engine.settle(
       'q',
-      given.jobs.map(({ id }) => ({ id, claim, type: 'done' })),
+      batch.jobs.map(({ id }) => ({ id, claim, type: 'done' })),
     );
-    await add(jobs, given.jobs.length);
+    await add(jobs, batch.jobs.length);
   }
-  return median(took.slice(CLAIMS / 2));
+  return median(durations.slice(CLAIMS / 2));
 }
 
 answer(async ({ engine, url, fillTo }: Question) => {
-  opened ??= await ENGINES[engine](url);
-  return fillTo === undefined ? claimMs(opened) : fill(opened, fillTo);
+  client ??= await ENGINES[engine](url);
+  return fillTo === undefined ? claimMs(client) : fill(client, fillTo);
 });

@@ -1,9 +1,9 @@
 import { setTimeout } from 'node:timers/promises';
 import type { Jobs, WorkerOptions } from 'quorate/jobs';
-import { atEnd, closing, durablePostgres, durableRedis, poolOf } from '../compare/servers.js';
+import { atEnd, closeAtEnd, durablePostgres, durableRedis, createPool } from '../compare/servers.js';
 
 /** The number of concurrent producers, of concurrent handlers, and of jobs per fetch. */
-export const AT_ONCE = 64;
+export const CONCURRENCY = 64;
 /** 128 bytes as JSON. */
 export const INPUT = { body: 'x'.repeat(117) };
 
@@ -22,16 +22,16 @@ export interface JobQueue {
   analyze?(): Promise<unknown>;
 }
 
-export const times = <Item>(length: number, item: Item): Item[] => new Array<Item>(length).fill(item);
+export const repeat = <Item>(length: number, item: Item): Item[] => new Array<Item>(length).fill(item);
 
 /** @param workers - the client that the worker uses */
 export function ours(jobs: Jobs, options: WorkerOptions = {}, workers = jobs): JobQueue {
   const queue = jobs.queue('q');
   return {
     add: () => queue.add(INPUT),
-    addMany: (count) => queue.addMany(times(count, { input: INPUT })),
+    addMany: (count) => queue.addMany(repeat(count, { input: INPUT })),
     async work(handler) {
-      const worker = workers.queue('q').work(handler, { concurrency: AT_ONCE, ...options });
+      const worker = workers.queue('q').work(handler, { concurrency: CONCURRENCY, ...options });
       return () => worker.close();
     },
     hasRunning: async () => (await queue.list('running', { limit: 1 })).jobs.length > 0,
@@ -45,12 +45,12 @@ export async function bullmq(): Promise<JobQueue> {
   const { Queue, Worker } = await import('bullmq');
   const { hostname: host, port } = new URL(await durableRedis());
   const connection = { host, port: Number(port) };
-  const queue = closing(new Queue('q', { connection, defaultJobOptions: { removeOnComplete: true } }));
+  const queue = closeAtEnd(new Queue('q', { connection, defaultJobOptions: { removeOnComplete: true } }));
   return {
     add: () => queue.add('job', INPUT),
-    addMany: (count) => queue.addBulk(times(count, { name: 'job', data: INPUT })),
+    addMany: (count) => queue.addBulk(repeat(count, { name: 'job', data: INPUT })),
     async work(handler) {
-      const worker = new Worker('q', async () => handler(), { connection, concurrency: AT_ONCE });
+      const worker = new Worker('q', async () => handler(), { connection, concurrency: CONCURRENCY });
       await worker.waitUntilReady();
       return () => worker.close();
     },
@@ -66,13 +66,13 @@ export async function pgBoss(): Promise<JobQueue> {
   const run = (sql: string) => boss.getDb().executeSql(sql, []);
   return {
     add: () => boss.send('q', INPUT),
-    addMany: (count) => boss.insert(times(count, { name: 'q', data: INPUT })),
+    addMany: (count) => boss.insert(repeat(count, { name: 'q', data: INPUT })),
     // Fetches in a loop, because pg-boss's own worker sleeps for at least 500 ms after each batch.
     async work(handler) {
       let isStopped = false;
       const fetching = (async () => {
         while (!isStopped) {
-          const ids = (await boss.fetch('q', { batchSize: AT_ONCE })).map(({ id }) => (handler(), id));
+          const ids = (await boss.fetch('q', { batchSize: CONCURRENCY })).map(({ id }) => (handler(), id));
           await (ids.length > 0 ? boss.complete('q', ids) : setTimeout(10));
         }
       })();
@@ -86,16 +86,16 @@ export async function pgBoss(): Promise<JobQueue> {
 
 export async function graphileWorker(): Promise<JobQueue> {
   const { Logger, makeWorkerUtils, run } = await import('graphile-worker');
-  const pgPool = poolOf(await durablePostgres());
+  const pgPool = createPool(await durablePostgres());
   const options = { pgPool, logger: new Logger(() => () => {}), noHandleSignals: true };
   const utils = await makeWorkerUtils(options);
   await utils.migrate();
   return {
     add: () => utils.addJob('job', INPUT),
-    addMany: (count) => utils.addJobs(times(count, { identifier: 'job', payload: INPUT })),
+    addMany: (count) => utils.addJobs(repeat(count, { identifier: 'job', payload: INPUT })),
     async work(handler) {
-      const preset = { worker: { localQueue: { size: AT_ONCE }, completeJobBatchDelay: 0, failJobBatchDelay: 0 } };
-      const runner = await run({ ...options, concurrency: AT_ONCE, taskList: { job: handler }, preset });
+      const preset = { worker: { localQueue: { size: CONCURRENCY }, completeJobBatchDelay: 0, failJobBatchDelay: 0 } };
+      const runner = await run({ ...options, concurrency: CONCURRENCY, taskList: { job: handler }, preset });
       return () => runner.stop();
     },
     hasRunning: async () => (await pgPool.query('SELECT FROM graphile_worker._private_jobs LIMIT 1')).rowCount !== 0,

@@ -1,7 +1,7 @@
 import { setTimeout } from 'node:timers/promises';
-import { calling, type Load, type Timing } from '../compare/subject.js';
+import { closedLoop, type Load, type Timing } from '../compare/subject.js';
 import { median } from '../statistics.js';
-import { AT_ONCE, type JobQueue } from './contenders.js';
+import { CONCURRENCY, type JobQueue } from './contenders.js';
 
 const BULK = 1000;
 /** Long enough for a worker to complete a job and become idle. */
@@ -11,7 +11,7 @@ const LISTENING_MS = 50;
 export type LoadName = keyof ReturnType<typeof loadsOf>;
 
 /** Tracks the jobs of a queue from `add` to their completion. */
-class Flow {
+class JobTracker {
   /** The number of jobs added but not yet handled. */
   open = 0;
   stopWorker = async (): Promise<unknown> => undefined;
@@ -64,41 +64,41 @@ class Flow {
 
 /** The loads that only add leave their jobs for `work` to drain. */
 export function loadsOf(queue: JobQueue) {
-  const flow = new Flow(queue);
-  const add = calling(AT_ONCE, () => flow.add());
+  const tracker = new JobTracker(queue);
+  const add = closedLoop(CONCURRENCY, () => tracker.add());
   const settle = async (): Promise<unknown> => queue.removeFinished?.();
-  const after = (): Promise<unknown> => flow.stopWorker();
+  const after = (): Promise<unknown> => tracker.stopWorker();
   const before = async (): Promise<void> => {
-    await flow.drain();
+    await tracker.drain();
     await settle();
     await setTimeout(LISTENING_MS);
   };
   const fillTo = async (count: number): Promise<void> => {
-    if (flow.open > count) await before().then(after);
-    await flow.addInBulk(count - flow.open);
+    if (tracker.open > count) await before().then(after);
+    await tracker.addInBulk(count - tracker.open);
     await queue.analyze?.();
   };
   return {
     add,
-    'add, 1,000 in a call': { run: (count) => flow.addInBulk(count) },
-    work: { before: fillTo, run: () => flow.drain(), settle, after },
-    'from add to done': { before, run: (count) => add.run(count).then(() => flow.untilCommitted()), settle, after },
-    'from add to an idle handler': { before, run: (count) => flow.latencyOf(count), settle, after },
+    'add, 1,000 in a call': { run: (count) => tracker.addInBulk(count) },
+    work: { before: fillTo, run: () => tracker.drain(), settle, after },
+    'from add to done': { before, run: (count) => add.run(count).then(() => tracker.untilCommitted()), settle, after },
+    'from add to an idle handler': { before, run: (count) => tracker.latencyOf(count), settle, after },
     // The count is a duration here, since the contenders' rates differ too much for one number of jobs.
-    sustained: { before, run: (ms) => sustain(flow, ms), settle, after },
+    sustained: { before, run: (ms) => sustain(tracker, ms), settle, after },
   } satisfies Record<string, Load>;
 }
 
-async function sustain(flow: Flow, ms: number): Promise<Timing> {
+async function sustain(tracker: JobTracker, ms: number): Promise<Timing> {
   const start = performance.now();
   let count = 0;
   const caller = async (): Promise<void> => {
     for (; performance.now() < start + ms; count++) {
-      while (flow.open > 10 * BULK) await setTimeout(GAP_MS);
-      await flow.add();
+      while (tracker.open > 10 * BULK) await setTimeout(GAP_MS);
+      await tracker.add();
     }
   };
-  await Promise.all(Array.from({ length: AT_ONCE }, caller));
-  await flow.untilCommitted();
+  await Promise.all(Array.from({ length: CONCURRENCY }, caller));
+  await tracker.untilCommitted();
   return { count };
 }

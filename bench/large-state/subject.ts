@@ -8,7 +8,7 @@ import { defineState, map, openReplica } from 'quorate/state';
 import { openFileJournal } from 'quorate/storage/file';
 import { MemoryNetwork } from 'quorate/transport/memory';
 import { answer } from '../child.js';
-import { Steps } from './steps.js';
+import { StepProfiler } from './steps.js';
 
 /** The measurement to run: first `write`, then `start` in a new process. */
 export interface LargeStateQuestion {
@@ -36,7 +36,7 @@ const CLIENTS = 8;
 /** Keys added per command: the maximum that a store transaction allows. */
 const FILL_KEYS = 128;
 /** The delay after filling the state, so that garbage collection can finish. */
-const CALM_MS = 1000;
+const SETTLE_MS = 1000;
 
 const keyOf = (number: number): string => `key-${String(number).padStart(12, '0')}`;
 
@@ -106,13 +106,13 @@ async function openStore(options: Options): Promise<Member> {
 }
 
 async function measure(work: () => Promise<void>): Promise<LargeStateAnswer> {
-  const steps = new Steps();
-  const processor = process.cpuUsage();
+  const steps = new StepProfiler();
+  const cpuBefore = process.cpuUsage();
   const start = performance.now();
   await work();
   const ms = performance.now() - start;
   const { threadMs } = steps;
-  const { user, system } = process.cpuUsage(processor);
+  const { user, system } = process.cpuUsage(cpuBefore);
   const longestStepMs = await steps.longest();
   return { ms, processorMs: (user + system) / 1000, threadMs, longestStepMs, rssBytes: process.memoryUsage.rss() };
 }
@@ -130,7 +130,7 @@ async function write(question: LargeStateQuestion): Promise<LargeStateAnswer> {
   };
   await Promise.all(Array.from({ length: CLIENTS }, filler));
   gc!();
-  await setTimeout(CALM_MS);
+  await setTimeout(SETTLE_MS);
   let isWritten = false;
   const client = async (first: number): Promise<void> => {
     for (let number = first; !isWritten; number = (number + 7919) % keys) {

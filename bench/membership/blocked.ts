@@ -102,18 +102,20 @@ export function withoutBuddy(machine: GroupMachine): GroupMachine {
     state: () => machine.state(),
     take() {
       const effects = machine.take();
-      return effects.messages.some(tellsSuspect) ? { ...effects, messages: effects.messages.map(untold) } : effects;
+      return effects.messages.some(notifiesSuspect)
+        ? { ...effects, messages: effects.messages.map(withoutSuspicion) }
+        : effects;
     },
   };
 }
 
-function tellsSuspect({ to, message }: Outgoing<MembershipMessage>): boolean {
+function notifiesSuspect({ to, message }: Outgoing<MembershipMessage>): boolean {
   const member = 'updates' in message ? message.updates[0]?.member : undefined;
   return member?.name === to && member.state === 'suspect';
 }
 
-function untold(outgoing: Outgoing<MembershipMessage>): Outgoing<MembershipMessage> {
+function withoutSuspicion(outgoing: Outgoing<MembershipMessage>): Outgoing<MembershipMessage> {
   const { message } = outgoing;
-  if (!('updates' in message) || !tellsSuspect(outgoing)) return outgoing;
+  if (!('updates' in message) || !notifiesSuspect(outgoing)) return outgoing;
   return { ...outgoing, message: { ...message, updates: message.updates.slice(1) } };
 }

@@ -16,14 +16,14 @@ export interface Figure<Sample> {
  * @param source - the source of the published values
  */
 export function casesOf<Sample>(
-  what: string,
+  title: string,
   source: string,
   simulate: (seed: number) => Sample,
   figures: Readonly<Record<string, Figure<Sample>>>,
 ): Case[] {
   const samples: Sample[] = [];
   return Object.entries(figures).flatMap(([figure, { unit, of, published }], i): Case[] => {
-    const name = `${what}: ${figure}`;
+    const name = `${title}: ${figure}`;
     const measure = (): number => {
       if (i === 0) samples.push(simulate(samples.length + 1));
       return of(samples);

@@ -15,7 +15,7 @@ import {
 import { Simulation, type TraceEvent } from 'quorate/testing';
 
 /** An event that member `by` emitted about member `of`. */
-export interface Said {
+export interface Observation {
   readonly at: number;
   readonly by: NodeId;
   readonly of: NodeId;
@@ -29,7 +29,7 @@ export type GroupMachine = Machine<MembershipMessage, MembershipCommand, Members
 };
 
 /** Creates a member's state machine. */
-export type Make = (options: MembershipMachineOptions, state: MembershipState) => GroupMachine;
+export type MachineFactory = (options: MembershipMachineOptions, state: MembershipState) => GroupMachine;
 
 /** The time allowed for members to discover each other. */
 const SETTLE_MS = 120_000;
@@ -38,7 +38,7 @@ const SETTLE_MS = 120_000;
 export class SimulatedGroup {
   readonly names: readonly NodeId[];
   /** The events emitted by all members, in order. */
-  readonly said: Said[] = [];
+  readonly said: Observation[] = [];
   /** The number of messages delivered. */
   messages = 0;
   /** The bytes received by a 1 % sample of the members. */
@@ -47,9 +47,9 @@ export class SimulatedGroup {
   onMessage: ((from: NodeId, to: NodeId, message: MembershipMessage) => void) | null = null;
   readonly #machines = new Map<NodeId, GroupMachine>();
   readonly #simulation;
-  readonly #places: ReadonlyMap<NodeId, number>;
+  readonly #indexes: ReadonlyMap<NodeId, number>;
   /** The members that know each other from the start. */
-  #founders: readonly KnownMember[] = [];
+  #initialMembers: readonly KnownMember[] = [];
 
   /**
    * @param settleMs - the time allowed for discovery; `null` if all members know each other from the start
@@ -60,23 +60,23 @@ export class SimulatedGroup {
     options: Partial<MembershipMachineOptions>,
     seed: number,
     settleMs: number | null = SETTLE_MS,
-    make: Make = create,
+    make: MachineFactory = create,
   ) {
     this.names = Array.from({ length: size }, (_, i) => `m${i}`);
-    this.#places = new Map(this.names.map((name, i) => [name, i]));
+    this.#indexes = new Map(this.names.map((name, i) => [name, i]));
     if (settleMs === null)
-      this.#founders = this.names.map((_, i) => {
+      this.#initialMembers = this.names.map((_, i) => {
         const { self } = initialState({ ...identityOf(i, 0), seed });
         return { update: { member: self, accuser: null }, suspicion: null, goneAt: Infinity };
       });
     const conditions = { latencyMs: [0.1, 1], delayed: 0, loss: 0, duplication: 0, clockDrift: 0 } as const;
     const peerNotices = settleMs !== null; // peer notices would need 6 GB for 10,000 members
-    const counted = new Set(this.names.filter((_, i) => i % 100 === 50));
+    const sampledNames = new Set(this.names.filter((_, i) => i % 100 === 50));
     const onEvent = ({ node, what }: TraceEvent): void => {
       if (what.type !== 'message') return;
       this.messages++;
       const { from, message } = what as { type: string; from: NodeId; message: MembershipMessage };
-      if (counted.has(node)) this.bytes += bytesOf(message);
+      if (sampledNames.has(node)) this.bytes += bytesOf(message);
       this.onMessage?.(from, node, message);
     };
     this.#simulation = new Simulation<
@@ -91,17 +91,17 @@ export class SimulatedGroup {
       { seed, nodes: this.names, conditions, onEvent, peerNotices },
       {
         start: (name) => {
-          const complete = { ...identityOf(this.#places.get(name)!, this.now), seed, ...options };
-          const state = initialState(complete);
-          const machine = make(complete, this.now === 0 ? { ...state, members: this.#knownTo(name) } : state);
+          const fullOptions = { ...identityOf(this.#indexes.get(name)!, this.now), seed, ...options };
+          const state = initialState(fullOptions);
+          const machine = make(fullOptions, this.now === 0 ? { ...state, members: this.#knownTo(name) } : state);
           this.#machines.set(name, machine);
           return { machine, application: null };
         },
-        deliver: ({ id }, output) => this.#hear(id, output),
+        deliver: ({ id }, output) => this.#record(id, output),
         check() {},
       },
     );
-    this.#founders = [];
+    this.#initialMembers = [];
     if (settleMs === null) return;
     for (const name of this.names) this.#join(name);
     this.run(settleMs);
@@ -151,7 +151,7 @@ export class SimulatedGroup {
   }
 
   #knownTo(name: NodeId): KnownMember[] {
-    return this.#founders.filter(({ update }) => update.member.name !== name);
+    return this.#initialMembers.filter(({ update }) => update.member.name !== name);
   }
 
   #join(name: NodeId): void {
@@ -159,7 +159,7 @@ export class SimulatedGroup {
     this.#simulation.nodes.get(name)!.command({ type: 'join', seeds: [name === first ? second! : first!] });
   }
 
-  #hear(by: NodeId, output: MembershipOutput): void {
+  #record(by: NodeId, output: MembershipOutput): void {
     const { type } = output;
     if (type === 'event') this.said.push({ at: this.now, by, of: output.event.origin, type });
     if (type === 'suspected' || type === 'failed' || type === 'updated')
@@ -174,8 +174,8 @@ export function bytesOf(message: MembershipMessage): number {
   return codec.encode(packMessage(message)).length;
 }
 
-function identityOf(place: number, now: number): Pick<MembershipMachineOptions, 'gpid' | 'name' | 'address'> {
-  const port = 1 + place;
+function identityOf(index: number, now: number): Pick<MembershipMachineOptions, 'gpid' | 'name' | 'address'> {
+  const port = 1 + index;
   const gpid = { ip: '10.0.0.1', port, startTimeUs: 1_700_000_000_000_000 + Math.floor(1000 * now), pid: 1 };
-  return { gpid, name: `m${place}`, address: `10.0.0.1:${port}` };
+  return { gpid, name: `m${index}`, address: `10.0.0.1:${port}` };
 }

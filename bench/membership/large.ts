@@ -29,12 +29,12 @@ answer<number>((size): LargeCrash => {
   group.run(CRASH_MS);
   const { user, system } = process.cpuUsage(began);
   const failed = group.said.filter(({ type }) => type === 'failed');
-  const right = failed.filter(({ of }) => of === crashed);
-  if (right.length < size - 1) throw new Error(`only ${right.length} of ${size - 1} know of the crash`);
+  const truePositives = failed.filter(({ of }) => of === crashed);
+  if (truePositives.length < size - 1) throw new Error(`only ${truePositives.length} of ${size - 1} know of the crash`);
   return {
-    firstMs: right[0]!.at - at,
-    allMs: right.at(-1)!.at - at,
-    falseAlarms: failed.length - right.length,
+    firstMs: truePositives[0]!.at - at,
+    allMs: truePositives.at(-1)!.at - at,
+    falseAlarms: failed.length - truePositives.length,
     messages: (1000 * (group.messages - before)) / CRASH_MS / size,
     speed: (1000 * CRASH_MS) / (user + system),
     bytes: 1024 * process.resourceUsage().maxRSS,

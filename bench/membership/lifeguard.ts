@@ -5,7 +5,7 @@
 import type { NodeId } from 'quorate/core';
 import { create, type MembershipMachineOptions } from 'quorate/membership';
 import { BlockedMember, withoutBuddy } from './blocked.js';
-import { bytesOf, SimulatedGroup, type Make } from './group.js';
+import { bytesOf, SimulatedGroup, type MachineFactory } from './group.js';
 
 const MEMBERS = 128;
 const QUIET_MS = 15_000;
@@ -40,11 +40,11 @@ export const configurations = {
 } as const satisfies Record<string, Configuration>;
 
 /** Creates a group whose first `slow` members start blocking after the quiet period. */
-function groupOf(configuration: Configuration, slow: number, blockedMs: number, runningMs: number, seed: number) {
+function createGroup(configuration: Configuration, slow: number, blockedMs: number, runningMs: number, seed: number) {
   const names = new Set<NodeId>();
   const blockedUntil = (now: number): number =>
     now < QUIET_MS ? now : now - ((now - QUIET_MS) % (blockedMs + runningMs)) + blockedMs;
-  const make: Make = (options, state) => {
+  const make: MachineFactory = (options, state) => {
     if (names.size < slow) names.add(options.name);
     const machine = names.has(options.name) ? new BlockedMember(options, state, blockedUntil) : create(options, state);
     return configuration.hasBuddy ? machine : withoutBuddy(machine);
@@ -64,7 +64,7 @@ export interface Latencies {
 
 /** The paper's Threshold experiment: members are blocked once. */
 export function blockOnce(configuration: Configuration, slow: number, blockedMs: number, seed: number): Latencies {
-  const { group, isSlow } = groupOf(configuration, slow, blockedMs, Infinity, seed);
+  const { group, isSlow } = createGroup(configuration, slow, blockedMs, Infinity, seed);
   group.run(blockedMs + 2000); // long enough for the blocked members to refute their failure
   const failed = group.said.filter(({ type, by }) => type === 'failed' && !isSlow(by));
   const times = group.names
@@ -77,7 +77,7 @@ export function blockOnce(configuration: Configuration, slow: number, blockedMs:
 }
 
 /** False positives and traffic while members were blocked repeatedly. */
-export interface Mistakes {
+export interface IntervalResult {
   /** Failure reports about healthy members: the paper's FP. */
   readonly falseAlarms: number;
   /** Failure reports about healthy members by healthy members: the paper's FP-. */
@@ -87,24 +87,24 @@ export interface Mistakes {
 }
 
 /** Total bytes are estimated by encoding one in this many messages. */
-const WEIGHED = 61;
+const SAMPLE_EVERY = 61;
 
 /** The paper's Interval experiment: members are blocked repeatedly, until a block ends after two minutes. */
-export function blockOften(
+export function blockRepeatedly(
   configuration: Configuration,
   slow: number,
   blockedMs: number,
   runningMs: number,
   seed: number,
-): Mistakes {
-  const { group, isSlow } = groupOf(configuration, slow, blockedMs, runningMs, seed);
+): IntervalResult {
+  const { group, isSlow } = createGroup(configuration, slow, blockedMs, runningMs, seed);
   let bytes = 0;
   group.onMessage = (_from, _to, message) => {
-    if (group.messages % WEIGHED === 0) bytes += WEIGHED * bytesOf(message);
+    if (group.messages % SAMPLE_EVERY === 0) bytes += SAMPLE_EVERY * bytesOf(message);
   };
   const cycleMs = blockedMs + runningMs;
   group.run(Math.ceil((EXPERIMENT_MS - QUIET_MS - blockedMs) / cycleMs) * cycleMs + blockedMs);
-  const wrong = group.said.filter(({ type, of }) => type === 'failed' && !isSlow(of));
-  const byHealthy = wrong.filter(({ by }) => !isSlow(by)).length;
-  return { falseAlarms: wrong.length, byHealthy, messages: group.messages, bytes };
+  const falsePositives = group.said.filter(({ type, of }) => type === 'failed' && !isSlow(of));
+  const byHealthy = falsePositives.filter(({ by }) => !isSlow(by)).length;
+  return { falseAlarms: falsePositives.length, byHealthy, messages: group.messages, bytes };
 }

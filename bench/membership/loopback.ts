@@ -55,7 +55,8 @@ export async function measureLoopback(size: number): Promise<LoopbackGroup> {
     times.push(await Promise.all(noticed));
   }
   await Promise.all(members.map((member) => member.close()));
-  for (const one of restore) one();
-  const mean = (of: (...all: number[]) => number): number => times.reduce((sum, each) => sum + of(...each), 0) / KILLS;
+  for (const unpatch of restore) unpatch();
+  const mean = (aggregate: (...all: number[]) => number): number =>
+    times.reduce((sum, each) => sum + aggregate(...each), 0) / KILLS;
   return { bytes, firstMs: mean(Math.min), lastMs: mean(Math.max) };
 }

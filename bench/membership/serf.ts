@@ -37,7 +37,7 @@ export function serfDetectionMs(setting: Setting, share: number): number {
   return PROBE_MS * (2 + SUSPICION_MULTIPLIER * Math.log10(setting.size)) + serfSpreadMs(setting, share);
 }
 
-function groupOf({ size, loss }: Setting, seed: number): SimulatedGroup {
+function createGroup({ size, loss }: Setting, seed: number): SimulatedGroup {
   const group = new SimulatedGroup(size, {}, seed, null);
   group.lose(loss);
   group.run(PROBE_MS * (2 + group.random()));
@@ -52,24 +52,24 @@ function crash(group: SimulatedGroup, count: number): number {
 }
 
 /** Returns each member's delay from `since` to its event; `Infinity` for members without an event. */
-function delays(said: readonly { readonly at: number }[], since: number, members: number): number[] {
-  return Array.from({ length: members }, (_, i) => (said[i]?.at ?? Infinity) - since);
+function delays(events: readonly { readonly at: number }[], since: number, members: number): number[] {
+  return Array.from({ length: members }, (_, i) => (events[i]?.at ?? Infinity) - since);
 }
 
 /** Returns the time for a broadcast to reach each live member. */
 export function spreadMs(setting: Setting, seed: number): number[] {
-  const group = groupOf(setting, seed);
+  const group = createGroup(setting, seed);
   const living = crash(group, Math.round(setting.crashed * setting.size));
   const at = group.now;
   group.broadcast(group.names[0]!, new Uint8Array(100));
   group.run(4000);
-  const heard = group.said.filter(({ type }) => type === 'event');
-  return delays(heard, at, living);
+  const deliveries = group.said.filter(({ type }) => type === 'event');
+  return delays(deliveries, at, living);
 }
 
 /** Returns the time for each live member to report a crash. */
 export function detectionMs(setting: Setting, seed: number): number[] {
-  const group = groupOf(setting, seed);
+  const group = createGroup(setting, seed);
   const living = crash(group, 1);
   const at = group.now;
   const failed = () => group.said.filter(({ type, of }) => type === 'failed' && of === group.names[living]);
@@ -79,7 +79,7 @@ export function detectionMs(setting: Setting, seed: number): number[] {
 
 /** Bytes sent and received per member per second while gossip is saturated, excluding transport overhead. */
 export function busiestBytes(size: number, seed: number): number {
-  const group = groupOf({ size, loss: 0, crashed: 0 }, seed);
+  const group = createGroup({ size, loss: 0, crashed: 0 }, seed);
   for (let i = 0; i < 500; i++) group.broadcast(group.names[i % size]!, new Uint8Array(100));
   group.run(2000);
   let bytes = 0;

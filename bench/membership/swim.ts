@@ -14,7 +14,7 @@ const NEVER_MS = 2 ** 40;
  * The paper retransmits an update 3 ⌈ln(n + 1)⌉ times, and uses as many periods as the suspicion timeout. Integer
  * multiples of log10 are within 7 % of that.
  */
-function groupOf(size: number, seed: number, options: Options = {}): SimulatedGroup {
+function createGroup(size: number, seed: number, options: Options = {}): SimulatedGroup {
   const times = 3 * Math.ceil(Math.log(size + 1));
   const paper: Options = {
     probeIntervalMs: PERIOD_MS,
@@ -36,7 +36,7 @@ function groupOf(size: number, seed: number, options: Options = {}): SimulatedGr
  * The expected value of {@link periodsToDetect} with uniformly random ping targets. Tends to e / (e - 1) for large
  * groups.
  */
-export function detectionLaw(size: number): number {
+export function expectedPeriodsToDetect(size: number): number {
   return 1 / (1 - (1 - 1 / (size - 1)) ** (size - 1));
 }
 
@@ -45,7 +45,7 @@ export function detectionLaw(size: number): number {
  * later.
  */
 export function periodsToDetect(size: number, seed: number): number {
-  const group = groupOf(size, seed);
+  const group = createGroup(size, seed);
   const at = group.now;
   group.crash(group.names[0]!, NEVER_MS);
   while (group.said.length === 0) group.run(PERIOD_MS);
@@ -56,8 +56,8 @@ export function periodsToDetect(size: number, seed: number): number {
  * Measures an idle group: messages per member per period, and the longest gap in periods between pings for any pair of
  * members.
  */
-export function quiet(size: number, seed: number): { readonly messages: number; readonly longestGap: number } {
-  const group = groupOf(size, seed);
+export function measureIdle(size: number, seed: number): { readonly messages: number; readonly longestGap: number } {
+  const group = createGroup(size, seed);
   const pingedAt = new Map<string, number>();
   let longestMs = 0;
   group.onMessage = (from, to, { type }) => {
@@ -72,20 +72,20 @@ export function quiet(size: number, seed: number): { readonly messages: number; 
 
 /** The number of periods for one member's update to reach each other member. */
 export function periodsToInfect(size: number, seed: number): number[] {
-  const group = groupOf(size, seed);
+  const group = createGroup(size, seed);
   const at = group.now;
   group.describe(group.names[0]!, { version: '2' });
   group.run(15 * PERIOD_MS);
-  return group.said.map((said) => (said.at - at) / PERIOD_MS);
+  return group.said.map((event) => (event.at - at) / PERIOD_MS);
 }
 
 /** The expected share of pings that lead to a false suspicion. The paper's bound has an extra factor of e / (e - 1). */
-export function mistakeLaw(loss: number, helpers: number): number {
+export function expectedSuspicionRate(loss: number, helpers: number): number {
   return (1 - (1 - loss) ** 2) * (1 - (1 - loss) ** 4) ** helpers;
 }
 
 /** The effect of message loss on a group of 17 healthy members. */
-export interface Lossy {
+export interface LossResult {
   readonly pings: number;
   /** Without the suspicion mechanism, each suspicion would be a false positive. */
   readonly suspicions: number;
@@ -94,9 +94,9 @@ export interface Lossy {
 }
 
 /** Reproduces figure 4 of the paper (175 s), except that all members are present from the start. */
-export function lossy(loss: number, helpers: number, seed: number): Lossy {
+export function measureLoss(loss: number, helpers: number, seed: number): LossResult {
   const [size, periods] = [17, 87.5];
-  const group = groupOf(size, seed, { indirectProbes: helpers });
+  const group = createGroup(size, seed, { indirectProbes: helpers });
   group.lose(loss);
   group.run(PERIOD_MS); // skip the pings that were sent before the loss began
   const before = group.accusations;

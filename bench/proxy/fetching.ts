@@ -15,8 +15,8 @@ const CONCURRENT = 16;
 const balanced = new Map<string, (path: string) => Promise<{ text(): Promise<string> }>>();
 
 /** A `Response` prototype that observes when the body has been read. */
-const listening = Object.create(Response.prototype) as { text(this: Response): Promise<string> };
-listening.text = function () {
+const observedResponse = Object.create(Response.prototype) as { text(this: Response): Promise<string> };
+observedResponse.text = function () {
   const text = Response.prototype.text.call(this);
   text.then(keep, keep);
   return text;
@@ -31,7 +31,7 @@ function watchedFetch(url: string): Promise<Response> {
   return new Promise((resolve, reject) => {
     fetch(url).then((response) => {
       keep(performance.now());
-      if (response.status < 500 && response.body !== null) Object.setPrototypeOf(response, listening);
+      if (response.status < 500 && response.body !== null) Object.setPrototypeOf(response, observedResponse);
       resolve(response);
     }, reject);
   });

@@ -2,8 +2,14 @@ import { connect, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 /** A shortened set of typical request headers. */
-const FIELDS = ['Host: example.com', 'User-Agent: bench', 'Accept: */*', 'Accept-Encoding: gzip', 'Cookie: theme=dark'];
-const REQUEST = Buffer.from(`GET /users/1 HTTP/1.1\r\n${FIELDS.join('\r\n')}\r\n\r\n`);
+const HEADERS = [
+  'Host: example.com',
+  'User-Agent: bench',
+  'Accept: */*',
+  'Accept-Encoding: gzip',
+  'Cookie: theme=dark',
+];
+const REQUEST = Buffer.from(`GET /users/1 HTTP/1.1\r\n${HEADERS.join('\r\n')}\r\n\r\n`);
 
 /** A closed-loop HTTP load: each connection sends its next request when the previous response is complete. */
 export class Load {
@@ -36,7 +42,7 @@ export class Load {
     let text = '';
     socket.on('data', (data) => {
       text += data.toString('latin1');
-      if (!isWhole(text)) return;
+      if (!isCompleteResponse(text)) return;
       if (!text.startsWith('HTTP/1.1 200')) throw new Error(`an answer is wrong: ${text}`);
       text = '';
       this.answers++;
@@ -47,7 +53,7 @@ export class Load {
   }
 }
 
-function isWhole(text: string): boolean {
+function isCompleteResponse(text: string): boolean {
   const end = text.indexOf('\r\n\r\n');
   if (end === -1) return false;
   const [, length] = /content-length: *(\d+)/i.exec(text) ?? [];

@@ -12,7 +12,7 @@ import { cpuSecondsOf } from '../cpu-time.js';
 const PROGRAM = fileURLToPath(new URL('./program.js', import.meta.url));
 
 /** A listening child process and its resource usage. Linux only. */
-export class Listening {
+export class ListeningProcess {
   readonly port: number;
   readonly #child: ChildProcess;
   readonly #cleanUp: () => void;
@@ -42,10 +42,10 @@ export class Listening {
 }
 
 /** Starts one of the servers or proxies in `program.js`. */
-export async function startNode(kind: string, server = '', execArgv: string[] = []): Promise<Listening> {
+export async function startNode(kind: string, server = '', execArgv: string[] = []): Promise<ListeningProcess> {
   const child = fork(PROGRAM, [kind, server], { execArgv });
   const [port] = (await once(child, 'message')) as [number];
-  return new Listening(port, child);
+  return new ListeningProcess(port, child);
 }
 
 /** The nginx version; `undefined` if nginx is not installed. */
@@ -59,7 +59,7 @@ export function nginxVersion(): string | undefined {
 }
 
 /** Starts nginx as a single process, with upstream keep-alive like the other proxies. */
-export async function startNginx(server: string): Promise<Listening> {
+export async function startNginx(server: string): Promise<ListeningProcess> {
   const port = await freePort();
   const temporary = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map((name) => `${name}_temp_path ${name};`);
   return runNginx(
@@ -84,13 +84,13 @@ http {
 export const NGINX_STREAM = '/usr/lib/nginx/modules/ngx_stream_module.so';
 
 /** Starts nginx as a TCP proxy, with the same read buffer size as Node.js. */
-export async function startNginxStream(server: string): Promise<Listening> {
+export async function startNginxStream(server: string): Promise<ListeningProcess> {
   const port = await freePort();
   const site = `listen 127.0.0.1:${port}; proxy_pass ${server}; proxy_half_close on; proxy_buffer_size 64k;`;
   return runNginx(port, `load_module ${NGINX_STREAM}; events {} stream { server { ${site} } }`);
 }
 
-async function runNginx(port: number, directives: string): Promise<Listening> {
+async function runNginx(port: number, directives: string): Promise<ListeningProcess> {
   const folder = mkdtempSync(join(tmpdir(), 'quorate-nginx-'));
   const main = `daemon off; master_process off; pid ${folder}/pid; error_log ${folder}/error.log;`;
   writeFileSync(join(folder, 'nginx.conf'), `${main} ${directives}`);
@@ -98,7 +98,7 @@ async function runNginx(port: number, directives: string): Promise<Listening> {
     stdio: 'inherit',
   });
   while (child.exitCode === null && !(await isListening(port))) await sleep(20);
-  return new Listening(port, child, () => rmSync(folder, { recursive: true, force: true }));
+  return new ListeningProcess(port, child, () => rmSync(folder, { recursive: true, force: true }));
 }
 
 async function isListening(port: number): Promise<boolean> {

@@ -39,7 +39,7 @@ export interface MemoryAnswer {
 const IDS = ['a', 'b', 'c'];
 /** The number of proposals in flight. */
 const WINDOW = 4096;
-const LOOK_MS = 10;
+const POLL_MS = 10;
 
 /** A constant-size state machine that counts entries, and checks that each is applied once and in order. */
 class Counter implements StateMachine<null> {
@@ -87,8 +87,8 @@ async function open(directory: string): Promise<Server[]> {
   );
 }
 
-async function until(met: () => boolean): Promise<void> {
-  while (!met()) await setTimeout(LOOK_MS);
+async function until(condition: () => boolean): Promise<void> {
+  while (!condition()) await setTimeout(POLL_MS);
 }
 
 async function measure({ directory, entries, every, valueBytes }: MemoryQuestion): Promise<MemoryAnswer> {
@@ -125,7 +125,7 @@ async function propose(node: RaftNode<null>, from: number, to: number, valueByte
 async function sample(entries: number, directory: string): Promise<MemorySample> {
   for (let i = 0; i < 3; i++) {
     gc!();
-    await setTimeout(LOOK_MS); // array buffers are freed in the background
+    await setTimeout(POLL_MS); // array buffers are freed in the background
   }
   const { heapUsed, external, rss } = process.memoryUsage();
   return { entries, heapBytes: heapUsed + external, rssBytes: rss, diskBytes: sizeOf(directory) };

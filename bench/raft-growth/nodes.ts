@@ -1,5 +1,5 @@
 import type { Case } from '../harness.js';
-import type { Load } from '../cluster/client.js';
+import type { LoadResult } from '../cluster/client.js';
 import { Cluster } from '../cluster/cluster.js';
 
 const SIZES = [3, 5, 7, 9];
@@ -17,7 +17,7 @@ const KEYS = 10;
 export function nodeCases(): Case[] {
   return SIZES.flatMap((size) => {
     let cluster: Cluster | null = null;
-    const load = async (valueBytes: number, seconds: number): Promise<Load> => {
+    const load = async (valueBytes: number, seconds: number): Promise<LoadResult> => {
       const options = { clients: CLIENTS, connections: CONNECTIONS, valueBytes, seconds, keys: KEYS };
       if (cluster === null) {
         cluster = await Cluster.start(size);
@@ -32,16 +32,16 @@ export function nodeCases(): Case[] {
     const last = VALUES.at(-1)!;
     return VALUES.flatMap(({ text, bytes }) => {
       const name = `${size} nodes, ${text}`;
-      let took: Load | null = null;
+      let result: LoadResult | null = null;
       const measure = async (seconds: number): Promise<number> => {
-        took = await load(bytes, seconds);
+        result = await load(bytes, seconds);
         if (bytes === last.bytes) await stop();
-        return took.opsPerSecond;
+        return result.opsPerSecond;
       };
       return [
         { name, unit: 'ops/s', measure },
-        { name: `${name}, p50`, unit: 'ms', measure: () => took!.p50Ms },
-        { name: `${name}, p99`, unit: 'ms', measure: () => took!.p99Ms },
+        { name: `${name}, p50`, unit: 'ms', measure: () => result!.p50Ms },
+        { name: `${name}, p99`, unit: 'ms', measure: () => result!.p99Ms },
       ] satisfies Case[];
     });
   });

@@ -5,13 +5,16 @@ import { fileURLToPath } from 'node:url';
 import { connectStore } from 'quorate/coordination/node';
 import { freePorts } from '../ports.js';
 import type { MemberOptions } from './member.js';
-import { ELECTION_MS, WHOLE_MS, type Ground, type Subject } from './trial.js';
+import { ELECTION_MS, READY_TIMEOUT_MS, type TrialEnvironment, type Subject } from './trial.js';
 
 const IDS = ['a', 'b', 'c'];
 const MEMBER = fileURLToPath(new URL('./member.ts', import.meta.url));
 
 /** Starts the embedded store. Its clients use default options, and the benchmark adds no retries. */
-export async function startStore(protocol: MemberOptions['protocol'], { network, scratch }: Ground): Promise<Subject> {
+export async function startStore(
+  protocol: MemberOptions['protocol'],
+  { network, scratch }: TrialEnvironment,
+): Promise<Subject> {
   const ports = await freePorts(IDS.length);
   const addresses = await Promise.all(ports.map((port) => network.relay(port)));
   const members = Object.fromEntries(IDS.map((id, i) => [id, addresses[i]!]));
@@ -26,19 +29,21 @@ export async function startStore(protocol: MemberOptions['protocol'], { network,
     return child.on('message', ({ leader }: { leader: string | null }) => (leaders[i] = leader));
   };
   const processes = IDS.map((_, i) => start(i));
-  await Promise.all(processes.map((child) => once(child, 'message', { signal: AbortSignal.timeout(WHOLE_MS) })));
+  await Promise.all(
+    processes.map((child) => once(child, 'message', { signal: AbortSignal.timeout(READY_TIMEOUT_MS) })),
+  );
   const writer = await connectStore({ cluster: 'bench', members });
   const watcher = await connectStore({ cluster: 'bench', members });
   const seen = new EventEmitter();
-  const over = new AbortController();
+  const shutdown = new AbortController();
   const watch = async (): Promise<void> => {
-    for await (const event of watcher.watch('key', { signal: over.signal })) {
+    for await (const event of watcher.watch('key', { signal: shutdown.signal })) {
       const entries = event.type === 'resync' ? event.entries : event.type === 'put' ? [event.entry] : [];
       for (const { text } of entries) seen.emit(text);
     }
   };
   const watching = watch().catch((error: unknown) => {
-    if (!over.signal.aborted) throw error;
+    if (!shutdown.signal.aborted) throw error;
   });
   return {
     protocol,
@@ -47,7 +52,7 @@ export async function startStore(protocol: MemberOptions['protocol'], { network,
     leader: async () => (leaders.every((id) => id !== null && id === leaders[0]) ? IDS.indexOf(leaders[0]!) : null),
     write: (value) => ({ watch: once(seen, value), write: writer.put('key', value) }),
     close: async () => {
-      over.abort();
+      shutdown.abort();
       await Promise.all([watching, writer.close(), watcher.close()]);
     },
   };

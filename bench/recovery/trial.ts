@@ -8,20 +8,20 @@ import type { Network } from './network.js';
 export const ELECTION_MS = 500;
 
 /** A response counts as lost after this many election timeouts. */
-const LIMIT = 10;
+const MAX_TIMEOUTS = 10;
 
 /** The duration of a partition, and the idle time before a fault, in election timeouts. */
-const CUT = 3;
-const REST = 2;
+const PARTITION_TIMEOUTS = 3;
+const IDLE_TIMEOUTS = 2;
 
 /** How long all members may take to start and agree on a leader. */
-export const WHOLE_MS = 30_000;
+export const READY_TIMEOUT_MS = 30_000;
 
 export const FAULTS = ['kill', 'freeze', 'cut'] as const;
 export type Fault = (typeof FAULTS)[number];
 
 /** Resources shared by all clusters of a run. */
-export interface Ground {
+export interface TrialEnvironment {
   readonly network: Network;
   readonly scratch: Scratch;
 }
@@ -42,29 +42,29 @@ export interface Subject {
 }
 
 /** Recovery times, in election timeouts. */
-export type Times = Record<'write' | 'watch', number>;
+export type RecoveryTimes = Record<'write' | 'watch', number>;
 
 let writes = 0;
 
 /**
  * Injects a fault into all clusters simultaneously, so that no cluster is measured while another is starting a process.
  */
-export async function trial(fault: Fault, subjects: readonly Subject[], network: Network): Promise<Times[]> {
-  await Promise.all(subjects.map(leaderOf));
-  await Promise.all(subjects.map((subject) => timesOf(subject.write(String(++writes)))));
-  await setTimeout((REST + Math.random() / 10) * ELECTION_MS); // a random point between two heartbeats
+export async function runTrial(fault: Fault, subjects: readonly Subject[], network: Network): Promise<RecoveryTimes[]> {
+  await Promise.all(subjects.map(waitForLeader));
+  await Promise.all(subjects.map((subject) => measureRecovery(subject.write(String(++writes)))));
+  await setTimeout((IDLE_TIMEOUTS + Math.random() / 10) * ELECTION_MS); // a random point between two heartbeats
   if (fault === 'cut') {
     network.cut();
     const waiting = subjects.map((subject) => subject.write(String(++writes)));
-    await setTimeout(CUT * ELECTION_MS);
+    await setTimeout(PARTITION_TIMEOUTS * ELECTION_MS);
     network.heal();
-    return Promise.all(waiting.map(timesOf));
+    return Promise.all(waiting.map(measureRecovery));
   }
-  const leaders = await Promise.all(subjects.map(leaderOf));
+  const leaders = await Promise.all(subjects.map(waitForLeader));
   const times = await Promise.all(
     subjects.map((subject, i) => {
       subject.members[leaders[i]!]!.kill(fault === 'kill' ? 'SIGKILL' : 'SIGSTOP');
-      return timesOf(subject.write(String(++writes)));
+      return measureRecovery(subject.write(String(++writes)));
     }),
   );
   await Promise.all(subjects.map((subject, i) => revive(fault, subject, leaders[i]!)));
@@ -78,19 +78,21 @@ async function revive(fault: Fault, subject: Subject, member: number): Promise<v
   subject.members[member] = subject.start(member);
 }
 
-async function timesOf(waiting: ReturnType<Subject['write']>): Promise<Times> {
+async function measureRecovery(waiting: ReturnType<Subject['write']>): Promise<RecoveryTimes> {
   const start = performance.now();
-  const never = setTimeout(LIMIT * ELECTION_MS, Infinity, { ref: false });
+  const never = setTimeout(MAX_TIMEOUTS * ELECTION_MS, Infinity, { ref: false });
   const time = (answer: Promise<unknown>): Promise<number> =>
     Promise.race([answer.then(() => (performance.now() - start) / ELECTION_MS), never]);
   const [write, watch] = await Promise.all([time(waiting.write), time(waiting.watch)]);
   return { write, watch };
 }
 
-async function leaderOf(subject: Subject): Promise<number> {
-  for (const deadline = performance.now() + WHOLE_MS; performance.now() < deadline; await setTimeout(50)) {
+async function waitForLeader(subject: Subject): Promise<number> {
+  for (const deadline = performance.now() + READY_TIMEOUT_MS; performance.now() < deadline; await setTimeout(50)) {
     const leader = await subject.leader();
     if (leader !== null) return leader;
   }
-  throw new Error(`the members of ${subject.peer ?? subject.protocol} agreed on no leader within ${WHOLE_MS} ms`);
+  throw new Error(
+    `the members of ${subject.peer ?? subject.protocol} agreed on no leader within ${READY_TIMEOUT_MS} ms`,
+  );
 }

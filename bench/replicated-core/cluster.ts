@@ -12,7 +12,7 @@ type Output = { readonly type: string; readonly entries?: readonly Entry[] };
 export type LogMachine<Message> = Machine<Message, Command, Output, unknown, { readonly role: string }>;
 
 /** Creates the machine for one initial voter of a new cluster. */
-export type Founding<Message> = (id: NodeId, voters: readonly NodeId[]) => LogMachine<Message>;
+export type LogMachineFactory<Message> = (id: NodeId, voters: readonly NodeId[]) => LogMachine<Message>;
 
 /** Three machines that bootstrap a cluster and elect a leader. */
 export class Cluster<Message> {
@@ -20,8 +20,8 @@ export class Cluster<Message> {
   #leader: Node<Message>;
   #now = 0;
 
-  constructor(found: Founding<Message>) {
-    this.#nodes = IDS.map((id) => new Node(id, found(id, IDS)));
+  constructor(createMachine: LogMachineFactory<Message>) {
+    this.#nodes = IDS.map((id) => new Node(id, createMachine(id, IDS)));
     this.#leader = this.#elect();
   }
 

@@ -1,5 +1,5 @@
 import { getHeapStatistics } from 'node:v8';
-import { Cluster, type Founding } from './cluster.js';
+import { Cluster, type LogMachineFactory } from './cluster.js';
 
 /*
  * Measures the pure cost of log replication: three machines with default options in one process, with in-memory
@@ -10,7 +10,7 @@ export const ENTRIES = 200_000;
 const PAYLOAD_BYTES = 128;
 
 /** Allocates zeroed memory for a payload. */
-type Memory = (bytes: number) => Uint8Array;
+type Allocator = (bytes: number) => Uint8Array;
 
 /** The payload allocators. */
 export const MEMORY = {
@@ -21,20 +21,24 @@ export const MEMORY = {
 } as const;
 
 /** Creates one round of proposals, starting at sequence number `first`. */
-type Batch = (first: number, memory: Memory) => readonly (readonly Uint8Array[])[];
+type Batch = (first: number, allocate: Allocator) => readonly (readonly Uint8Array[])[];
 
 /** Returns the rate of separate payload allocations alone, per second. */
-export function measureOwnMemoryAlone(): number {
+export function measureAllocationRate(): number {
   const start = performance.now();
   for (let sequence = 0; sequence < ENTRIES; sequence++) payload(sequence, MEMORY.own);
   return ENTRIES / ((performance.now() - start) / 1000);
 }
 
 /** Returns entries per second. */
-export function measureSpeed<Message>(found: Founding<Message>, { entriesEach, batch }: Load, memory: Memory): number {
-  const cluster = new Cluster(found);
+export function measureSpeed<Message>(
+  createMachine: LogMachineFactory<Message>,
+  { entriesEach, batch }: Load,
+  allocate: Allocator,
+): number {
+  const cluster = new Cluster(createMachine);
   const start = performance.now();
-  for (let sequence = 0; sequence < ENTRIES; sequence += entriesEach) cluster.propose(batch(sequence, memory));
+  for (let sequence = 0; sequence < ENTRIES; sequence += entriesEach) cluster.propose(batch(sequence, allocate));
   const seconds = (performance.now() - start) / 1000;
   cluster.requireApplied(ENTRIES);
   return ENTRIES / seconds;
@@ -44,18 +48,22 @@ export function measureSpeed<Message>(found: Founding<Message>, { entriesEach, b
  * Returns heap and array buffer bytes allocated per entry, across all three machines and the payload. Skips rounds in
  * which garbage collection hides the allocations.
  */
-export function measureBytes<Message>(found: Founding<Message>, { entriesEach, batch }: Load, memory: Memory): number {
-  const cluster = new Cluster(found);
+export function measureBytes<Message>(
+  createMachine: LogMachineFactory<Message>,
+  { entriesEach, batch }: Load,
+  allocate: Allocator,
+): number {
+  const cluster = new Cluster(createMachine);
   let counted = 0;
   let bytes = 0;
   for (let sequence = 0; sequence < ENTRIES; sequence += entriesEach) {
-    const looking = allocated();
+    const baseline = allocated();
     const before = allocated();
-    cluster.propose(batch(sequence, memory));
-    const more = allocated() - before - (before - looking);
-    if (more <= 0 || sequence < ENTRIES / 2) continue; // the first half is JIT warm-up
+    cluster.propose(batch(sequence, allocate));
+    const delta = allocated() - before - (before - baseline);
+    if (delta <= 0 || sequence < ENTRIES / 2) continue; // the first half is JIT warm-up
     counted += entriesEach;
-    bytes += more;
+    bytes += delta;
   }
   cluster.requireApplied(ENTRIES);
   return bytes / counted;
@@ -66,8 +74,8 @@ function allocated(): number {
   return heap + outside;
 }
 
-function payload(sequence: number, memory: Memory): Uint8Array {
-  const data = memory(PAYLOAD_BYTES);
+function payload(sequence: number, allocate: Allocator): Uint8Array {
+  const data = allocate(PAYLOAD_BYTES);
   data[0] = sequence;
   data[1] = sequence >>> 8;
   data[2] = sequence >>> 16;
@@ -75,8 +83,8 @@ function payload(sequence: number, memory: Memory): Uint8Array {
   return data;
 }
 
-function payloads(first: number, memory: Memory): Uint8Array[] {
-  return Array.from({ length: 64 }, (_, i) => payload(first + i, memory));
+function payloads(first: number, allocate: Allocator): Uint8Array[] {
+  return Array.from({ length: 64 }, (_, i) => payload(first + i, allocate));
 }
 
 /** A batching pattern for proposals. */
@@ -93,19 +101,19 @@ export const LOADS: readonly Load[] = [
   {
     name: '(a) one proposal',
     entriesEach: 1,
-    batch: (first, memory) => [[payload(first, memory)]],
+    batch: (first, allocate) => [[payload(first, allocate)]],
     flags: ['-batch', '1'],
   },
   {
     name: '(b) 64 proposals',
     entriesEach: 64,
-    batch: (first, memory) => payloads(first, memory).map((data) => [data]),
+    batch: (first, allocate) => payloads(first, allocate).map((data) => [data]),
     flags: ['-batch', '64'],
   },
   {
     name: '(c) one proposal of 64 entries',
     entriesEach: 64,
-    batch: (first, memory) => [payloads(first, memory)],
+    batch: (first, allocate) => [payloads(first, allocate)],
     flags: ['-batch', '64', '-group'],
   },
 ];

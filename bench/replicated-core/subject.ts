@@ -1,7 +1,7 @@
 /** Measures Raft in a separate process. */
 import { answer } from '../child.js';
 import { LOADS, measureBytes, measureSpeed, MEMORY } from './loads.js';
-import { foundRaft } from './raft.js';
+import { bootstrapRaft } from './raft.js';
 
 /** The measurement to run. */
 export interface CoreQuestion {
@@ -14,5 +14,5 @@ export interface CoreQuestion {
 
 answer(({ load: name, unit, memory = 'pooled' }: CoreQuestion): number => {
   const load = LOADS.find((one) => one.name === name)!;
-  return (unit === 'ops/s' ? measureSpeed : measureBytes)(foundRaft, load, MEMORY[memory]);
+  return (unit === 'ops/s' ? measureSpeed : measureBytes)(bootstrapRaft, load, MEMORY[memory]);
 });

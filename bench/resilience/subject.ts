@@ -17,14 +17,14 @@ type Work = (count: number) => void | Promise<void>;
 
 const WARM_UP_SECONDS = 0.5;
 const keys = Array.from({ length: 8192 }, (_, i) => `user:${100_000 + i * 97}`);
-const ENDLESS = 1e9;
+const UNLIMITED = 1e9;
 const task = (): Promise<number> => Promise.resolve(1);
 
-const makers: Readonly<Record<string, () => Promise<Work>>> = {
+const factories: Readonly<Record<string, () => Promise<Work>>> = {
   /** As on a hot path: reads the clock once before and once after the call. */
   async passes() {
     const { CircuitBreaker, RateLimiter } = await import('quorate/resilience');
-    const [breaker, limiter] = [new CircuitBreaker(), new RateLimiter({ limit: ENDLESS, windowMs: 1000 })];
+    const [breaker, limiter] = [new CircuitBreaker(), new RateLimiter({ limit: UNLIMITED, windowMs: 1000 })];
     return (count) => {
       for (let i = 0; i < count; i++) {
         const now = performance.now();
@@ -71,14 +71,14 @@ const makers: Readonly<Record<string, () => Promise<Work>>> = {
   },
   async limiter() {
     const { RateLimiter } = await import('quorate/resilience');
-    const limiter = new RateLimiter({ limit: ENDLESS, windowMs: 1000 });
+    const limiter = new RateLimiter({ limit: UNLIMITED, windowMs: 1000 });
     return (count) => {
       for (let i = 0; i < count; i++) keep(limiter.allow(keys[i & 8191]));
     };
   },
   async 'rate-limiter-flexible'() {
     const { RateLimiterMemory } = await import('rate-limiter-flexible');
-    const limiter = new RateLimiterMemory({ points: ENDLESS, duration: 60 });
+    const limiter = new RateLimiterMemory({ points: UNLIMITED, duration: 60 });
     return async (count) => {
       for (let i = 0; i < count; i++) keep(await limiter.consume(keys[i & 8191]!));
     };
@@ -94,9 +94,9 @@ function repeat(call: () => Promise<unknown>): Work {
 let work: Work | undefined;
 
 answer(async ({ subject, seconds }: Question): Promise<number> => {
-  if (subject.startsWith('bytes ')) return await bytesOfKey(subject.slice('bytes '.length));
+  if (subject.startsWith('bytes ')) return await bytesPerKey(subject.slice('bytes '.length));
   if (work === undefined) {
-    work = await makers[subject]!();
+    work = await factories[subject]!();
     await time(work, WARM_UP_SECONDS); // JIT warm-up
   }
   await time(work, seconds / 4); // warm the CPU caches, which other processes have used since the last round
@@ -104,17 +104,17 @@ answer(async ({ subject, seconds }: Question): Promise<number> => {
 });
 
 /** Returns CPU nanoseconds per operation, including garbage collection. Wall time would depend on other processes. */
-async function time(one: Work, seconds: number): Promise<number> {
+async function time(operation: Work, seconds: number): Promise<number> {
   const end = performance.now() + seconds * 1000;
   const before = process.cpuUsage();
   let count = 0;
-  for (; performance.now() < end; count += 1024) await one(1024);
+  for (; performance.now() < end; count += 1024) await operation(1024);
   const { user, system } = process.cpuUsage(before);
   return ((user + system) * 1000) / count;
 }
 
 /** Returns a limiter's memory per key with a million keys, excluding the key strings. */
-async function bytesOfKey(subject: string): Promise<number> {
+async function bytesPerKey(subject: string): Promise<number> {
   const million = Array.from({ length: 1_000_000 }, (_, i) => `user:${100_000_000 + i * 97}`);
   for (const key of million) keep(Reflect.has({}, key)); // make V8 flatten and hash each string beforehand
   const before = liveBytes();

@@ -13,8 +13,8 @@ export interface Connection {
   /** The maximum duration of the warm-up, in milliseconds. @defaultValue 5000 */
   readonly warmUpMs?: number;
   /** Reads a number of 64 kB chunks from the server. */
-  readonly read?: (pieces: number) => Promise<void>;
+  readonly read?: (chunks: number) => Promise<void>;
 }
 
 /** The size of a stream chunk. */
-export const PIECE_BYTES = 65_536;
+export const CHUNK_BYTES = 65_536;

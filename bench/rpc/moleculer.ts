@@ -10,12 +10,12 @@ function broker(nodeID: string, options: object): ServiceBroker {
 
 export const moleculer: Contender = {
   async serve() {
-    const [own, other] = [await freePort(), await freePort()];
-    const urls = [`tcp://127.0.0.1:${own}/server`, `tcp://127.0.0.1:${other}/client`];
-    const server = broker('server', { port: own, urls });
+    const [serverPort, clientPort] = [await freePort(), await freePort()];
+    const urls = [`tcp://127.0.0.1:${serverPort}/server`, `tcp://127.0.0.1:${clientPort}/client`];
+    const server = broker('server', { port: serverPort, urls });
     server.createService({ name: 'echo', actions: { say: ({ params }) => (params as { text: string }).text } });
     await server.start();
-    return JSON.stringify({ port: other, urls });
+    return JSON.stringify({ port: clientPort, urls });
   },
   async connect(address) {
     const client = broker('client', JSON.parse(address) as object);

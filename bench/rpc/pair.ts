@@ -1,5 +1,5 @@
 import { Child } from '../child.js';
-import type { Load, Name, Question } from './subject.js';
+import type { RpcLoadResult, ContenderName, Question } from './subject.js';
 
 const program = new URL('./subject.ts', import.meta.url);
 
@@ -12,7 +12,7 @@ export interface Server {
 }
 
 /** Runs a contender's server in a child process, which starts on first use. */
-export function serverOf(name: Name): Server {
+export function serverOf(name: ContenderName): Server {
   const child = new Child<Question, string | number>(program);
   let address: Promise<string> | undefined;
   return {
@@ -24,16 +24,16 @@ export function serverOf(name: Name): Server {
 
 /** A client process and its server. */
 export class Pair {
-  readonly #name: Name;
+  readonly #name: ContenderName;
   readonly #server: Server;
-  readonly #client = new Child<Question, Load | number>(program);
+  readonly #client = new Child<Question, RpcLoadResult | number>(program);
   #isWarm = false;
   /** CPU nanoseconds per call during the last load. */
   costNs = { client: 0, server: 0 };
   p99Ms = 0;
 
   /** @param name - the contender that provides the client */
-  constructor(name: Name, server = serverOf(name)) {
+  constructor(name: ContenderName, server = serverOf(name)) {
     this.#name = name;
     this.#server = server;
   }
@@ -43,7 +43,7 @@ export class Pair {
     if (!this.#isWarm) await this.#client.ask({ ...question, seconds: 0 });
     this.#isWarm = true;
     const before = await this.#cpuNs();
-    const { perSecond, count, p99Ms } = (await this.#client.ask({ ...question, seconds })) as Load;
+    const { perSecond, count, p99Ms } = (await this.#client.ask({ ...question, seconds })) as RpcLoadResult;
     const { client, server } = await this.#cpuNs();
     this.costNs = { client: (client - before.client) / count, server: (server - before.server) / count };
     this.p99Ms = p99Ms;

@@ -1,18 +1,18 @@
 import { once } from 'node:events';
 import { connect, createServer, type AddressInfo } from 'node:net';
-import { PIECE_BYTES, type Contender } from './contender.js';
+import { CHUNK_BYTES, type Contender } from './contender.js';
 
 /** A plain socket: the client sends the number of chunks to stream. */
 export const socket: Contender = {
   async serve() {
-    const piece = new Uint8Array(PIECE_BYTES);
+    const chunk = new Uint8Array(CHUNK_BYTES);
     const server = createServer((connection) => {
-      connection.on('data', (asked) => {
-        let left = asked.readUInt32BE();
+      connection.on('data', (request) => {
+        let left = request.readUInt32BE();
         const write = (): void => {
           while (left > 0) {
             left--;
-            if (!connection.write(piece)) return void connection.once('drain', write);
+            if (!connection.write(chunk)) return void connection.once('drain', write);
           }
         };
         write();
@@ -32,11 +32,11 @@ export const socket: Contender = {
       if (left === 0) done();
     });
     return {
-      read(pieces) {
-        left = pieces * PIECE_BYTES;
-        const asked = Buffer.alloc(4);
-        asked.writeUInt32BE(pieces);
-        connection.write(asked);
+      read(chunks) {
+        left = chunks * CHUNK_BYTES;
+        const request = Buffer.alloc(4);
+        request.writeUInt32BE(chunks);
+        connection.write(request);
         return new Promise((resolve) => (done = resolve));
       },
     };

@@ -18,16 +18,21 @@ const contenders = {
 } satisfies Record<string, () => Promise<Contender>>;
 
 /** The name of a {@link Contender}. */
-export type Name = keyof typeof contenders;
+export type ContenderName = keyof typeof contenders;
 
 /** A request to the process: start a server, report its CPU time, or put a server under load. */
 export type Question =
-  | { readonly serve: Name }
+  | { readonly serve: ContenderName }
   | { readonly cpu: true }
-  | { readonly load: Name; readonly address: string; readonly calls: number | 'stream'; readonly seconds: number };
+  | {
+      readonly load: ContenderName;
+      readonly address: string;
+      readonly calls: number | 'stream';
+      readonly seconds: number;
+    };
 
 /** The result of a load, in calls or stream chunks. */
-export interface Load {
+export interface RpcLoadResult {
   readonly perSecond: number;
   readonly count: number;
   /** The p99 latency. Meaningless for streams. */
@@ -35,7 +40,7 @@ export interface Load {
 }
 
 const text = 'x'.repeat(128);
-const PIECES = 1000;
+const CHUNKS = 1000;
 /** The warm-up ends at whichever limit is reached first. */
 const WARM_UP = { calls: 50_000, ms: 5000 };
 
@@ -45,12 +50,12 @@ const latencies = new Float64Array(1 << 19);
 let connection: Promise<Connection> | undefined;
 
 /** Connects, and warms up the JIT in both processes. */
-async function connect(name: Name, address: string): Promise<Connection> {
+async function connect(name: ContenderName, address: string): Promise<Connection> {
   const connected = await (await contenders[name]()).connect(address);
   const { call, warmUpMs = WARM_UP.ms } = connected;
   // V8 collects more often after its first full collection. Force that, to behave like a long-running program.
   globalThis.gc!();
-  await connected.read?.(PIECES);
+  await connected.read?.(CHUNKS);
   if (call === undefined) return connected;
   const end = performance.now() + warmUpMs;
   let left = WARM_UP.calls;
@@ -81,8 +86,8 @@ answer<Question>(async (question) => {
     }
   };
   if (calls !== 'stream') await Promise.all(Array.from({ length: calls }, caller));
-  else for (; performance.now() < end; count += PIECES) await read!(PIECES);
+  else for (; performance.now() < end; count += CHUNKS) await read!(CHUNKS);
   const perSecond = (1000 * count) / (performance.now() - start);
   const sorted = latencies.subarray(0, count).sort();
-  return { perSecond, count, p99Ms: sorted[Math.floor(0.99 * sorted.length)]! } satisfies Load;
+  return { perSecond, count, p99Ms: sorted[Math.floor(0.99 * sorted.length)]! } satisfies RpcLoadResult;
 });

@@ -1,6 +1,6 @@
 import type { StandardSchema } from 'quorate/core';
 import { defineService, implement, method, rpcClient, rpcServer, type, type CommonMiddleware } from 'quorate/rpc';
-import { PIECE_BYTES, type Contender } from './contender.js';
+import { CHUNK_BYTES, type Contender } from './contender.js';
 import { openClient, openServer } from './transport.js';
 
 const shortText: StandardSchema<string> = {
@@ -17,18 +17,18 @@ const echo = defineService('echo', {
   read: method({ input: type<number>(), output: type<Uint8Array>(), stream: 'server' }),
 });
 
-const passing: CommonMiddleware = (next) => (input, call) => next(input, call);
+const passThrough: CommonMiddleware = (next) => (input, call) => next(input, call);
 
 /** Typed RPC with input validation, a deadline, metadata and three middlewares. */
 export const typed: Contender = {
   async serve() {
     const { transport, address } = await openServer();
-    const piece = new Uint8Array(PIECE_BYTES);
-    const read = function* (pieces: number): Generator<Uint8Array> {
-      for (let i = 0; i < pieces; i++) yield piece;
+    const chunk = new Uint8Array(CHUNK_BYTES);
+    const read = function* (chunks: number): Generator<Uint8Array> {
+      for (let i = 0; i < chunks; i++) yield chunk;
     };
     const services = [implement(echo, { say: (text) => text, read })];
-    rpcServer({ services, middleware: [passing, passing, passing] }).listen(transport);
+    rpcServer({ services, middleware: [passThrough, passThrough, passThrough] }).listen(transport);
     return address;
   },
   async connect(address) {
@@ -36,10 +36,10 @@ export const typed: Contender = {
     const options = { metadata: { authorization: 'token' } };
     return {
       call: (text) => client.say(text, options),
-      async read(pieces) {
+      async read(chunks) {
         let bytes = 0;
-        for await (const piece of client.read(pieces)) bytes += piece.length;
-        if (bytes !== pieces * PIECE_BYTES) throw new Error('a part of the stream is missing');
+        for await (const chunk of client.read(chunks)) bytes += chunk.length;
+        if (bytes !== chunks * CHUNK_BYTES) throw new Error('a part of the stream is missing');
       },
     };
   },

@@ -4,8 +4,8 @@ import { RedisRateLimiter, SqlRateLimiter } from 'quorate/resilience';
 import { postgresDatabase } from 'quorate/sql';
 import { RateLimiterPostgres, RateLimiterRedis } from 'rate-limiter-flexible';
 import { startRedis } from '../../test/support/servers/redis.js';
-import { atEnd, durablePostgres, owned, poolOf } from '../compare/servers.js';
-import { calling, serve } from '../compare/subject.js';
+import { atEnd, durablePostgres, stopAtEnd, createPool } from '../compare/servers.js';
+import { closedLoop, serve } from '../compare/subject.js';
 
 export type Setup = keyof typeof LIMITERS;
 
@@ -17,23 +17,24 @@ const OURS = { limit: LIMIT, windowMs: 1000 * DAY_S, timeoutMs: 60_000, whenAway
 const THEIRS = { points: LIMIT, duration: DAY_S };
 
 async function redisClient(): Promise<Redis> {
-  const redis = new Redis(owned(await startRedis()).port, '127.0.0.1');
+  const redis = new Redis(stopAtEnd(await startRedis()).port, '127.0.0.1');
   atEnd(() => redis.quit());
   return redis;
 }
 
 async function theirsOnPostgres(): Promise<Limiter> {
-  const storeClient = poolOf(await durablePostgres());
+  const storeClient = createPool(await durablePostgres());
   return new Promise((resolve, reject) => {
-    const made = new RateLimiterPostgres({ ...THEIRS, storeClient }, (error) =>
-      error ? reject(error) : resolve(made),
+    const limiter = new RateLimiterPostgres({ ...THEIRS, storeClient }, (error) =>
+      error ? reject(error) : resolve(limiter),
     );
   });
 }
 
 const LIMITERS = {
   Redis: async () => new RedisRateLimiter({ ...OURS, redis: await redisClient(), name: 'bench' }),
-  PostgreSQL: async () => new SqlRateLimiter({ ...OURS, database: postgresDatabase(poolOf(await durablePostgres())) }),
+  PostgreSQL: async () =>
+    new SqlRateLimiter({ ...OURS, database: postgresDatabase(createPool(await durablePostgres())) }),
   'peer on Redis': async () => new RateLimiterRedis({ ...THEIRS, storeClient: await redisClient() }),
   'peer on PostgreSQL': theirsOnPostgres,
 };
@@ -41,7 +42,7 @@ const LIMITERS = {
 serve(async (setup: Setup) => {
   const limiter: Limiter = await LIMITERS[setup]();
   const load = (keys: number, callers: number) =>
-    calling(callers, (number) => limiter.consume(`user:${number % keys}`));
+    closedLoop(callers, (number) => limiter.consume(`user:${number % keys}`));
   return {
     'many keys, 1 at a time': load(10_000, 1),
     'one key, 64 at a time': load(1, 64),

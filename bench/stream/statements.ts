@@ -12,7 +12,7 @@ const PARTITIONS = 16;
 /** How many statements were sent so far. */
 type Count = () => number;
 
-async function forCommand(streams: Streams, count: Count): Promise<number> {
+async function countPerCommand(streams: Streams, count: Count): Promise<number> {
   const counters = new Aggregate(streams.stream<number>('counters', { versioned: true }), {
     initial: () => 0,
     decide: (amount: number) => [amount],
@@ -25,7 +25,7 @@ async function forCommand(streams: Streams, count: Count): Promise<number> {
 }
 
 /** Counts statements until all groups have committed their offsets, including the statements that poll for this. */
-async function forAppend(streams: Streams, count: Count): Promise<number> {
+async function countPerAppend(streams: Streams, count: Count): Promise<number> {
   const orders = streams.stream('orders', { partitions: PARTITIONS });
   const consumers = Array.from({ length: GROUPS }, (_, at) => orders.consume(`g${at}`, () => {}, { ttlMs: 60_000 }));
   for (const { group } of consumers) await group.untilCaughtUp();
@@ -49,8 +49,8 @@ export async function statementCases(url: string): Promise<MeasuredCase[]> {
   const streams = sqlStreams({ database: postgresDatabase(pool), prefix: 'counted' });
   try {
     const counts = {
-      'a command': await forCommand(streams, () => statements),
-      [`an append with ${GROUPS} groups on ${PARTITIONS} partitions`]: await forAppend(streams, () => statements),
+      'a command': await countPerCommand(streams, () => statements),
+      [`an append with ${GROUPS} groups on ${PARTITIONS} partitions`]: await countPerAppend(streams, () => statements),
     };
     return Object.entries(counts).map(([what, count]) => ({
       name: `PostgreSQL: statements for ${what}`,

@@ -10,8 +10,8 @@ import { connectRedisStreams } from 'quorate/stream/redis';
 import { connectPostgresStreams } from 'quorate/stream/sql';
 import { startNatsWith } from '../../test/support/servers/nats.js';
 import { until } from '../../test/support/until.js';
-import { atEnd, closing, durablePostgres, durableRedis, owned, startMembers } from '../compare/servers.js';
-import { calling, serve } from '../compare/subject.js';
+import { atEnd, closeAtEnd, durablePostgres, durableRedis, stopAtEnd, startMembers } from '../compare/servers.js';
+import { closedLoop, serve } from '../compare/subject.js';
 import { keep } from '../harness.js';
 import { freePorts } from '../ports.js';
 
@@ -41,14 +41,16 @@ async function startNatsCluster(): Promise<string[]> {
   const routes = ports.map((port) => `"nats://127.0.0.1:${port}"`).join();
   const configOf = (port: number): string =>
     `server_name: "${port}"\ncluster { name: bench, listen: 127.0.0.1:${port}, routes: [${routes}] }`;
-  const servers = await Promise.all(ports.map((port) => startNatsWith(configOf(port), { page: 'varz' }).then(owned)));
+  const servers = await Promise.all(
+    ports.map((port) => startNatsWith(configOf(port), { page: 'varz' }).then(stopAtEnd)),
+  );
   for (const server of servers)
     await until(async () => (await server.monitor<{ status: string }>('healthz')).status === 'ok');
   return servers.map(({ port }) => `127.0.0.1:${port}`);
 }
 
 function ours(streams: Streams): Contender {
-  closing(streams);
+  closeAtEnd(streams);
   return async (name) => {
     const stream = streams.stream(name);
     await stream.status();
@@ -63,7 +65,7 @@ function ours(streams: Streams): Contender {
 }
 
 async function bareJetStream(): Promise<Contender> {
-  const connection = closing(await connect({ servers: await startNatsCluster() }));
+  const connection = closeAtEnd(await connect({ servers: await startNatsCluster() }));
   const [manager, client] = [await jetstreamManager(connection), jetstream(connection)];
   return async (name) => {
     await manager.streams.add({ name, subjects: [name], num_replicas: 3 });
@@ -140,11 +142,11 @@ serve(async (setup: Setup) => {
   const fill = async (count: number): Promise<void> => {
     if (filled.has(count)) return;
     const log = await create(`filled_${count}`);
-    await calling(4 * CALLERS, () => log.append()).run(count);
+    await closedLoop(4 * CALLERS, () => log.append()).run(count);
     filled.set(count, log);
   };
   return {
-    append: calling(CALLERS, () => appended.append()),
+    append: closedLoop(CALLERS, () => appended.append()),
     'catch up': { before: fill, run: (count) => filled.get(count)!.read(count) },
   };
 });

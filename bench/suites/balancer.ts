@@ -41,14 +41,14 @@ const SUBJECTS: readonly (readonly [name: string, subject: string, peer?: string
 ];
 
 /** The strategies that are also measured for `pick` alone. */
-const PICKED: readonly string[] = ['LeastConnections', 'PowerOfTwoChoices', 'PeakEwma'];
+const PICK_ONLY_SUBJECTS: readonly string[] = ['LeastConnections', 'PowerOfTwoChoices', 'PeakEwma'];
 
-function casesOf([name, subject, by]: (typeof SUBJECTS)[number], part: Question['part'] = 'request'): Case[] {
+function casesOf([name, subject, peerName]: (typeof SUBJECTS)[number], part: Question['part'] = 'request'): Case[] {
   const child = new Child<Question, number>(program);
   return COUNTS.map((nodes) => ({
     name: `${name}${part === 'pick' ? ', the pick alone' : ''}, ${nodes} nodes`,
     unit: 'ns/op',
-    ...(by === undefined ? {} : { peer: peer(by) }),
+    ...(peerName === undefined ? {} : { peer: peer(peerName) }),
     measure: (seconds) => child.ask({ subject, part, nodes, seconds }),
     close: () => child.close(),
   }));
@@ -57,7 +57,7 @@ function casesOf([name, subject, by]: (typeof SUBJECTS)[number], part: Question[
 const suite: Suite = () =>
   SUBJECTS.flatMap((subject) => [
     ...casesOf(subject),
-    ...(PICKED.includes(subject[1]) ? casesOf(subject, 'pick') : []),
+    ...(PICK_ONLY_SUBJECTS.includes(subject[1]) ? casesOf(subject, 'pick') : []),
   ]);
 
 export default suite;

@@ -19,20 +19,20 @@ const SUBJECTS: readonly (readonly [suffix: string, subject: string, peer?: stri
   [' of a Map alone', 'Map'],
 ];
 
-const WHAT = [
+const OPERATIONS = [
   ['hit', 'hit', false],
   ['hit of a value that expires', 'hit', true],
   ['write that evicts', 'evict', false],
 ] as const;
 
-function casesOf([suffix, subject, by]: (typeof SUBJECTS)[number]): Case[] {
-  const measured = subject === 'Map' ? WHAT.slice(0, 1) : WHAT;
+function casesOf([suffix, subject, peerName]: (typeof SUBJECTS)[number]): Case[] {
+  const measured = subject === 'Map' ? OPERATIONS.slice(0, 1) : OPERATIONS;
   return measured.map(([title, what, expire]) => {
     const child = new Child<Question, number>(program);
     return {
       name: `${title}${suffix}`,
       unit: 'ns/op',
-      ...(by === undefined ? {} : { peer: peer(by) }),
+      ...(peerName === undefined ? {} : { peer: peer(peerName) }),
       measure: (seconds) => child.ask({ subject, what, expire, seconds }),
       close: () => child.close(),
     };

@@ -32,18 +32,18 @@ async function measureWatches(count: number): Promise<{ readonly bytes: number; 
   const { client, close } = await openStore();
   const before = liveMemory().heapUsed;
   const end = new AbortController();
-  let told = 0;
+  let eventCount = 0;
   let wake = (): void => {};
   const watch = async (): Promise<void> => {
-    for await (const _ of client.watch('job/', { signal: end.signal })) if (++told % count === 0) wake();
+    for await (const _ of client.watch('job/', { signal: end.signal })) if (++eventCount % count === 0) wake();
   };
   const watches = Array.from({ length: count }, () => watch().catch(() => {}));
-  const allTold = (): Promise<void> => new Promise((resolve) => (wake = resolve));
-  await allTold();
+  const allNotified = (): Promise<void> => new Promise((resolve) => (wake = resolve));
+  await allNotified();
   const bytes = (liveMemory().heapUsed - before) / count;
   const start = cpuNs();
   for (let n = 0; n < PUTS; n++) {
-    const all = allTold();
+    const all = allNotified();
     await client.put('job/1', `${n}`);
     await all;
   }

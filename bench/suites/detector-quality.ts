@@ -6,7 +6,7 @@ import { drawDetectors } from '../../docs/pictures/draw-detectors.js';
 import { formatTable } from '../../scripts/table.js';
 import { analytic, methods, rows, type Method } from '../detector/chen-simulation.js';
 import { bertier, contenders } from '../detector/contenders.js';
-import { AREAS, Comparison, TARGETS, type Play, type Pooled } from '../detector/quality.js';
+import { WAN_TRACES, Comparison, TARGETS, type Replay, type PooledResult } from '../detector/quality.js';
 import { DEFAULTS, type Case, type Report, type Suite } from '../harness.js';
 
 /*
@@ -24,14 +24,14 @@ const names = [...contenders.map(({ name }) => name), bertier.name];
 const chenNames = Object.keys(methods) as Method[];
 
 const figures = {
-  'mistake recurrence': ['ms', ({ recurrenceMs }: Pooled) => recurrenceMs.value],
-  'mistake duration': ['ms', ({ durationMs }: Pooled) => durationMs.value],
-  'query accuracy': ['ratio', ({ queryAccuracy }: Pooled) => queryAccuracy],
-  'detection time': ['ms', ({ detectionTimeMs }: Pooled) => detectionTimeMs],
+  'mistake recurrence': ['ms', ({ recurrenceMs }: PooledResult) => recurrenceMs.value],
+  'mistake duration': ['ms', ({ durationMs }: PooledResult) => durationMs.value],
+  'query accuracy': ['ratio', ({ queryAccuracy }: PooledResult) => queryAccuracy],
+  'detection time': ['ms', ({ detectionTimeMs }: PooledResult) => detectionTimeMs],
 } as const;
 
 /** The cases for one detector at one target or bound. */
-function casesOf(what: string, play: Play, index: number): Case[] {
+function casesOf(title: string, play: Replay, index: number): Case[] {
   return Object.entries(figures).map(([figure, [unit, of]]) => {
     const value = (): number => {
       const pooled = play.pooled(index);
@@ -42,22 +42,22 @@ function casesOf(what: string, play: Play, index: number): Case[] {
       await comparison.run(round++, seconds);
       return value();
     };
-    return { name: `${what}: ${figure}`, unit, measure, total: value };
+    return { name: `${title}: ${figure}`, unit, measure, total: value };
   });
 }
 
 /** The values predicted by the paper's formulas, for comparison. */
 function analysis(bound: number): Case[] {
   const { mistakeRecurrenceMs, mistakeDurationMs } = analytic(bound);
-  const what = `Chen's link, analysis of NFD-S, within ${bound} ms`;
+  const title = `Chen's link, analysis of NFD-S, within ${bound} ms`;
   return [
-    { name: `${what}: mistake recurrence`, unit: 'ms', measure: () => mistakeRecurrenceMs },
-    { name: `${what}: mistake duration`, unit: 'ms', measure: () => mistakeDurationMs },
+    { name: `${title}: mistake recurrence`, unit: 'ms', measure: () => mistakeRecurrenceMs },
+    { name: `${title}: mistake duration`, unit: 'ms', measure: () => mistakeDurationMs },
   ];
 }
 
 const suite: Suite = () => {
-  const areas = AREAS.flatMap((area) =>
+  const areas = WAN_TRACES.flatMap((area) =>
     names.flatMap((name) => {
       const play = comparison.find(area, name);
       if (name === bertier.name) return casesOf(`${area}, ${name}`, play, 0);
@@ -83,18 +83,18 @@ const AREA_NAMES = { stationary: 'stationary', bursts: 'losses in bursts, slow m
  * folder.
  */
 export const report: Report = (_results, { seconds, rounds }) => {
-  const panels = AREAS.map((area) => ({
+  const panels = WAN_TRACES.map((area) => ({
     title: `Wide area, ${AREA_NAMES[area]}`,
     curves: names.map((name) => ({ name, points: pointsOf(area, name) })),
   }));
-  const usual = seconds === DEFAULTS.seconds && rounds === DEFAULTS.rounds;
-  const [folder, name] = [usual ? 'docs/pictures' : tmpdir(), 'detector-quality.svg'];
-  drawDetectors(panels, usual ? name : pathToFileURL(join(folder, name)).href);
+  const isDefault = seconds === DEFAULTS.seconds && rounds === DEFAULTS.rounds;
+  const [folder, name] = [isDefault ? 'docs/pictures' : tmpdir(), 'detector-quality.svg'];
+  drawDetectors(panels, isDefault ? name : pathToFileURL(join(folder, name)).href);
   process.stderr.write(`The mistakes an hour are drawn in ${join(folder, name)}\n`);
-  return [...AREAS.map(areaReport), chenReport()].join('\n');
+  return [...WAN_TRACES.map(areaReport), chenReport()].join('\n');
 };
 
-function pointsOf(area: (typeof AREAS)[number], name: string) {
+function pointsOf(area: (typeof WAN_TRACES)[number], name: string) {
   const play = comparison.find(area, name);
   return (name === bertier.name ? [0] : TARGETS).map((_, i) => {
     const pooled = play.pooled(i);
@@ -102,29 +102,32 @@ function pointsOf(area: (typeof AREAS)[number], name: string) {
   });
 }
 
-const perHour = ({ mistakes, observedMs }: Pooled): number => (3_600_000 * mistakes) / observedMs;
-const number = (value: number): string => value.toLocaleString('en', { maximumSignificantDigits: 3 });
+const perHour = ({ mistakes, observedMs }: PooledResult): number => (3_600_000 * mistakes) / observedMs;
+const formatNumber = (value: number): string => value.toLocaleString('en', { maximumSignificantDigits: 3 });
 
-function areaReport(area: (typeof AREAS)[number]): string {
-  const [alone, ...swept] = [bertier.name, ...contenders.map(({ name }) => name)];
-  const { observedMs } = comparison.find(area, alone).pooled(0)!;
-  const tables: Record<string, (pooled: Pooled) => string> = {
-    'mistakes an hour': (pooled) => number(perHour(pooled)),
-    'how long a mistake lasts, ms': ({ mistakes, durationMs }) => (mistakes === 0 ? '' : number(durationMs.value)),
+function areaReport(area: (typeof WAN_TRACES)[number]): string {
+  const [untunedName, ...swept] = [bertier.name, ...contenders.map(({ name }) => name)];
+  const { observedMs } = comparison.find(area, untunedName).pooled(0)!;
+  const tables: Record<string, (pooled: PooledResult) => string> = {
+    'mistakes an hour': (pooled) => formatNumber(perHour(pooled)),
+    'how long a mistake lasts, ms': ({ mistakes, durationMs }) =>
+      mistakes === 0 ? '' : formatNumber(durationMs.value),
     'query accuracy': ({ queryAccuracy }) => queryAccuracy.toFixed(6),
-    'value of the knob': ({ knob }) => number(knob),
+    'value of the knob': ({ knob }) => formatNumber(knob),
   };
   const columns = Object.fromEntries(COLUMNS.map((i) => [`${TARGETS[i]!} ms`, 'right'] as const));
-  const one = comparison.find(area, alone).pooled(0)!;
+  const untunedResult = comparison.find(area, untunedName).pooled(0)!;
   return Object.entries(tables)
-    .map(([what, cell]) => {
+    .map(([title, cell]) => {
       const body = swept.map((name) => {
-        const knob = what.includes('knob') ? `, ${contenders.find((each) => each.name === name)!.knob}` : '';
+        const knob = title.includes('knob') ? `, ${contenders.find((each) => each.name === name)!.knob}` : '';
         const play = comparison.find(area, name);
         return [name + knob, ...COLUMNS.map((i) => play.pooled(i)).map((pooled) => (pooled ? cell(pooled) : '-'))];
       });
-      const single = what.includes('knob') ? '' : `${alone} at ${number(one.detectionTimeMs)} ms: ${cell(one)}\n`;
-      const head = `Wide area, ${AREA_NAMES[area]}, ${number(observedMs / 3_600_000)} hours, by detection time: ${what}\n`;
+      const single = title.includes('knob')
+        ? ''
+        : `${untunedName} at ${formatNumber(untunedResult.detectionTimeMs)} ms: ${cell(untunedResult)}\n`;
+      const head = `Wide area, ${AREA_NAMES[area]}, ${formatNumber(observedMs / 3_600_000)} hours, by detection time: ${title}\n`;
       return `${head}${formatTable({ detector: 'left', ...columns }, body)}${single}`;
     })
     .join('\n');

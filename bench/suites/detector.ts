@@ -28,10 +28,10 @@ const program = new URL('../detector/speed-subject.ts', import.meta.url);
 function casesOf(name: string, peerName?: string): Case[] {
   const subject = peerName ?? name;
   const timing = new Child<Question, number>(program);
-  const by = peerName === undefined ? {} : { peer: peer(peerName) };
+  const peerLabel = peerName === undefined ? {} : { peer: peer(peerName) };
   const calls = CALLS.filter((what) => peerName === undefined || what !== 'deadline').map((what): Case => {
     const measure = (seconds: number): Promise<number> => timing.ask({ subject, what, seconds });
-    return { name: `${name}, ${what}`, unit: 'ns/op', ...by, measure };
+    return { name: `${name}, ${what}`, unit: 'ns/op', ...peerLabel, measure };
   });
   const measure = async (seconds: number): Promise<number> => {
     const child = new Child<Question, number>(program); // measure memory in a fresh process
@@ -39,11 +39,14 @@ function casesOf(name: string, peerName?: string): Case[] {
     child.close();
     return bytes;
   };
-  return [...calls, { name: `${name}, besides samples`, unit: 'bytes', ...by, measure, close: () => timing.close() }];
+  return [
+    ...calls,
+    { name: `${name}, besides samples`, unit: 'bytes', ...peerLabel, measure, close: () => timing.close() },
+  ];
 }
 
 /** The mean cost per detector when all kinds share a process, which makes their common code polymorphic. */
-function together(): Case[] {
+function combinedCases(): Case[] {
   const child = new Child<Question, number>(program);
   return CALLS.map((what) => ({
     name: `all kinds in one process, ${what}`,
@@ -58,7 +61,7 @@ const suite: Suite = () => {
     const peerName = PEERS[name as keyof typeof PEERS] as string | undefined;
     return [...casesOf(name), ...(peerName === undefined ? [] : casesOf(name, peerName))];
   });
-  return [...each, ...together()];
+  return [...each, ...combinedCases()];
 };
 
 export default suite;

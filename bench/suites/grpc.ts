@@ -4,7 +4,7 @@ import { peer } from '../peers.js';
 import { etcdName } from '../peers/etcd-load/run.js';
 import { Pair, serverOf } from '../rpc/pair.js';
 
-const AT_A_TIME = 64;
+const CONCURRENCY = 64;
 
 /**
  * Measures 64 concurrent gRPC calls, with 128 bytes each way unless the case name says otherwise. Each comparison
@@ -32,10 +32,16 @@ const suite: Suite = async () => {
 };
 
 /** Three cases that share one load, which the first case runs. */
-function casesOf(name: string, side: 'server' | 'client', pair: Pair, by?: string): Case[] {
-  const common = by === undefined ? {} : { peer: by };
+function casesOf(name: string, side: 'server' | 'client', pair: Pair, peerName?: string): Case[] {
+  const common = peerName === undefined ? {} : { peer: peerName };
   return [
-    { ...common, name, unit: 'ops/s', measure: (seconds) => pair.load(AT_A_TIME, seconds), close: () => pair.close() },
+    {
+      ...common,
+      name,
+      unit: 'ops/s',
+      measure: (seconds) => pair.load(CONCURRENCY, seconds),
+      close: () => pair.close(),
+    },
     { ...common, name: `${name}, p99`, unit: 'ms', measure: () => pair.p99Ms },
     { ...common, name: `${name}, processor time`, unit: 'ns/op', measure: () => pair.costNs[side] },
   ];

@@ -45,29 +45,39 @@ const [hashring, consistentHash, rendezvousHash, jumpGouache] = peers.map((name)
   Subject,
 ];
 
-function lookups(name: string, subject: Subject, nodes: number, by?: string): Case {
+function lookupCase(name: string, subject: Subject, nodes: number, peerName?: string): Case {
   const measure = (seconds: number): Promise<number> => subject.ask({ nodes, what: 'lookup', seconds });
-  return { name: `${name}, ${nodes} nodes`, unit: 'ns/op', measure, ...(by === undefined ? {} : { peer: peer(by) }) };
+  return {
+    name: `${name}, ${nodes} nodes`,
+    unit: 'ns/op',
+    measure,
+    ...(peerName === undefined ? {} : { peer: peer(peerName) }),
+  };
 }
 
-function building(name: string, subject: Subject, nodes: number, by?: string): Case {
+function buildCase(name: string, subject: Subject, nodes: number, peerName?: string): Case {
   const measure = (seconds: number): Promise<number> => subject.ask({ nodes, what: 'build', seconds });
-  return { name: `${name} of ${nodes}, built`, unit: 'ms', measure, ...(by === undefined ? {} : { peer: peer(by) }) };
+  return {
+    name: `${name} of ${nodes}, built`,
+    unit: 'ms',
+    measure,
+    ...(peerName === undefined ? {} : { peer: peer(peerName) }),
+  };
 }
 
 const casesFor = (nodes: number): Case[] => [
-  lookups('ring', ring, nodes),
-  lookups('ring', hashring, nodes, 'hashring'),
-  lookups('ring', consistentHash, nodes, 'consistent-hash'),
-  lookups('Maglev', maglev, nodes),
-  lookups('rendezvous', rendezvous, nodes),
-  lookups('rendezvous', rendezvousHash, nodes, 'rendezvous-hash'),
-  lookups('jump', jump, nodes),
-  lookups('jump', jumpGouache, nodes, 'jump-gouache'),
-  building('ring', ring, nodes),
-  building('ring', hashring, nodes, 'hashring'),
-  building('ring', consistentHash, nodes, 'consistent-hash'),
-  building('Maglev', maglev, nodes),
+  lookupCase('ring', ring, nodes),
+  lookupCase('ring', hashring, nodes, 'hashring'),
+  lookupCase('ring', consistentHash, nodes, 'consistent-hash'),
+  lookupCase('Maglev', maglev, nodes),
+  lookupCase('rendezvous', rendezvous, nodes),
+  lookupCase('rendezvous', rendezvousHash, nodes, 'rendezvous-hash'),
+  lookupCase('jump', jump, nodes),
+  lookupCase('jump', jumpGouache, nodes, 'jump-gouache'),
+  buildCase('ring', ring, nodes),
+  buildCase('ring', hashring, nodes, 'hashring'),
+  buildCase('ring', consistentHash, nodes, 'consistent-hash'),
+  buildCase('Maglev', maglev, nodes),
 ];
 
 const suite: Suite = () => {

@@ -9,7 +9,7 @@ import type { Question } from '../heartbeats/subject.js';
 
 const program = new URL('../heartbeats/subject.ts', import.meta.url);
 
-function measured(name: string, unit: Unit, question: Omit<Question, 'seconds'>): Case {
+function caseOf(name: string, unit: Unit, question: Omit<Question, 'seconds'>): Case {
   const child = new Child<Question, number>(program);
   const close = (): void => child.close();
   return {
@@ -25,12 +25,12 @@ function measured(name: string, unit: Unit, question: Omit<Question, 'seconds'>)
 }
 
 const suite: Suite = () => [
-  measured('received, fixed timeout', 'ns/op', { what: 'received', detector: 'fixed timeout' }),
-  measured('received, phi', 'ns/op', { what: 'received', detector: 'phi' }),
-  measured('parsed, with load and metadata', 'ns/op', { what: 'parsed', detector: 'fixed timeout' }),
-  measured('sent, for each peer', 'ns/op', { what: 'sent', detector: 'fixed timeout' }),
-  measured('a peer, fixed timeout', 'bytes', { what: 'bytes', detector: 'fixed timeout' }),
-  measured('a peer, phi without its window', 'bytes', { what: 'bytes', detector: 'phi' }),
+  caseOf('received, fixed timeout', 'ns/op', { what: 'received', detector: 'fixed timeout' }),
+  caseOf('received, phi', 'ns/op', { what: 'received', detector: 'phi' }),
+  caseOf('parsed, with load and metadata', 'ns/op', { what: 'parsed', detector: 'fixed timeout' }),
+  caseOf('sent, for each peer', 'ns/op', { what: 'sent', detector: 'fixed timeout' }),
+  caseOf('a peer, fixed timeout', 'bytes', { what: 'bytes', detector: 'fixed timeout' }),
+  caseOf('a peer, phi without its window', 'bytes', { what: 'bytes', detector: 'phi' }),
 ];
 
 export default suite;

@@ -7,7 +7,7 @@ import { peer } from '../peers.js';
 const gpid: Gpid = { ip: '10.0.0.7', port: 4100, startTimeUs: 1_700_000_000_123_456, pid: 4242 };
 const gpid6: Gpid = { ...gpid, ip: '2001:db8::7' };
 
-function each(name: string, work: (i: number) => unknown, peerName?: string): TimedCase {
+function timedCase(name: string, work: (i: number) => unknown, peerName?: string): TimedCase {
   const run = (iterations: number): void => {
     for (let i = 0; i < iterations; i++) keep(work(i));
   };
@@ -19,18 +19,18 @@ const suite: Suite = () => {
   const [text, text6] = [formatGpid(gpid), formatGpid(gpid6)];
   const later = { ...gpid, startTimeUs: gpid.startTimeUs + 1 };
   return [
-    each('message id', () => ids.next()),
-    each('message id', () => v4(), `${peer('uuid')} v4`),
-    each('message id', () => v7(), `${peer('uuid')} v7`),
-    each('message id', () => nanoid(), peer('nanoid')),
+    timedCase('message id', () => ids.next()),
+    timedCase('message id', () => v4(), `${peer('uuid')} v4`),
+    timedCase('message id', () => v7(), `${peer('uuid')} v7`),
+    timedCase('message id', () => nanoid(), peer('nanoid')),
     // V8 flattens a concatenated string on first read. The peers' ids are already flat.
-    each('message id, and read', () => ids.next().charCodeAt(0)),
-    each('message id, parsed', () => parseMessageId(`${text}/17`)),
-    each('gpid, formatted', () => formatGpid(gpid)),
-    each('gpid, parsed', () => parseGpid(text)),
-    each('gpid with IPv6, formatted', () => formatGpid(gpid6)),
-    each('gpid with IPv6, parsed', () => parseGpid(text6)),
-    each('gpids compared', (i) => compareGpids(i % 2 === 0 ? gpid : later, later)),
+    timedCase('message id, and read', () => ids.next().charCodeAt(0)),
+    timedCase('message id, parsed', () => parseMessageId(`${text}/17`)),
+    timedCase('gpid, formatted', () => formatGpid(gpid)),
+    timedCase('gpid, parsed', () => parseGpid(text)),
+    timedCase('gpid with IPv6, formatted', () => formatGpid(gpid6)),
+    timedCase('gpid with IPv6, parsed', () => parseGpid(text6)),
+    timedCase('gpids compared', (i) => compareGpids(i % 2 === 0 ? gpid : later, later)),
   ];
 };
 

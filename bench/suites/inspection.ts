@@ -17,7 +17,7 @@ import { keep, type Case, type Suite } from '../harness.js';
 
 const SCRAPE_EVERY_S = 15;
 /** The refresh interval of an open inspection page while the cluster is healthy. */
-const LOOK_EVERY_S = 5;
+const REFRESH_EVERY_S = 5;
 
 /** The delay between requests, so that the CPU caches are not unrealistically warm. */
 const PAUSE_MS = 50;
@@ -41,7 +41,7 @@ function countEvent(i: number): void {
   keep(systemClock.now());
 }
 
-function nsOf(count: (i: number) => void): number {
+function nsPerCall(count: (i: number) => void): number {
   const before = process.cpuUsage();
   for (let i = 0; i < ITERATIONS; i++) count(i);
   const { user, system } = process.cpuUsage(before);
@@ -49,7 +49,7 @@ function nsOf(count: (i: number) => void): number {
 }
 
 /** A client for the leader's inspection endpoint. */
-class Inspected {
+class InspectionClient {
   readonly #cluster: Cluster;
   readonly #url: () => string;
 
@@ -68,11 +68,11 @@ class Inspected {
   async msOf(path: string, seconds: number): Promise<number> {
     const count = Math.ceil((seconds * 1000) / PAUSE_MS);
     const start = performance.now();
-    const asked = await this.#usedUs(async () => {
+    const busyUs = await this.#usedUs(async () => {
       for (let i = 0; i < count; i++) await Promise.all([this.read(path), setTimeout(PAUSE_MS)]);
     });
     const tookMs = performance.now() - start;
-    return (asked - (await this.#usedUs(() => setTimeout(tookMs)))) / 1000 / count;
+    return (busyUs - (await this.#usedUs(() => setTimeout(tookMs)))) / 1000 / count;
   }
 
   /** Returns the total number of journal writes and follower messages so far. */
@@ -92,7 +92,7 @@ class Inspected {
 
 const suite: Suite = async () => {
   const cluster = await Cluster.start();
-  const leader = new Inspected(cluster, await cluster.inspect());
+  const leader = new InspectionClient(cluster, await cluster.inspect());
   const last = { proposalNs: 0, eventNs: 0, scrapeMs: 0, lookMs: 0 };
   const sharesOf = (clients: number): Case[] => {
     const shares = { counting: 0, looking: 0 };
@@ -103,7 +103,7 @@ const suite: Suite = async () => {
       const eventsPerPut = ((await leader.events()) - before) / (opsPerSecond * seconds);
       const busyMs = (cost.leader * opsPerSecond) / 1e6;
       shares.counting = (100 * (last.proposalNs + eventsPerPut * last.eventNs)) / cost.leader;
-      shares.looking = (100 * (last.scrapeMs / SCRAPE_EVERY_S + last.lookMs / LOOK_EVERY_S)) / busyMs;
+      shares.looking = (100 * (last.scrapeMs / SCRAPE_EVERY_S + last.lookMs / REFRESH_EVERY_S)) / busyMs;
       return busyMs;
     };
     return [
@@ -117,10 +117,10 @@ const suite: Suite = async () => {
     {
       name: 'count a proposal',
       unit: 'ns/op',
-      measure: () => (last.proposalNs = nsOf(countProposal)),
+      measure: () => (last.proposalNs = nsPerCall(countProposal)),
       close: () => cluster.stop(),
     },
-    { name: 'time an event', unit: 'ns/op', measure: () => (last.eventNs = nsOf(countEvent)) },
+    { name: 'time an event', unit: 'ns/op', measure: () => (last.eventNs = nsPerCall(countEvent)) },
     {
       name: 'a scrape',
       unit: 'ms',

@@ -1,4 +1,4 @@
-import { builds, compare, Contender, type Work } from '../compare/contender.js';
+import { builds, compare, Contender, type Workload } from '../compare/contender.js';
 import type { Suite } from '../harness.js';
 import type { LoadName } from '../jobs/loads.js';
 import type { Setup } from '../jobs/subject.js';
@@ -11,9 +11,9 @@ import { peer } from '../peers.js';
 
 export { SHORT_ROUNDS as defaults } from '../compare/contender.js';
 
-const WORK: Work<LoadName> = { load: 'work', perSecond: 10_000 };
-const LATENCY: Work<LoadName> = { load: 'from add to an idle handler', perSecond: 60, unit: 'ms' };
-const ALL: readonly Work<LoadName>[] = [
+const WORK: Workload<LoadName> = { load: 'work', perSecond: 10_000 };
+const LATENCY: Workload<LoadName> = { load: 'from add to an idle handler', perSecond: 60, unit: 'ms' };
+const ALL: readonly Workload<LoadName>[] = [
   { load: 'add', perSecond: 3000 },
   { load: 'add, 1,000 in a call', perSecond: 6666 },
   WORK,
@@ -22,20 +22,20 @@ const ALL: readonly Work<LoadName>[] = [
 ];
 
 const program = new URL('../jobs/subject.ts', import.meta.url);
-const other = (name: Setup) => new Contender(program, name, peer(name));
-const beside = (setup: Setup, works: readonly Work<LoadName>[], ...peers: Contender<Setup>[]) =>
-  compare(setup, works, [...builds(program, setup), ...peers]);
+const peerContender = (name: Setup) => new Contender(program, name, peer(name));
+const compareWith = (setup: Setup, workloads: readonly Workload<LoadName>[], ...peers: Contender<Setup>[]) =>
+  compare(setup, workloads, [...builds(program, setup), ...peers]);
 
 const suite: Suite = () => {
-  const [bullmq, graphile] = [other('bullmq'), other('graphile-worker')];
+  const [bullmq, graphile] = [peerContender('bullmq'), peerContender('graphile-worker')];
   return [
-    ...beside('PostgreSQL', ALL, graphile),
-    other('pg-boss').caseOf('PostgreSQL', WORK),
+    ...compareWith('PostgreSQL', ALL, graphile),
+    peerContender('pg-boss').caseOf('PostgreSQL', WORK),
     new Contender<Setup>(program, 'PostgreSQL, with prefetch', 'quorate with prefetch: 500').caseOf('PostgreSQL', WORK),
-    ...beside('PostgreSQL, ten idle workers', [LATENCY]),
-    ...beside('Redis', ALL, bullmq),
-    ...beside('embedded', ALL, bullmq),
-    ...beside('embedded, one member', [LATENCY], bullmq),
+    ...compareWith('PostgreSQL, ten idle workers', [LATENCY]),
+    ...compareWith('Redis', ALL, bullmq),
+    ...compareWith('embedded', ALL, bullmq),
+    ...compareWith('embedded, one member', [LATENCY], bullmq),
     new Contender<Setup>(program, 'embedded, one member, separate worker', 'quorate with a separate worker').caseOf(
       'embedded, one member',
       LATENCY,

@@ -13,10 +13,14 @@ const open = (directory: string): Promise<FileJournal> => openFileJournal({ dire
 const perSecond = (count: number, start: number): number => (1000 * count) / (performance.now() - start);
 
 /** Appends while `shouldContinue` returns true, and returns the number of records appended. */
-async function append(journal: Journal, callers: number, goesOn: (appended: number) => boolean): Promise<number> {
+async function append(
+  journal: Journal,
+  callers: number,
+  shouldContinue: (appended: number) => boolean,
+): Promise<number> {
   let index = 0;
   const call = async (): Promise<void> => {
-    while (goesOn(index)) await journal.append([{ group: 'log', index: ++index, data: DATA }]);
+    while (shouldContinue(index)) await journal.append([{ group: 'log', index: ++index, data: DATA }]);
   };
   await Promise.all(Array.from({ length: callers }, call));
   return index;

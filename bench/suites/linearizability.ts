@@ -9,7 +9,7 @@ import {
 } from 'quorate/testing';
 import type { Case, Suite } from '../harness.js';
 import { simulateHistory } from '../histories.js';
-import { casRegister, keyValue, lock, queue, type Kind } from '../subjects.js';
+import { casRegister, keyValue, lock, queue, type HistoryWorkload } from '../subjects.js';
 
 const HISTORIES = 100;
 const OPERATIONS = 100;
@@ -17,7 +17,7 @@ const OPERATIONS = 100;
 const UNKNOWN = 0.02;
 
 /** Histories of one object, linearizable by construction. */
-function histories<Input, Output>(kind: Kind<Input, Output>, callers: number): History<Input, Output>[] {
+function histories<Input, Output>(kind: HistoryWorkload<Input, Output>, callers: number): History<Input, Output>[] {
   return Array.from({ length: HISTORIES }, (_, seed) =>
     simulateHistory({ ...kind, seed, callers, operations: OPERATIONS, unknown: UNKNOWN }),
   );
@@ -27,17 +27,19 @@ function histories<Input, Output>(kind: Kind<Input, Output>, callers: number): H
  * Replaces a late operation's output with that of an early operation of the same kind, which often causes a violation.
  */
 function withWrongAnswer<Input, Output>(history: History<Input, Output>, seed: number): History<Input, Output> {
-  const observations = history.flatMap((one) => (one.outcome === 'ok' && one.output !== undefined ? [one] : []));
+  const observations = history.flatMap((operation) =>
+    operation.outcome === 'ok' && operation.output !== undefined ? [operation] : [],
+  );
   const target = observations[Math.max(0, observations.length - 1 - (seed % 20))];
   if (target === undefined) return history;
   const kindOf = ({ input }: typeof target): unknown => (input as { op: string }).op;
-  const alike = observations.filter((one) => kindOf(one) === kindOf(target));
-  const { output } = alike[(seed % 20) % alike.length]!;
-  return history.map((one) => (one === target ? { ...target, output } : one));
+  const sameKind = observations.filter((operation) => kindOf(operation) === kindOf(target));
+  const { output } = sameKind[(seed % 20) % sameKind.length]!;
+  return history.map((operation) => (operation === target ? { ...target, output } : operation));
 }
 
 /** A case that times checking all the histories. Its name includes the verdict counts. */
-function time<State, Input, Output>(
+function timingCase<State, Input, Output>(
   name: string,
   checked: readonly History<Input, Output>[],
   model: SequentialModel<State, Input, Output>,
@@ -54,27 +56,27 @@ function time<State, Input, Output>(
 }
 
 /** Cases for 100 valid and 100 corrupted histories, with five and with ten callers. */
-function all<State, Input, Output>(
+function casesOf<State, Input, Output>(
   name: string,
-  kind: Kind<Input, Output>,
+  kind: HistoryWorkload<Input, Output>,
   model: SequentialModel<State, Input, Output>,
 ): Case[] {
   return [5, 10].flatMap((callers) => {
-    const right = histories(kind, callers);
+    const valid = histories(kind, callers);
     return [
-      time(`${name}, ${callers} callers`, right, model),
-      time(`${name}, ${callers} callers, a wrong answer`, right.map(withWrongAnswer), model),
+      timingCase(`${name}, ${callers} callers`, valid, model),
+      timingCase(`${name}, ${callers} callers, a wrong answer`, valid.map(withWrongAnswer), model),
     ];
   });
 }
 
 /** Each case checks 100 histories of 100 operations. */
 const suite: Suite = () => [
-  ...all('compare-and-set register', casRegister, casRegisterModel()),
-  ...all('map with append, 1 key', keyValue(1), keyValueModel()),
-  ...all('map with append, 10 keys', keyValue(10), keyValueModel()),
-  ...all('lock', lock, lockModel()),
-  ...all('queue', queue, queueModel()),
+  ...casesOf('compare-and-set register', casRegister, casRegisterModel()),
+  ...casesOf('map with append, 1 key', keyValue(1), keyValueModel()),
+  ...casesOf('map with append, 10 keys', keyValue(10), keyValueModel()),
+  ...casesOf('lock', lock, lockModel()),
+  ...casesOf('queue', queue, queueModel()),
 ];
 
 export default suite;

@@ -2,7 +2,7 @@ import type { Case, Suite } from '../harness.js';
 import { casesOf, quantile, sum, type Figure } from '../membership/figures.js';
 import {
   BLOCKED_MS,
-  blockOften,
+  blockRepeatedly,
   blockOnce,
   configurations,
   lifeguard,
@@ -10,7 +10,7 @@ import {
   SLOW,
   type Configuration,
   type Latencies,
-  type Mistakes,
+  type IntervalResult,
 } from '../membership/lifeguard.js';
 
 /*
@@ -51,7 +51,7 @@ const LONG_MS = BLOCKED_MS.filter((ms) => ms >= 8192);
 
 interface Round {
   readonly latencies: readonly Latencies[];
-  readonly mistakes: readonly Mistakes[];
+  readonly mistakes: readonly IntervalResult[];
 }
 
 function simulate(configuration: Configuration, durations: readonly number[], round: number): Round {
@@ -62,38 +62,38 @@ function simulate(configuration: Configuration, durations: readonly number[], ro
     RUNNING_MS.map((runningMs, i) => {
       const d = BLOCKED_MS.indexOf(blockedMs);
       const slow = SLOW[(2 * d + 4 * (i + round)) % SLOW.length]!;
-      return blockOften(configuration, slow, blockedMs, runningMs, 100 * round + 10 * d + i);
+      return blockRepeatedly(configuration, slow, blockedMs, runningMs, 100 * round + 10 * d + i);
     }),
   );
   return { latencies, mistakes };
 }
 
-type Of = (rounds: readonly Round[]) => number;
+type Aggregator = (rounds: readonly Round[]) => number;
 
 const count =
-  (what: keyof Mistakes): Of =>
+  (field: keyof IntervalResult): Aggregator =>
   (rounds) =>
-    sum(rounds.flatMap(({ mistakes }) => mistakes.map((one) => one[what])));
+    sum(rounds.flatMap(({ mistakes }) => mistakes.map((result) => result[field])));
 
 const latency =
-  (what: keyof Latencies, share: number): Of =>
+  (field: keyof Latencies, share: number): Aggregator =>
   (rounds) =>
     quantile(
-      rounds.flatMap(({ latencies }) => latencies.flatMap((one) => one[what])),
+      rounds.flatMap(({ latencies }) => latencies.flatMap((result) => result[field])),
       share,
     );
 
 const suite: Suite = () => {
   const swim: Round[] = [];
-  const percent = (of: Of, published: number): Figure<Round> => ({
+  const percent = (of: Aggregator, published: number): Figure<Round> => ({
     unit: 'ratio',
     of: (rounds) => (100 * of(rounds)) / of(swim),
     published,
   });
-  const quantiles = (name: string, what: keyof Latencies, figures: readonly number[]) =>
+  const quantiles = (name: string, field: keyof Latencies, figures: readonly number[]) =>
     [50, 99, 99.9].map((share, i): [string, Figure<Round>] => [
       `${name}, ${share} %`,
-      { unit: 'ms', of: latency(what, share / 100), published: figures[i] },
+      { unit: 'ms', of: latency(field, share / 100), published: figures[i] },
     ]);
   const parts = (Object.keys(configurations) as (keyof typeof configurations)[]).flatMap((name): Case[] => {
     const { load, first, all } = published[name];

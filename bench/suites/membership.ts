@@ -1,7 +1,14 @@
 import type { Case, Suite } from '../harness.js';
 import { casesOf, mean, quantile, sum } from '../membership/figures.js';
 import { SimulatedGroup } from '../membership/group.js';
-import { detectionLaw, lossy, mistakeLaw, periodsToDetect, periodsToInfect, quiet } from '../membership/swim.js';
+import {
+  expectedPeriodsToDetect,
+  measureLoss,
+  expectedSuspicionRate,
+  periodsToDetect,
+  periodsToInfect,
+  measureIdle,
+} from '../membership/swim.js';
 
 /*
  * Simulations in virtual time: the SWIM paper's experiments compared with its formulas, and 1,000 members joining at
@@ -18,9 +25,9 @@ function bySize(size: number): Case[] {
   const what = `${size} members`;
   return [
     ...casesOf(what, SOURCE, (round) => mean(runs(400, round, (seed) => periodsToDetect(size, seed))), {
-      'periods until a crash is first noticed': { unit: 'ratio', of: mean, published: detectionLaw(size) },
+      'periods until a crash is first noticed': { unit: 'ratio', of: mean, published: expectedPeriodsToDetect(size) },
     }),
-    ...casesOf(what, SOURCE, (round) => quiet(size, round), {
+    ...casesOf(what, SOURCE, (round) => measureIdle(size, round), {
       'messages a member and period': {
         unit: 'ratio',
         of: (all) => mean(all.map((one) => one.messages)),
@@ -39,12 +46,12 @@ function bySize(size: number): Case[] {
 }
 
 function byLoss(loss: number, helpers: number): Case[] {
-  const simulate = (round: number) => runs(60, round, (seed) => lossy(loss, helpers, seed));
+  const simulate = (round: number) => runs(60, round, (seed) => measureLoss(loss, helpers, seed));
   return casesOf(`${100 * loss} % loss among 17, indirectProbes ${helpers}`, SOURCE, simulate, {
     'suspicions in 1000 pings': {
       unit: 'ratio',
       of: (all) => (1000 * sum(all.flat().map((one) => one.suspicions))) / sum(all.flat().map((one) => one.pings)),
-      published: 1000 * mistakeLaw(loss, helpers),
+      published: 1000 * expectedSuspicionRate(loss, helpers),
     },
     'members that never count as failed': { unit: 'ratio', of: (all) => mean(all.flat().map((one) => one.kept)) },
   });

@@ -1,7 +1,7 @@
 import { Outbox, type Query, type SqlDialect } from 'quorate/transaction';
-import { dialectsHere, startDatabase, type DatabaseHost } from '../../test/services/transaction/databases.js';
+import { availableDialects, startDatabase, type DatabaseHost } from '../../test/services/transaction/databases.js';
 import type { Suite, TimedCase } from '../harness.js';
-import { ByHand } from '../transaction/by-hand.js';
+import { HandWrittenProtocols } from '../transaction/by-hand.js';
 import { takeTurns, withFloor, type Ratios } from '../transaction/turns.js';
 
 /*
@@ -16,12 +16,12 @@ class Shop {
   readonly #host: DatabaseHost;
   readonly #database;
   readonly #outbox: Outbox;
-  readonly #byHand: ByHand;
+  readonly #byHand: HandWrittenProtocols;
   #orders = 0;
 
   private constructor(host: DatabaseHost) {
     this.#host = host;
-    this.#byHand = new ByHand(host);
+    this.#byHand = new HandWrittenProtocols(host);
     this.#database = this.#byHand.database;
     this.#outbox = new Outbox(this.#database);
   }
@@ -54,14 +54,14 @@ class Shop {
   }
 
   /** @returns the duration of a transaction with a message, relative to one without */
-  async compare(seconds: number, atOnce: number, isSent: boolean): Promise<Ratios> {
+  async compare(seconds: number, concurrency: number, withRelay: boolean): Promise<Ratios> {
     const contenders = {
       local: () => this.#byHand.local(this.#nextOrder().statements),
       floor: () => this.#byHand.outbox(this.#nextOrder().statements),
       ours: () => this.#orderWithMessage(),
     };
-    const relay = isSent ? this.#outbox.relay(() => {}) : null;
-    const ratios = await takeTurns(`${this.#host.dialect} outbox`, contenders, seconds, atOnce);
+    const relay = withRelay ? this.#outbox.relay(() => {}) : null;
+    const ratios = await takeTurns(`${this.#host.dialect} outbox`, contenders, seconds, concurrency);
     await relay?.close();
     await this.#database.connection((query) => query('DELETE FROM quorate_outbox'));
     return ratios;
@@ -83,10 +83,14 @@ class Shop {
 }
 
 const suite: Suite = async () => {
-  const shops = await Promise.all(dialectsHere.map(async (dialect) => ({ dialect, shop: await Shop.open(dialect) })));
+  const shops = await Promise.all(
+    availableDialects.map(async (dialect) => ({ dialect, shop: await Shop.open(dialect) })),
+  );
   return shops.flatMap(({ dialect, shop }) => {
-    const ratio = (name: string, atOnce: number, isSent: boolean) =>
-      withFloor(`${dialect}: transaction with a message, ${name}`, (seconds) => shop.compare(seconds, atOnce, isSent));
+    const ratio = (name: string, concurrency: number, withRelay: boolean) =>
+      withFloor(`${dialect}: transaction with a message, ${name}`, (seconds) =>
+        shop.compare(seconds, concurrency, withRelay),
+      );
     const sending: TimedCase = {
       name: `${dialect}: messages added and sent`,
       unit: 'ops/s',

@@ -36,23 +36,23 @@ class Node {
 
 class Cluster {
   readonly #nodes = IDS.map((id) => new Node(id));
-  #asked = 0;
+  #submitted = 0;
 
   /** Submits `count` changes to distinct registers through the first `proposers` nodes, and runs to quiescence. */
-  change(count: number, askedNodes: number): void {
+  change(count: number, proposers: number): void {
     for (let i = 0; i < count; i++) {
-      const place = this.#asked++ % REGISTERS;
+      const index = this.#submitted++ % REGISTERS;
       const argument = new Uint8Array(VALUE_BYTES);
-      argument[0] = this.#asked;
+      argument[0] = this.#submitted;
       const command = {
         type: 'change',
-        id: this.#asked,
-        key: KEYS[place]!,
+        id: this.#submitted,
+        key: KEYS[index]!,
         name: 'set',
         argument,
         once: null,
       } as const;
-      this.#nodes[place % askedNodes]!.machine.step({ type: 'command', command }, 0);
+      this.#nodes[index % proposers]!.machine.step({ type: 'command', command }, 0);
     }
     for (let busy = true; busy;) {
       busy = false;
@@ -62,7 +62,7 @@ class Cluster {
 
   requireDone(): void {
     const done = this.#nodes.reduce((sum, node) => sum + node.done, 0);
-    if (done !== this.#asked) throw new Error(`${done} of ${this.#asked} changes are done`);
+    if (done !== this.#submitted) throw new Error(`${done} of ${this.#submitted} changes are done`);
   }
 
   #drive(node: Node): boolean {
@@ -84,12 +84,12 @@ class Cluster {
 }
 
 /** Returns changes per second, after a warm-up that changes every register once. */
-function measure(seconds: number, count: number, askedNodes: number): number {
+function measure(seconds: number, count: number, proposers: number): number {
   const cluster = new Cluster();
-  cluster.change(REGISTERS, askedNodes);
+  cluster.change(REGISTERS, proposers);
   const start = performance.now();
   let changed = 0;
-  for (; performance.now() - start < 1000 * seconds; changed += count) cluster.change(count, askedNodes);
+  for (; performance.now() - start < 1000 * seconds; changed += count) cluster.change(count, proposers);
   const elapsed = (performance.now() - start) / 1000;
   cluster.requireDone();
   return changed / elapsed;
@@ -97,7 +97,7 @@ function measure(seconds: number, count: number, askedNodes: number): number {
 
 /** Returns changes per second for complete nodes with file journals, with `count` concurrent changes. */
 async function measureNodes(seconds: number, count: number): Promise<number> {
-  const awake = setInterval(() => {}, 1000); // the nodes' timers do not keep the process alive
+  const keepAlive = setInterval(() => {}, 1000); // the nodes' timers do not keep the process alive
   const directory = await mkdtemp(join(tmpdir(), 'quorate-registers-'));
   const network = new MemoryNetwork({ codec: messagePackCodec() });
   const members = Object.fromEntries(IDS.map((id) => [id, null]));
@@ -120,19 +120,19 @@ async function measureNodes(seconds: number, count: number): Promise<number> {
   for (const node of nodes) await node.close();
   for (const journal of journals) await journal.close();
   await rm(directory, { recursive: true });
-  clearInterval(awake);
+  clearInterval(keepAlive);
   return changed / elapsed;
 }
 
 const suite: Suite = () => {
-  const one = (name: string, count: number, askedNodes: number): Case => {
-    return { name, unit: 'ops/s', measure: (seconds) => measure(seconds, count, askedNodes) };
+  const caseOf = (name: string, count: number, proposers: number): Case => {
+    return { name, unit: 'ops/s', measure: (seconds) => measure(seconds, count, proposers) };
   };
   return [
-    one('(a) one change at a time', 1, 1),
-    one('(b) 64 changes at a time', 64, 1),
-    one('(c) 1,000 changes at a time', 1000, 1),
-    one('(d) 1,000 changes at a time, asked of all three nodes', 1000, 3),
+    caseOf('(a) one change at a time', 1, 1),
+    caseOf('(b) 64 changes at a time', 64, 1),
+    caseOf('(c) 1,000 changes at a time', 1000, 1),
+    caseOf('(d) 1,000 changes at a time, asked of all three nodes', 1000, 3),
     ...[1, 64, 1000].map((count): Case => {
       const name = `nodes with journals, ${count} at a time`;
       return { name, unit: 'ops/s', measure: (seconds) => measureNodes(seconds, count) };

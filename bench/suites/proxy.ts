@@ -3,7 +3,7 @@ import type { Case, Suite } from '../harness.js';
 import { peer } from '../peers.js';
 import type { Question } from '../proxy/fetching.js';
 import { Load } from '../proxy/load.js';
-import { nginxVersion, startNginx, startNode, type Listening } from '../proxy/process.js';
+import { nginxVersion, startNginx, startNode, type ListeningProcess } from '../proxy/process.js';
 import { median } from '../statistics.js';
 
 /*
@@ -23,9 +23,9 @@ const WARM_UP = 20_000;
 
 const SMALL_HEAP = '--max-semi-space-size=1';
 
-const NODE = ['quorate', 'http-proxy', '@fastify/http-proxy'];
+const NODE_PROXIES = ['quorate', 'http-proxy', '@fastify/http-proxy'];
 
-function proxyCases(proxy: Listening, by: string | undefined, what = 'proxy'): Case[] {
+function proxyCases(proxy: ListeningProcess, by: string | undefined, what = 'proxy'): Case[] {
   const name = by === undefined ? {} : { peer: by };
   const rates: number[] = [];
   let isWarm = false;
@@ -44,7 +44,7 @@ function proxyCases(proxy: Listening, by: string | undefined, what = 'proxy'): C
       rates.push(answers / used);
       return answers / used;
     },
-    total: () => 1 / leastDisturbed(rates.map((rate) => 1 / rate)),
+    total: () => 1 / lowerQuartile(rates.map((rate) => 1 / rate)),
   };
   const memory: Case = {
     name: `${what}, memory`,
@@ -87,7 +87,7 @@ function fetchCases(url: string): Case[] {
 }
 
 /** Returns the lower quartile, because other load on the machine can only increase a time. */
-function leastDisturbed(times: readonly number[]): number {
+function lowerQuartile(times: readonly number[]): number {
   return [...times].sort((a, b) => a - b)[times.length >> 2]!;
 }
 
@@ -95,7 +95,7 @@ const suite: Suite = async () => {
   const server = await startNode('server');
   const url = `http://127.0.0.1:${server.port}`;
   const cases: Case[] = [];
-  for (const kind of NODE)
+  for (const kind of NODE_PROXIES)
     cases.push(...proxyCases(await startNode(kind, url), kind === 'quorate' ? undefined : peer(kind)));
   cases.push(...proxyCases(await startNode('quorate', url, [SMALL_HEAP]), undefined, `proxy with ${SMALL_HEAP}`));
   cases.push(...proxyCases(await startNode('copying', url), `node:http@${process.versions.node}, nothing checked`));

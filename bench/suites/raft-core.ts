@@ -1,24 +1,24 @@
 import { Child } from '../child.js';
 import type { Case, MeasuredCase, Suite } from '../harness.js';
 import { etcdRaft, type EtcdRaft } from '../peers/etcd-raft/run.js';
-import { ENTRIES, LOADS, measureOwnMemoryAlone } from '../replicated-core/loads.js';
+import { ENTRIES, LOADS, measureAllocationRate } from '../replicated-core/loads.js';
 import type { CoreQuestion } from '../replicated-core/subject.js';
 
 const suite: Suite = async () => {
   const peer = await etcdRaft(ENTRIES);
   const pooled = new Subject('pooled');
-  const own = new Subject('own');
+  const unpooled = new Subject('own');
   const cases = LOADS.flatMap(({ name, flags }): Case[] => {
     const allocated = `${name}, allocated for an entry`;
     return [
       { name, ...pooled.measuring(name, 'ops/s') },
-      { name, peer: OWN_MEMORY, ...own.measuring(name, 'ops/s') },
-      ...(peer === null ? [] : [theirs(name, 'ops/s', peer, flags)]),
+      { name, peer: OWN_MEMORY, ...unpooled.measuring(name, 'ops/s') },
+      ...(peer === null ? [] : [peerCase(name, 'ops/s', peer, flags)]),
       { name: allocated, ...pooled.measuring(name, 'bytes') },
-      ...(peer === null ? [] : [theirs(allocated, 'bytes', peer, flags)]),
+      ...(peer === null ? [] : [peerCase(allocated, 'bytes', peer, flags)]),
     ];
   });
-  return [...cases, { name: 'a payload alone', unit: 'ops/s', peer: 'new Uint8Array', measure: measureOwnMemoryAlone }];
+  return [...cases, { name: 'a payload alone', unit: 'ops/s', peer: 'new Uint8Array', measure: measureAllocationRate }];
 };
 
 /** See docs/performance.md, "Small buffers". */
@@ -40,7 +40,7 @@ class Subject {
   }
 }
 
-function theirs(name: string, unit: 'ops/s' | 'bytes', peer: EtcdRaft, flags: readonly string[]): Case {
+function peerCase(name: string, unit: 'ops/s' | 'bytes', peer: EtcdRaft, flags: readonly string[]): Case {
   const measure = async (): Promise<number> => {
     const { entriesPerSecond, bytesPerEntry } = await peer.run(flags);
     return unit === 'ops/s' ? entriesPerSecond : bytesPerEntry;

@@ -1,5 +1,5 @@
 import type { Suite } from '../harness.js';
-import { awayCases } from '../raft-growth/away.js';
+import { catchUpCases } from '../raft-growth/away.js';
 import { memoryCases } from '../raft-growth/memory.js';
 import { nodeCases } from '../raft-growth/nodes.js';
 
@@ -13,6 +13,6 @@ if (!Number.isSafeInteger(entries) || entries < 10_000)
   throw new Error('ENTRIES must be a whole number of at least 10000');
 
 /** The follower misses a tenth of the entries. */
-const suite: Suite = () => [...nodeCases(), ...memoryCases(entries), ...awayCases(Math.ceil(entries / 10))];
+const suite: Suite = () => [...nodeCases(), ...memoryCases(entries), ...catchUpCases(Math.ceil(entries / 10))];
 
 export default suite;

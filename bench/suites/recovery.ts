@@ -3,7 +3,7 @@ import type { MeasuredCase, Suite } from '../harness.js';
 import { startEtcd } from '../peers/etcd-recovery/run.js';
 import { Network } from '../recovery/network.js';
 import { startStore } from '../recovery/store.js';
-import { FAULTS, trial, type Fault, type Subject, type Times } from '../recovery/trial.js';
+import { FAULTS, runTrial, type Fault, type Subject, type RecoveryTimes } from '../recovery/trial.js';
 import { median } from '../statistics.js';
 
 /*
@@ -17,7 +17,7 @@ const TRIALS_PER_SECOND = 8;
 const p99 = (values: readonly number[]): number =>
   [...values].sort((a, b) => a - b)[Math.ceil(0.99 * values.length) - 1]!;
 
-function casesOf(fault: Fault, { protocol, peer }: Subject, times: readonly Times[]): MeasuredCase[] {
+function casesOf(fault: Fault, { protocol, peer }: Subject, times: readonly RecoveryTimes[]): MeasuredCase[] {
   return (['write', 'watch'] as const).flatMap((what) =>
     Object.entries({ median, p99 }).map(([figure, of]): MeasuredCase => {
       const total = (): number => of(times.map((one) => one[what]));
@@ -28,27 +28,28 @@ function casesOf(fault: Fault, { protocol, peer }: Subject, times: readonly Time
 }
 
 const suite: Suite = async () => {
-  const ground = { network: new Network(), scratch: new Scratch('recovery') };
-  const etcd = await startEtcd(ground);
+  const environment = { network: new Network(), scratch: new Scratch('recovery') };
+  const etcd = await startEtcd(environment);
   const subjects: Subject[] = [];
-  for (const protocol of ['Raft', 'Multi-Paxos', 'Zab'] as const) subjects.push(await startStore(protocol, ground));
+  for (const protocol of ['Raft', 'Multi-Paxos', 'Zab'] as const)
+    subjects.push(await startStore(protocol, environment));
   if (etcd !== null) subjects.push(etcd);
-  const series = FAULTS.map((fault) => ({ fault, times: subjects.map((): Times[] => []) }));
+  const series = FAULTS.map((fault) => ({ fault, times: subjects.map((): RecoveryTimes[] => []) }));
   const cases = series.flatMap(({ fault, times }) => subjects.flatMap((one, i) => casesOf(fault, one, times[i]!)));
   const first = cases[0]!;
   // The first case runs a round's trials, and all cases read their results.
   const measure: MeasuredCase['measure'] = async (seconds) => {
-    for (let made = 0; made < seconds * TRIALS_PER_SECOND; made++) {
+    for (let completed = 0; completed < seconds * TRIALS_PER_SECOND; completed++) {
       for (const { fault, times } of series) {
-        for (const [i, one] of (await trial(fault, subjects, ground.network)).entries()) times[i]!.push(one);
+        for (const [i, one] of (await runTrial(fault, subjects, environment.network)).entries()) times[i]!.push(one);
       }
     }
     return first.measure(seconds);
   };
   const close = async (): Promise<void> => {
     for (const subject of subjects) await subject.close();
-    await ground.scratch.end();
-    ground.network.close();
+    await environment.scratch.end();
+    environment.network.close();
   };
   return [{ ...first, measure, close }, ...cases.slice(1)];
 };

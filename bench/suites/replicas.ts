@@ -22,7 +22,7 @@ function idleServer(isStandby: boolean): Database {
   return new Database({ dialect: 'postgres', connect: () => ({ query, release: () => {} }) });
 }
 
-function timed(name: string, read: () => Promise<unknown>): TimedCase {
+function timedCase(name: string, read: () => Promise<unknown>): TimedCase {
   const run = async (iterations: number): Promise<void> => {
     for (let i = 0; i < iterations; i++) keep(await read());
   };
@@ -39,9 +39,9 @@ const suite: Suite = async () => {
   await router.noteWrite(session);
   let cookie = encodeURIComponent(session.token);
   const withCookie = async (): Promise<void> => {
-    const own = router.session(cookie);
-    await read({ session: own });
-    cookie = encodeURIComponent(own.token);
+    const restored = router.session(cookie);
+    await read({ session: restored });
+    cookie = encodeURIComponent(restored.token);
   };
   const queriesOfRead: MeasuredCase = {
     name: 'queries for each read with a session',
@@ -54,11 +54,11 @@ const suite: Suite = async () => {
     close: () => router.close(),
   };
   return [
-    timed('read without the router', () => servers.b.connection(select)),
-    timed('read on the primary', () => read()),
-    timed('read with maxAgeMs', () => read({ maxAgeMs: 60_000 })),
-    timed('read with a session', () => read({ session })),
-    timed('read with a session from a cookie, and back', withCookie),
+    timedCase('read without the router', () => servers.b.connection(select)),
+    timedCase('read on the primary', () => read()),
+    timedCase('read with maxAgeMs', () => read({ maxAgeMs: 60_000 })),
+    timedCase('read with a session', () => read({ session })),
+    timedCase('read with a session from a cookie, and back', withCookie),
     queriesOfRead,
   ];
 };

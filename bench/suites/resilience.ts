@@ -31,12 +31,12 @@ const SUBJECTS: readonly (readonly [name: string, subject: string, peer?: string
 ];
 
 const suite: Suite = () =>
-  SUBJECTS.map(([name, subject, by]): Case => {
+  SUBJECTS.map(([name, subject, peerName]): Case => {
     const child = new Child<Question, number>(program);
     return {
       name,
       unit: subject.startsWith('bytes ') ? 'bytes' : 'ns/op',
-      ...(by === undefined ? {} : { peer: peer(by) }),
+      ...(peerName === undefined ? {} : { peer: peer(peerName) }),
       async measure(seconds) {
         try {
           return await child.ask({ subject, seconds });

@@ -1,7 +1,7 @@
 import type { Case, Suite } from '../harness.js';
 import { peer } from '../peers.js';
 import { Pair } from '../rpc/pair.js';
-import type { Name } from '../rpc/subject.js';
+import type { ContenderName } from '../rpc/subject.js';
 
 /** CPU nanoseconds per call in both processes during the last load. */
 const costOf = ({ costNs }: Pair): number => costNs.client + costNs.server;
@@ -17,7 +17,7 @@ const suite: Suite = () => {
     grpc: peer('@grpc/grpc-js'),
     http: `node:http with ${peer('undici')}`,
     moleculer: peer('moleculer'),
-  } satisfies Partial<Record<Name, string | undefined>>;
+  } satisfies Partial<Record<ContenderName, string | undefined>>;
   const pairs = (Object.keys(peers) as (keyof typeof peers)[]).map((name) => {
     const by = peers[name];
     return { pair: new Pair(name), by: by === undefined ? {} : { peer: by } };
@@ -30,7 +30,7 @@ const suite: Suite = () => {
     ]),
   );
   const echo = new Pair('echo');
-  const least: Case = {
+  const baseline: Case = {
     peer: 'a plain socket',
     name: '1 at a time',
     unit: 'ops/s',
@@ -48,7 +48,7 @@ const suite: Suite = () => {
     { ...by, name, unit: 'ops/s', measure: (seconds) => pair.load('stream', seconds) },
     { ...by, name: `${name}, processor time`, unit: 'ns/op', measure: () => costOf(pair) },
   ]);
-  return [least, ...cases, { ...streams[0]!, close }, ...streams.slice(1)];
+  return [baseline, ...cases, { ...streams[0]!, close }, ...streams.slice(1)];
 };
 
 export default suite;

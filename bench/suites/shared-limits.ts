@@ -12,16 +12,16 @@ export { SHORT_ROUNDS as defaults } from '../compare/contender.js';
 
 const program = new URL('../shared-limits/subject.ts', import.meta.url);
 
-function on(server: 'Redis' | 'PostgreSQL', alone: number, together: number) {
-  const works = [
-    { load: 'many keys, 1 at a time', perSecond: alone },
-    { load: 'one key, 64 at a time', perSecond: together },
-    { load: 'many keys, 64 at a time', perSecond: together },
+function casesOn(server: 'Redis' | 'PostgreSQL', sequentialRate: number, concurrentRate: number) {
+  const workloads = [
+    { load: 'many keys, 1 at a time', perSecond: sequentialRate },
+    { load: 'one key, 64 at a time', perSecond: concurrentRate },
+    { load: 'many keys, 64 at a time', perSecond: concurrentRate },
   ];
   const theirs = new Contender<Setup>(program, `peer on ${server}`, peer('rate-limiter-flexible'));
-  return compare(server, works, [...builds<Setup>(program, server), theirs]);
+  return compare(server, workloads, [...builds<Setup>(program, server), theirs]);
 }
 
-const suite: Suite = () => [...on('Redis', 10_000, 50_000), ...on('PostgreSQL', 1000, 5000)];
+const suite: Suite = () => [...casesOn('Redis', 10_000, 50_000), ...casesOn('PostgreSQL', 1000, 5000)];
 
 export default suite;

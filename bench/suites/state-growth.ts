@@ -6,7 +6,7 @@ import { MemoryJournal } from 'quorate/storage/memory';
 import { MemoryNetwork } from 'quorate/transport/memory';
 import { Scratch } from '../cluster/scratch.js';
 import type { Case, Suite } from '../harness.js';
-import { Steps } from '../large-state/steps.js';
+import { StepProfiler } from '../large-state/steps.js';
 
 /*
  * Measures how a replicated state scales with watches and expiring entries. A member and its client share this process.
@@ -37,7 +37,7 @@ const state = defineState(
 );
 
 /** Runs `work` from several concurrent callers until it returns `false`. */
-async function together(work: () => Promise<unknown> | false): Promise<void> {
+async function runConcurrently(work: () => Promise<unknown> | false): Promise<void> {
   const caller = async (): Promise<void> => {
     for (let call = work(); call !== false; call = work()) await call;
   };
@@ -58,7 +58,7 @@ async function measureWrites(watches: number, seconds: number): Promise<number> 
   while (member.status().state.watches < watches) await setTimeout(10);
   const [before, end] = [process.cpuUsage(), performance.now() + 1000 * seconds];
   let writes = 0;
-  await together(() => performance.now() < end && client.state.book(`user-${writes++ % 10_000}-unwatched`));
+  await runConcurrently(() => performance.now() < end && client.state.book(`user-${writes++ % 10_000}-unwatched`));
   const { user, system } = process.cpuUsage(before);
   return ((user + system) * 1000) / writes;
 }
@@ -67,8 +67,12 @@ async function measureWrites(watches: number, seconds: number): Promise<number> 
 async function measureExpiry(): Promise<{ readonly ms: number; readonly longestStepMs: number }> {
   const scratch = new Scratch('state-growth');
   const journal = await openFileJournal({ directory: scratch.directory, cluster: 'bench', node: 'a' });
-  let leapMs = 0;
-  const clock = { ...systemClock, now: () => systemClock.now() + leapMs, wall: () => systemClock.wall() + leapMs };
+  let clockOffsetMs = 0;
+  const clock = {
+    ...systemClock,
+    now: () => systemClock.now() + clockOffsetMs,
+    wall: () => systemClock.wall() + clockOffsetMs,
+  };
   const member = await openReplica({
     transport: new MemoryNetwork().transport('a'),
     journal,
@@ -78,10 +82,12 @@ async function measureExpiry(): Promise<{ readonly ms: number; readonly longestS
   });
   const expiresAt = Date.now() + 3_600_000;
   let filled = 0;
-  await together(() => filled < EXPIRING_KEYS && member.state.fill((filled += FILL_KEYS) - FILL_KEYS, expiresAt));
+  await runConcurrently(
+    () => filled < EXPIRING_KEYS && member.state.fill((filled += FILL_KEYS) - FILL_KEYS, expiresAt),
+  );
   await member.node.snapshot();
-  const steps = new Steps();
-  leapMs = 3_600_000;
+  const steps = new StepProfiler();
+  clockOffsetMs = 3_600_000;
   while (member.local.size() === EXPIRING_KEYS) await setTimeout(5);
   let ms = 0;
   for (const end = performance.now() + DELETING_MS; performance.now() < end; await setTimeout(5)) {

@@ -11,23 +11,23 @@ import type { Setup } from '../stream/subject.js';
 export const defaults = { seconds: 0.15, rounds: 36 };
 
 const program = new URL('../stream/subject.ts', import.meta.url);
-const other = (name: Setup) => new Contender(program, name, peer(name));
+const peerContender = (name: Setup) => new Contender(program, name, peer(name));
 
-function beside(setup: Setup, client: Contender<Setup>, readsPerSecond: number) {
-  const works = [
+function compareWith(setup: Setup, client: Contender<Setup>, readsPerSecond: number) {
+  const workloads = [
     { load: 'append', perSecond: 10_000, priming: 10 },
     { load: 'catch up', perSecond: readsPerSecond },
   ];
-  return compare(setup, works, [...builds(program, setup), client]);
+  return compare(setup, workloads, [...builds(program, setup), client]);
 }
 
 const suite: Suite = () => {
-  const jetStream = other('@nats-io/jetstream');
+  const jetStream = peerContender('@nats-io/jetstream');
   return [
-    ...beside('PostgreSQL', other('postgres'), 120_000),
-    ...beside('Redis', other('ioredis'), 120_000),
-    ...beside('JetStream', jetStream, 40_000),
-    ...beside('embedded', jetStream, 80_000),
+    ...compareWith('PostgreSQL', peerContender('postgres'), 120_000),
+    ...compareWith('Redis', peerContender('ioredis'), 120_000),
+    ...compareWith('JetStream', jetStream, 40_000),
+    ...compareWith('embedded', jetStream, 80_000),
   ];
 };
 

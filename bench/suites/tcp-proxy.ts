@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
 import type { Case, Suite } from '../harness.js';
-import { NGINX_STREAM, nginxVersion, startNginxStream, startNode, type Listening } from '../proxy/process.js';
+import { NGINX_STREAM, nginxVersion, startNginxStream, startNode, type ListeningProcess } from '../proxy/process.js';
 
 /*
  * Compares single-process TCP proxies in front of one echo server. Rates are per second of the proxy's CPU time. Linux
@@ -64,7 +64,7 @@ async function warmUp(port: number, workload: Workload, share: number): Promise<
   while (left > 0) left -= await run(port, workload, share * WARM_UP_SECONDS);
 }
 
-function caseOf(workload: Workload, proxy: Listening, peer: string | undefined): Case {
+function caseOf(workload: Workload, proxy: ListeningProcess, peer: string | undefined): Case {
   let isWarm = false;
   return {
     name: workload.name,
@@ -83,7 +83,7 @@ function caseOf(workload: Workload, proxy: Listening, peer: string | undefined):
 const suite: Suite = async () => {
   const server = await startNode('echo');
   const address = `127.0.0.1:${server.port}`;
-  const proxies = new Map<Listening, string | undefined>();
+  const proxies = new Map<ListeningProcess, string | undefined>();
   proxies.set(await startNode('tcpProxy', address), undefined);
   proxies.set(await startNode('pipe', address), `node:net@${process.versions.node}, bare pipe`);
   const nginx = nginxVersion();

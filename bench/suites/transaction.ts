@@ -11,10 +11,10 @@ import {
   type Query,
   type SqlDialect,
 } from 'quorate/transaction';
-import { dialectsHere, startDatabase, type DatabaseHost } from '../../test/services/transaction/databases.js';
+import { availableDialects, startDatabase, type DatabaseHost } from '../../test/services/transaction/databases.js';
 import type { MeasuredCase, Suite } from '../harness.js';
 import { liveMemory } from '../memory.js';
-import { ByHand } from '../transaction/by-hand.js';
+import { HandWrittenProtocols } from '../transaction/by-hand.js';
 import { threeStepCases } from '../transaction/three-steps.js';
 import { takeTurns, withFloor, type Ratios, type Work } from '../transaction/turns.js';
 import { waitingCases } from '../transaction/waiting.js';
@@ -51,12 +51,12 @@ class Bank {
   readonly #fence: BranchFence;
   readonly #store: TransactionTable;
   readonly #leftOpen: TransactionTable;
-  readonly #byHand: ByHand;
+  readonly #byHand: HandWrittenProtocols;
   #transfers = 0;
 
   private constructor(host: DatabaseHost) {
     this.#host = host;
-    this.#byHand = new ByHand(host);
+    this.#byHand = new HandWrittenProtocols(host);
     this.#database = this.#byHand.database;
     this.#fence = new BranchFence(this.#database);
     this.#store = new TransactionTable(this.#database);
@@ -76,7 +76,7 @@ class Bank {
     return bank;
   }
 
-  #kindOf(mode: Mode) {
+  #defineTransfer(mode: Mode) {
     const [database, store, fence] = [this.#database, this.#store, this.#fence];
     const branches =
       mode === 'XA'
@@ -97,25 +97,25 @@ class Bank {
   /** Opens a coordinator, and calls `use` with a function that runs one transfer. */
   async #withTransfers<Result>(
     mode: Mode,
-    use: (transfer: Work, rest: () => Promise<void>) => Promise<Result>,
+    use: (transfer: Work, waitUntilIdle: () => Promise<void>) => Promise<Result>,
   ): Promise<Result> {
-    const kind = this.#kindOf(mode);
+    const kind = this.#defineTransfer(mode);
     await using coordinator = openCoordinator({ store: this.#store, transactions: [kind], onProblem });
-    const rest = async (): Promise<void> => {
+    const waitUntilIdle = async (): Promise<void> => {
       while (coordinator.status().running > 0) await setImmediate();
     };
-    return await use((slot) => coordinator.run(kind, `transfer-${++this.#transfers}`, accountOf(slot)), rest);
+    return await use((slot) => coordinator.run(kind, `transfer-${++this.#transfers}`, accountOf(slot)), waitUntilIdle);
   }
 
   /** @returns the duration of a transfer relative to a local transaction, at the given concurrency */
-  compare(mode: Mode, seconds: number, atOnce: number): Promise<Ratios> {
+  compare(mode: Mode, seconds: number, concurrency: number): Promise<Ratios> {
     const byHand = (protocol: 'local' | 'saga' | 'sagaInFull' | 'xa' | 'xaInFull') => (slot: number) =>
       this.#byHand[protocol]([add(accountOf(slot), -1), add(accountOf(slot) + 1, 1)]);
     const floor = { saga: byHand('saga'), XA: byHand('xa'), held: undefined }[mode];
     const inFull = { saga: byHand('sagaInFull'), XA: byHand('xaInFull'), held: undefined }[mode];
     const name = `${this.#host.dialect} ${mode}`;
-    return this.#withTransfers(mode, (ours, rest) =>
-      takeTurns(name, { local: byHand('local'), ours, floor, inFull, rest }, seconds, atOnce),
+    return this.#withTransfers(mode, (ours, waitUntilIdle) =>
+      takeTurns(name, { local: byHand('local'), ours, floor, inFull, rest: waitUntilIdle }, seconds, concurrency),
     );
   }
 
@@ -149,8 +149,8 @@ class Bank {
       if (--left === 0) finish();
       throw new Error('the service is down');
     };
-    const pauses = { firstPauseMs: 3_600_000, maxPauseMs: 3_600_000 };
-    const waiting = saga(name, (step) => step('call', fail), pauses);
+    const backoff = { firstPauseMs: 3_600_000, maxPauseMs: 3_600_000 };
+    const waiting = saga(name, (step) => step('call', fail), backoff);
     const coordinator = openCoordinator({ store: this.#leftOpen, transactions: [waiting], onProblem });
     const open = async (part: string, count: number): Promise<number> => {
       const finished = new Promise<void>((resolve) => (finish = resolve));
@@ -195,10 +195,10 @@ class Bank {
 }
 
 function transferCases(dialect: SqlDialect, bank: Bank): MeasuredCase[] {
-  const ratios = (mode: Mode, atOnce: number): MeasuredCase[] =>
+  const ratios = (mode: Mode, concurrency: number): MeasuredCase[] =>
     withFloor(
-      `${dialect}: ${mode} beside a local transaction, ${atOnce} at a time`,
-      (seconds) => bank.compare(mode, seconds, atOnce),
+      `${dialect}: ${mode} beside a local transaction, ${concurrency} at a time`,
+      (seconds) => bank.compare(mode, seconds, concurrency),
       true,
     );
   const throughput = (mode: Mode): MeasuredCase => ({
@@ -217,7 +217,9 @@ function transferCases(dialect: SqlDialect, bank: Bank): MeasuredCase[] {
 }
 
 const suite: Suite = async () => {
-  const banks = await Promise.all(dialectsHere.map(async (dialect) => ({ dialect, bank: await Bank.open(dialect) })));
+  const banks = await Promise.all(
+    availableDialects.map(async (dialect) => ({ dialect, bank: await Bank.open(dialect) })),
+  );
   const storeCases = await Promise.all(banks.map(({ bank }) => bank.storeCases()));
   return banks.flatMap(({ dialect, bank }, at): MeasuredCase[] => [
     ...transferCases(dialect, bank),

@@ -19,7 +19,7 @@ import type { DatabaseHost } from '../../test/services/transaction/databases.js'
 
 interface Connection {
   /** Runs statements one after the other. */
-  run(...texts: readonly string[]): Promise<void>;
+  run(...statements: readonly string[]): Promise<void>;
   release(): void;
 }
 
@@ -27,14 +27,14 @@ type Connect = () => Promise<Connection>;
 
 function connectionOf(query: (text: string) => unknown, release: () => void): Connection {
   return {
-    async run(...texts) {
-      for (const text of texts) await query(text);
+    async run(...statements) {
+      for (const text of statements) await query(text);
     },
     release,
   };
 }
 
-const byPostgres = (pool: PgPool) => async () => {
+const postgresConnector = (pool: PgPool) => async () => {
   const client = await pool.connect();
   return connectionOf(
     (text) => client.query(text, []),
@@ -42,7 +42,7 @@ const byPostgres = (pool: PgPool) => async () => {
   );
 };
 
-const byMysql = (pool: MysqlPool) => async () => {
+const mysqlConnector = (pool: MysqlPool) => async () => {
   const connection = await pool.getConnection();
   return connectionOf(
     (text) => connection.query(text, []),
@@ -51,10 +51,12 @@ const byMysql = (pool: MysqlPool) => async () => {
 };
 
 /** A SQLite handle allows one user at a time, so callers queue through `database`. */
-function bySqlite(handle: SqliteHandle, database: Database): Connect {
+function sqliteConnector(handle: SqliteHandle, database: Database): Connect {
   const query = (text: string) => (handle as SqliteHandle & { exec(text: string): unknown }).exec(text);
   return () =>
-    new Promise((lend) => void database.connection(() => new Promise<void>((end) => lend(connectionOf(query, end)))));
+    new Promise(
+      (resolve) => void database.connection(() => new Promise<void>((end) => resolve(connectionOf(query, end)))),
+    );
 }
 
 type Pair = readonly [string, string];
@@ -69,7 +71,7 @@ const fence = (id: string, step: string): string =>
   `INSERT INTO hand_fence (transaction_id, branch, operation, inserted_by) VALUES (${id}, '${step}', 'run', 'run')`;
 
 /** Transactions written by hand. */
-export class ByHand {
+export class HandWrittenProtocols {
   /** A `Database` on the same pool, for the library to use. */
   readonly database: Database;
   #connect!: Connect;
@@ -78,16 +80,16 @@ export class ByHand {
   constructor(host: DatabaseHost) {
     this.database = host.open({
       postgresDatabase: (pool) => {
-        this.#connect = byPostgres(pool as PgPool);
+        this.#connect = postgresConnector(pool as PgPool);
         return postgresDatabase(pool);
       },
       mysqlDatabase: (pool) => {
-        this.#connect = byMysql(pool);
+        this.#connect = mysqlConnector(pool);
         return mysqlDatabase(pool);
       },
       sqliteDatabase: (handle) => {
         const database = sqliteDatabase(handle);
-        this.#connect = bySqlite(handle, database);
+        this.#connect = sqliteConnector(handle, database);
         return database;
       },
     });
@@ -174,8 +176,8 @@ export class ByHand {
     return `INSERT INTO records VALUES (${++this.#count}, 'done')`;
   }
 
-  async #run(...texts: readonly string[]): Promise<void> {
+  async #run(...statements: readonly string[]): Promise<void> {
     const connection = await this.#connect();
-    await connection.run(...texts).finally(() => connection.release());
+    await connection.run(...statements).finally(() => connection.release());
   }
 }

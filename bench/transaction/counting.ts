@@ -3,7 +3,10 @@ import type { DatabaseHost } from '../../test/services/transaction/databases.js'
 import { intercept } from '../../test/services/transaction/intercept.js';
 
 /** Opens a database that counts statements and commits, including autocommitted writes. */
-export function counting(host: DatabaseHost): { database: Database; counts: Record<'statements' | 'commits', number> } {
+export function openCountingDatabase(host: DatabaseHost): {
+  database: Database;
+  counts: Record<'statements' | 'commits', number>;
+} {
   const counts = { statements: 0, commits: 0 };
   let open = 0;
   const database = intercept(host.open(), (text, run) => {

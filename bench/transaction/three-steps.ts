@@ -3,10 +3,10 @@ import { openCoordinator, saga, TransactionTable } from 'quorate/transaction';
 import type { DatabaseHost } from '../../test/services/transaction/databases.js';
 import type { MeasuredCase } from '../harness.js';
 import { peer } from '../peers.js';
-import { counting } from './counting.js';
+import { openCountingDatabase } from './counting.js';
 
 const STEPS = ['reserve', 'charge', 'ship'];
-const AT_ONCE = 64;
+const CONCURRENCY = 64;
 
 const work = (): Promise<number> => Promise.resolve(1);
 
@@ -17,26 +17,26 @@ export const threeSteps = saga('three steps', async (step) => {
 let runs = 0;
 
 /** Returns runs per second with closed-loop callers. */
-export async function rateOf(run: (id: string) => Promise<unknown>, seconds: number): Promise<number> {
+export async function measureRate(run: (id: string) => Promise<unknown>, seconds: number): Promise<number> {
   const before = runs;
   const began = performance.now();
   const call = async (): Promise<void> => {
     while (performance.now() < began + seconds * 1000) await run(`run-${++runs}`);
   };
-  await Promise.all(Array.from({ length: AT_ONCE }, call));
+  await Promise.all(Array.from({ length: CONCURRENCY }, call));
   return ((runs - before) * 1000) / (performance.now() - began);
 }
 
 /** Compares sagas of three empty steps with DBOS workflows on the same PostgreSQL. Both use a pool of 8 connections. */
 export async function threeStepCases(host: DatabaseHost): Promise<MeasuredCase[]> {
-  const { database, counts } = counting(host);
+  const { database, counts } = openCountingDatabase(host);
   const store = new TransactionTable(database, { table: 'three_steps' });
   await store.createTables();
   const ours = async (seconds: number): Promise<number> => {
     await using coordinator = openCoordinator({ store, transactions: [threeSteps] });
-    return await rateOf((id) => coordinator.run(threeSteps, id), seconds);
+    return await measureRate((id) => coordinator.run(threeSteps, id), seconds);
   };
-  const name = `postgres: three steps, ${AT_ONCE} at a time`;
+  const name = `postgres: three steps, ${CONCURRENCY} at a time`;
   const forEachSaga = (what: keyof typeof counts): MeasuredCase => ({
     name: `${name}, ${what} for each saga`,
     unit: 'ratio',
@@ -49,7 +49,12 @@ export async function threeStepCases(host: DatabaseHost): Promise<MeasuredCase[]
   });
   return [
     { name, unit: 'ops/s', measure: ours },
-    { name, peer: peer('@dbos-inc/dbos-sdk'), unit: 'ops/s', measure: (seconds) => rateOfDbos(host.address, seconds) },
+    {
+      name,
+      peer: peer('@dbos-inc/dbos-sdk'),
+      unit: 'ops/s',
+      measure: (seconds) => measureDbosRate(host.address, seconds),
+    },
     forEachSaga('statements'),
     forEachSaga('commits'),
   ];
@@ -62,13 +67,13 @@ const workflow = DBOS.registerWorkflow(
   { name: 'threeSteps' },
 );
 
-async function rateOfDbos(systemDatabaseUrl: string, seconds: number): Promise<number> {
+async function measureDbosRate(systemDatabaseUrl: string, seconds: number): Promise<number> {
   DBOS.setConfig({ name: 'bench', systemDatabaseUrl, systemDatabasePoolSize: 8, logLevel: 'error' });
   await DBOS.launch();
   try {
     const run = (id: string): Promise<void> => DBOS.withNextWorkflowID(id, workflow);
-    await rateOf(run, 0.1); // warm up the connection pool
-    return await rateOf(run, seconds);
+    await measureRate(run, 0.1); // warm up the connection pool
+    return await measureRate(run, seconds);
   } finally {
     await DBOS.shutdown();
   }

@@ -42,21 +42,21 @@ export async function takeTurns(
   name: string,
   contenders: Contenders,
   seconds: number,
-  atOnce: number,
+  concurrency: number,
 ): Promise<Ratios> {
   const { local, ours, floor, inFull, rest } = contenders;
   const works = [local, ours, floor, inFull].filter((work) => work !== undefined);
-  const all = (work: Work) => Promise.all(Array.from({ length: atOnce }, (_, slot) => work(slot)));
-  const warmBy = performance.now() + (warm.has(name) ? 0 : MAX_WARM_UP_MS);
-  for (let done = 0; done < WARM_UP && performance.now() < warmBy; done += atOnce)
-    for (const work of works) await all(work);
+  const runBatch = (work: Work) => Promise.all(Array.from({ length: concurrency }, (_, slot) => work(slot)));
+  const warmUpDeadline = performance.now() + (warm.has(name) ? 0 : MAX_WARM_UP_MS);
+  for (let done = 0; done < WARM_UP && performance.now() < warmUpDeadline; done += concurrency)
+    for (const work of works) await runBatch(work);
   warm.add(name);
   const times = works.map((): number[] => []);
-  const orders = ordersOf([...works.entries()]); // vary the order, since a contender may pay for its predecessor's leftover work
+  const orders = permutations([...works.entries()]); // vary the order, since a contender may pay for its predecessor's leftover work
   for (let turn = 0, end = performance.now() + seconds * 1000; performance.now() < end; turn++) {
     for (const [i, work] of orders[turn % orders.length]!) {
       const began = performance.now();
-      await all(work);
+      await runBatch(work);
       times[i]!.push(performance.now() - began);
       await rest?.();
     }
@@ -66,9 +66,9 @@ export async function takeTurns(
 }
 
 /** Returns all permutations that keep the first item first. */
-function ordersOf<Item>([first, ...others]: readonly Item[]): Item[][] {
+function permutations<Item>([first, ...others]: readonly Item[]): Item[][] {
   if (others.length === 0) return [[first!]];
-  const tails = others.flatMap((next) => ordersOf([next, ...others.filter((other) => other !== next)]));
+  const tails = others.flatMap((next) => permutations([next, ...others.filter((other) => other !== next)]));
   return tails.map((tail) => [first!, ...tail]);
 }
 

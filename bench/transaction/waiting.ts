@@ -3,8 +3,8 @@ import { openCoordinator, saga, TransactionTable, type Database } from 'quorate/
 import type { DatabaseHost } from '../../test/services/transaction/databases.js';
 import type { MeasuredCase, Unit } from '../harness.js';
 import { liveMemory } from '../memory.js';
-import { counting } from './counting.js';
-import { rateOf, threeSteps } from './three-steps.js';
+import { openCountingDatabase } from './counting.js';
+import { measureRate, threeSteps } from './three-steps.js';
 
 const DAY_MS = 86_400_000;
 const SAMPLES = 21;
@@ -37,7 +37,7 @@ class Orders {
 
   async rate(seconds: number): Promise<number> {
     await using coordinator = this.#open();
-    return await rateOf((id) => coordinator.run(threeSteps, id), seconds);
+    return await measureRate((id) => coordinator.run(threeSteps, id), seconds);
   }
 
   /** Returns the increase of a metric during a coordinator's first half second. */
@@ -81,7 +81,7 @@ async function medianOf(measure: () => Promise<number>): Promise<number> {
 
 /** Cases for a coordinator's idle cost and speed while `waiting` sagas are suspended. */
 export async function waitingCases(host: DatabaseHost, waiting: number): Promise<MeasuredCase[]> {
-  const { database, counts } = counting(host);
+  const { database, counts } = openCountingDatabase(host);
   const orders = new Orders(database, `waiting_${waiting}`);
   await orders.fill(waiting);
   const figures: [string, Unit, MeasuredCase['measure']][] = [

@@ -2,11 +2,17 @@
  * Draws `cold-cache.svg`: the loads that a source has not answered after a cache in front of it was emptied, with and without coalescing. A
  * run on virtual time. Run: npx tsx docs/pictures/draw-cold-cache.ts
  */
-import { coldCache, EMPTIED_SECOND, SECONDS, type Loading, type Moment } from '../../test/traffic/cache/cold-cache.js';
+import {
+  coldCache,
+  EMPTIED_SECOND,
+  SECONDS,
+  type CacheLoadMode,
+  type LoadSample,
+} from '../../test/traffic/cache/cold-cache.js';
 import { Picture } from './svg.js';
 
 /** With colors that differ in lightness, too, and the second at which the name stands. */
-const LINES: readonly (readonly [Loading, string, string, number])[] = [
+const LINES: readonly (readonly [CacheLoadMode, string, string, number])[] = [
   ['each', 'each caller loads', '#bf8700', 6.2],
   ['coalesced', 'one load for all callers', '#0969da', 2.6],
 ];
@@ -55,6 +61,6 @@ for (const [loading, name, color, second] of LINES) {
 }
 picture.save('cold-cache.svg');
 
-function openAt(moments: readonly Moment[], second: number): number {
+function openAt(moments: readonly LoadSample[], second: number): number {
   return moments.find(({ at }) => at >= second)!.open;
 }

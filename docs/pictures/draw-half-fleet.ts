@@ -2,7 +2,12 @@
  * Draws `half-fleet.svg`: which part of requests fails while half of a fleet of 100 is dead, by what keeps requests from dead
  * nodes. A seeded run on virtual time. Run: npx tsx docs/pictures/draw-half-fleet.ts
  */
-import { DEAD_SECONDS, halfFleet, type Protection, type Slice } from '../../test/traffic/balancer/layers/half-fleet.js';
+import {
+  DEAD_SECONDS,
+  simulateHalfFleet,
+  type Protection,
+  type Slice,
+} from '../../test/traffic/balancer/layers/half-fleet.js';
 import { Picture } from './svg.js';
 
 /** With colors that differ in lightness, too. */
@@ -27,7 +32,7 @@ const picture = new Picture(
 
 let seconds = 0;
 for (const [panel, [protection, name, color]] of PANELS.entries()) {
-  const slices = await halfFleet(protection, 1);
+  const slices = await simulateHalfFleet(protection, 1);
   seconds = slices.length / 2;
   drawPanel(panel, `${name}: ${failuresOf(slices)} of ${sentOf(slices)} requests failed`, slices, color);
 }

@@ -2,7 +2,13 @@
  * Draws `overload-....svg`: how many calls of users are answered in each second of an overload, with and without the parts of
  * `quorate/resilience`. Seeded runs on virtual time. Run: npx tsx docs/pictures/draw-overload.ts
  */
-import { overload, SECONDS, TROUBLE, type Overload, type Second } from '../../test/traffic/resilience/overload.js';
+import {
+  overload,
+  SECONDS,
+  INCIDENT_SECONDS,
+  type Overload,
+  type SecondStats,
+} from '../../test/traffic/resilience/overload.js';
 import { Picture } from './svg.js';
 
 const TITLES: Readonly<Record<Overload, readonly [title: string, trouble: string, protection: string]>> = {
@@ -32,8 +38,8 @@ async function draw(kind: Overload): Promise<void> {
   drawPanel(picture, TOP, `without protection: ${answeredOf(runs[0])}`, runs[0], most, RED);
   drawPanel(picture, TOP + HEIGHT + GAP, `${protection}: ${answeredOf(runs[1])}`, runs[1], most, GREEN);
   for (const [second, text, anchor] of [
-    [TROUBLE[kind][0], trouble, 'end'],
-    [TROUBLE[kind][1], 'it is over', 'start'],
+    [INCIDENT_SECONDS[kind][0], trouble, 'end'],
+    [INCIDENT_SECONDS[kind][1], 'it is over', 'start'],
   ] as const) {
     const x = xOf(second);
     const line = [
@@ -57,12 +63,12 @@ function drawPanel(
   picture: Picture,
   top: number,
   title: string,
-  seconds: readonly Second[],
+  seconds: readonly SecondStats[],
   most: number,
   color: string,
 ): void {
   const base = top + HEIGHT;
-  const stepsOf = (count: (second: Second) => number): (readonly [number, number])[] =>
+  const stepsOf = (count: (second: SecondStats) => number): (readonly [number, number])[] =>
     seconds.flatMap((second, i) => {
       const y = tenth(base - (count(second) / most) * HEIGHT);
       return [[xOf(i), y] as const, [xOf(i + 1), y] as const];
@@ -85,8 +91,8 @@ function drawPanel(
   picture.text(LEFT, top - 8, title, { size: 12, bold: true });
 }
 
-function answeredOf(seconds: readonly Second[]): string {
-  const sum = (count: (second: Second) => number): string =>
+function answeredOf(seconds: readonly SecondStats[]): string {
+  const sum = (count: (second: SecondStats) => number): string =>
     seconds.reduce((all, second) => all + count(second), 0).toLocaleString('en');
   return `${sum(({ answered }) => answered)} of ${sum(({ sent }) => sent)} calls answered`;
 }

@@ -27,21 +27,21 @@ const addresses: Record<NodeId, string> = {};
 const changes: Promise<void>[] = [];
 let over = false;
 
-function change(doIt: () => Promise<void>): Promise<void> {
+function change(action: () => Promise<void>): Promise<void> {
   if (over) return Promise.reject(new Error('the example is over'));
-  const done = doIt();
+  const done = action();
   changes.push(done);
   return done;
 }
 
 /** Starts servers. With `bootstrap` they form a new cluster; otherwise they wait to be added. */
-const start = (directory: string, founding: boolean, ...ids: NodeId[]): Promise<void> =>
-  change(() => startAll(directory, founding, ids));
+const start = (directory: string, bootstrap: boolean, ...ids: NodeId[]): Promise<void> =>
+  change(() => startAll(directory, bootstrap, ids));
 
-async function startAll(directory: string, founding: boolean, ids: readonly NodeId[]): Promise<void> {
+async function startAll(directory: string, bootstrap: boolean, ids: readonly NodeId[]): Promise<void> {
   const transports = await Promise.all(ids.map(listen));
   for (const transport of transports) addresses[transport.id] = transport.address!;
-  const members = founding ? addresses : {};
+  const members = bootstrap ? addresses : {};
   for (const transport of transports) servers.set(transport.id, await Server.start(transport, directory, members));
 }
 
@@ -74,8 +74,8 @@ async function onLeader<T>(action: (server: Server) => Promise<T>): Promise<T> {
     try {
       return await action(await leader());
     } catch (error) {
-      const again = ['not-leader', 'transferring', 'proposal-lost'];
-      if (!again.some((code) => isQuorateError(error, code))) throw error;
+      const retryableCodes = ['not-leader', 'transferring', 'proposal-lost'];
+      if (!retryableCodes.some((code) => isQuorateError(error, code))) throw error;
     }
   }
 }
@@ -131,7 +131,7 @@ function steps(directory: string, client: LeaderRoute<number>): readonly (readon
   ];
 }
 
-async function run(directory: string, say: (text: string, event: object) => void): Promise<number> {
+async function run(directory: string, print: (text: string, event: object) => void): Promise<number> {
   await start(directory, true, 'a', 'b', 'c');
   await leader();
   await using transport = await openTcpTransport({ id: 'client', cluster: 'example', listen: null, addresses });
@@ -145,7 +145,7 @@ async function run(directory: string, say: (text: string, event: object) => void
     await step();
     const { node } = await leader();
     const { leader: id, members, learners } = node.status();
-    say(
+    print(
       `${what.padEnd(42)} ${members.join(' ')}${learners.length > 0 ? ` + ${learners.join(' ')}` : ''}, ${id} leads`,
       {
         event: 'step',
@@ -165,14 +165,14 @@ async function run(directory: string, say: (text: string, event: object) => void
     }),
   );
   await session.close();
-  const right = counts.every(([, count]) => count === acknowledged);
+  const countsMatch = counts.every(([, count]) => count === acknowledged);
   const text = counts.map(([id, count]) => `${id} ${count}`).join(', ');
-  say(`\n${acknowledged} commands were acknowledged; counted: ${text}.`, {
+  print(`\n${acknowledged} commands were acknowledged; counted: ${text}.`, {
     event: 'summary',
     acknowledged,
     counts: Object.fromEntries(counts),
   });
-  return right && acknowledged > 0 ? 0 : 1;
+  return countsMatch && acknowledged > 0 ? 0 : 1;
 }
 
 function describe(): Command {
@@ -190,9 +190,9 @@ function describe(): Command {
 async function main(): Promise<number> {
   const { json } = parseArguments(describe(), process.argv.slice(2)).opts<{ json: boolean }>();
   const directory = await mkdtemp(join(tmpdir(), 'quorate-change-members-'));
-  const say = (text: string, event: object): void => console.log(json ? JSON.stringify(event) : text);
+  const print = (text: string, event: object): void => console.log(json ? JSON.stringify(event) : text);
   try {
-    const work = run(directory, say);
+    const work = run(directory, print);
     work.catch(() => {}); // after a signal, `work` fails when the servers stop
     return await Promise.race([work, interrupted]);
   } finally {

@@ -7,7 +7,7 @@ import { checkNodeId, QuorateError } from 'quorate/core';
 import type { Channel, ChannelListener, NodeId, Transport, TransportStatus } from 'quorate/core';
 
 /** Either a message for a channel, or an acknowledgement of `taken` messages. */
-type Parcel = { readonly channel: string; readonly message: unknown } | { readonly taken: number };
+type Envelope = { readonly channel: string; readonly message: unknown } | { readonly taken: number };
 
 /** Ports have unbounded queues, so the sender limits its unacknowledged messages. */
 const MAX_QUEUED_MESSAGES = 1024;
@@ -35,7 +35,7 @@ export class PortTransport implements Transport {
     this.#drop(id);
     const peer: Peer = { port, counts: { sent: 0, received: 0, dropped: 0 }, queued: 0 };
     this.#peers.set(id, peer);
-    port.on('message', (parcel: Parcel) => this.#receive(id, peer, parcel));
+    port.on('message', (envelope: Envelope) => this.#receive(id, peer, envelope));
     port.on('close', () => this.#peers.get(id) === peer && this.#drop(id));
     this.#notify(id, true);
   }
@@ -84,14 +84,14 @@ export class PortTransport implements Transport {
     return true;
   }
 
-  #receive(from: NodeId, peer: Peer, parcel: Parcel): void {
+  #receive(from: NodeId, peer: Peer, envelope: Envelope): void {
     if (this.#peers.get(from) !== peer) return; // the port was closed or replaced
-    if ('taken' in parcel) {
-      peer.queued -= parcel.taken;
+    if ('taken' in envelope) {
+      peer.queued -= envelope.taken;
       return;
     }
     post(peer.port, { taken: 1 });
-    const delivered = this.#channels.get(parcel.channel)?.deliver(from, parcel.message) ?? false;
+    const delivered = this.#channels.get(envelope.channel)?.deliver(from, envelope.message) ?? false;
     if (delivered) peer.counts.received++;
     else this.#refused++;
   }
@@ -115,7 +115,7 @@ class PortChannel implements Channel {
   readonly #transport: PortTransport;
   #listener: ChannelListener | null = null;
   /** Whether the listener has been notified of the peers that were already connected. */
-  #introduced = false;
+  #peersAnnounced = false;
 
   constructor(name: string, transport: PortTransport) {
     this.name = name;
@@ -129,8 +129,8 @@ class PortChannel implements Channel {
   listen(listener: ChannelListener): () => void {
     if (this.#listener !== null) throw new QuorateError('channel-in-use', `somebody listens to ${this.name} already`);
     this.#listener = listener;
-    this.#introduced = false;
-    queueMicrotask(() => this.#introduce(listener)); // never call the listener synchronously
+    this.#peersAnnounced = false;
+    queueMicrotask(() => this.#announcePeers(listener)); // never call the listener synchronously
     return () => {
       if (this.#listener === listener) this.#listener = null;
     };
@@ -142,20 +142,20 @@ class PortChannel implements Channel {
   }
 
   notify(id: NodeId, up: boolean): void {
-    if (this.#introduced) this.#listener?.peer?.(id, up);
+    if (this.#peersAnnounced) this.#listener?.peer?.(id, up);
   }
 
-  #introduce(listener: ChannelListener): void {
+  #announcePeers(listener: ChannelListener): void {
     if (this.#listener !== listener) return;
-    this.#introduced = true;
+    this.#peersAnnounced = true;
     for (const id of this.#transport.connected) listener.peer?.(id, true);
   }
 }
 
 /** Ports use structured cloning, which throws for values such as functions. */
-function post(port: MessagePort, parcel: Parcel): void {
+function post(port: MessagePort, envelope: Envelope): void {
   try {
-    port.postMessage(parcel);
+    port.postMessage(envelope);
   } catch (cause) {
     throw new QuorateError('not-encodable', `the message cannot be copied: ${String(cause)}`, { cause });
   }

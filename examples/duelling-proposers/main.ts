@@ -47,7 +47,7 @@ function describe(message: PaxosMessage): string | null {
 
 const [a, , b] = await Promise.all([open('a'), open('c'), open('b')]);
 await clock.run(5);
-const begun = clock.now();
+const startedAt = clock.now();
 const proposals = [a.propose(new TextEncoder().encode('tea')), b.propose(new TextEncoder().encode('coffee'))];
 await clock.run(1000);
 await Promise.all(proposals);
@@ -59,5 +59,5 @@ for (const recorder of recorders) {
     if (label !== null) lines.push({ at: event.at, from: node, to: event.peer, text: label });
   }
 }
-const inOrder = lines.map((line) => ({ ...line, at: line.at - begun })).sort((one, other) => one.at - other.at);
+const inOrder = lines.map((line) => ({ ...line, at: line.at - startedAt })).sort((one, other) => one.at - other.at);
 process.stdout.write(diagram(Object.keys(members), inOrder));

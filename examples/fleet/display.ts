@@ -1,36 +1,36 @@
-import type { Ship } from './fleet.js';
-import { brief, picture } from './picture.js';
+import type { FleetMember } from './fleet.js';
+import { renderSummary, renderGrid } from './picture.js';
 import type { Step } from './script.js';
 
 const REDRAW_MS = 200;
 const LINE_MS = 2000;
 /** The number of recent log lines shown below the grid. */
-const KEPT = 6;
+const LOG_LINES = 6;
 
 /** Shows a live grid on a terminal. Otherwise prints plain or JSON lines. */
 export class Display {
-  readonly #ships: readonly Ship[];
+  readonly #members: readonly FleetMember[];
   readonly #json: boolean;
   readonly #help: string;
   readonly #isLive: boolean;
   readonly #timer: NodeJS.Timeout;
-  readonly #said: string[] = [];
+  readonly #log: string[] = [];
   #height = 0;
 
   /** @param help - the help text shown below the grid */
-  constructor(ships: readonly Ship[], json: boolean, help: string) {
-    this.#ships = ships;
+  constructor(members: readonly FleetMember[], json: boolean, help: string) {
+    this.#members = members;
     this.#json = json;
     this.#help = help;
     this.#isLive = process.stdout.isTTY && !json;
-    const draw = (): void => (this.#isLive ? this.#draw() : this.say(brief(ships)));
+    const draw = (): void => (this.#isLive ? this.#draw() : this.say(renderSummary(members)));
     this.#timer = setInterval(draw, this.#isLive ? REDRAW_MS : LINE_MS);
     if (this.#isLive) process.stdout.write('\u001b[?25l');
   }
 
   say(text: string): void {
     const line = `${(performance.now() / 1000).toFixed(1).padStart(5)} s  ${text}`;
-    if (this.#isLive) this.#said.push(line);
+    if (this.#isLive) this.#log.push(line);
     else if (!this.#json) process.stdout.write(`${line}\n`);
   }
 
@@ -48,7 +48,7 @@ export class Display {
   }
 
   #draw(): void {
-    const lines = ['', ...picture(this.#ships), `  ${this.#help}`, '', ...this.#said.slice(-KEPT)];
+    const lines = ['', ...renderGrid(this.#members), `  ${this.#help}`, '', ...this.#log.slice(-LOG_LINES)];
     const up = this.#height === 0 ? '' : `\u001b[${this.#height}A`;
     this.#height = lines.length;
     process.stdout.write(`${up}\r${lines.map((line) => `${line}\u001b[K\n`).join('')}\u001b[J`);

@@ -14,13 +14,13 @@ async function main(): Promise<number> {
   const options = parseOptions(process.argv.slice(2));
   const { processes, kill, pause, cut, json } = options;
   await using fleet = new Fleet(processes);
-  const byKeys = kill + pause === 0 && !cut && !json && process.stdin.isTTY && process.stdout.isTTY;
-  const display = new Display(fleet.ships, json, byKeys ? KEYS : '');
+  const isInteractive = kill + pause === 0 && !cut && !json && process.stdin.isTTY && process.stdout.isTTY;
+  const display = new Display(fleet.ships, json, isInteractive ? KEYS : '');
   const script = new Script(fleet, (step) => display.tell(step));
   const run = async (): Promise<void> => {
     display.say(`${processes} processes start`);
-    const played = fleet.start().then(() => script.play(options));
-    await (byKeys ? readKeys(script, played) : played);
+    const scriptDone = fleet.start().then(() => script.play(options));
+    await (isInteractive ? readKeys(script, scriptDone) : scriptDone);
   };
   try {
     await Promise.race([run(), interrupted]);

@@ -3,7 +3,7 @@ import { parseAddress } from 'quorate/core';
 import { localGpid } from 'quorate/id/node';
 import { Membership, type Member, type MemberState } from 'quorate/membership';
 import { openGossipTransport } from 'quorate/transport/gossip';
-import { serveParent, tellParent } from '../helpers/child-service.js';
+import { serveParent, sendToParent } from '../helpers/child-service.js';
 import { CutTransport } from './cut-transport.js';
 import type { Opinion, Order, Start } from './protocol.js';
 
@@ -16,14 +16,14 @@ serveParent<Start>(async ({ name, address, names, seeds }) => {
   const transport = new CutTransport(await openGossipTransport({ id: name, cluster: 'fleet', listen }));
   const gpid = localGpid({ ip: listen.host, port: listen.port, nonce: true });
   const membership = new Membership({ transport, gpid, preset: 'local', healIntervalMs: 1000 });
-  let told = '';
+  let lastReported = '';
   const report = setInterval(() => {
     const now = names.map((other) => opinionOf(membership.member(other))).join('');
-    if (now !== told) tellParent({ name, opinions: (told = now) });
+    if (now !== lastReported) sendToParent({ name, opinions: (lastReported = now) });
   }, REPORT_MS);
-  process.on('message', (order: Order) => {
-    if (order.type === 'pause') standStill(order.ms);
-    else transport.cutOff = new Set(order.names);
+  process.on('message', (command: Order) => {
+    if (command.type === 'pause') blockEventLoop(command.ms);
+    else transport.cutOff = new Set(command.names);
   });
   membership.join(seeds).catch(() => {}); // the seeds are retried in the background
   return async () => {
@@ -41,9 +41,9 @@ function opinionOf(member: Member | undefined): Opinion {
 /**
  * Blocks the event loop to simulate a frozen process. Unlike SIGSTOP, this lets the process exit when its parent does.
  */
-function standStill(ms: number): void {
+function blockEventLoop(ms: number): void {
   const until = performance.now() + ms;
   const parent = process.ppid;
-  const nobody = new Int32Array(new SharedArrayBuffer(4));
-  while (performance.now() < until && process.ppid === parent) Atomics.wait(nobody, 0, 0, 100);
+  const waitCell = new Int32Array(new SharedArrayBuffer(4));
+  while (performance.now() < until && process.ppid === parent) Atomics.wait(waitCell, 0, 0, 100);
 }

@@ -1,15 +1,15 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Fleet, Ship } from './fleet.js';
+import type { Fleet, FleetMember } from './fleet.js';
 import type { Options } from './options.js';
 
 /** How long the group may take to detect a change. */
-const PATIENCE_MS = 90_000;
+const TIMEOUT_MS = 90_000;
 
 /** The duration of a pause: long enough for the process to be declared failed. */
 const PAUSE_MS = 20_000;
 
 /** The interval between checks for agreement. */
-const LOOK_MS = 50;
+const POLL_MS = 50;
 
 /** A change, and the time until all members detected it; `ms` is `null` on timeout. */
 export interface Step {
@@ -17,18 +17,18 @@ export interface Step {
   readonly ms: number | null;
 }
 
-const runs = ({ condition }: Ship): boolean => condition === 'running';
+const runs = ({ condition }: FleetMember): boolean => condition === 'running';
 
 /** Injects faults into the fleet, and times how long the group takes to detect them. */
 export class Script {
   readonly #fleet: Fleet;
-  readonly #tell: (step: Step) => void;
+  readonly #onStep: (step: Step) => void;
   readonly steps: Step[] = [];
 
   /** @param onStep - called after each step */
-  constructor(fleet: Fleet, tell: (step: Step) => void) {
+  constructor(fleet: Fleet, onStep: (step: Step) => void) {
     this.#fleet = fleet;
-    this.#tell = tell;
+    this.#onStep = onStep;
   }
 
   /** Runs the steps that the options select, in sequence. */
@@ -43,26 +43,26 @@ export class Script {
 
   async kill(count: number): Promise<void> {
     const killed = this.#fleet.some(count);
-    await Promise.all(killed.map((ship) => this.#fleet.kill(ship)));
+    await Promise.all(killed.map((member) => this.#fleet.kill(member)));
     await this.#until(`all see that ${namesOf(killed)} failed`, () =>
-      this.#fleet.agree('f', (ship) => killed.includes(ship)),
+      this.#fleet.agree('f', (member) => killed.includes(member)),
     );
   }
 
   async pause(count: number): Promise<void> {
     const paused = this.#fleet.some(count);
-    const over = Promise.all(paused.map((ship) => this.#fleet.pause(ship, PAUSE_MS)));
+    const resumed = Promise.all(paused.map((member) => this.#fleet.pause(member, PAUSE_MS)));
     await this.#until(`all see that ${namesOf(paused)} failed, which stand still`, () =>
-      this.#fleet.agree('f', (ship) => paused.includes(ship)),
+      this.#fleet.agree('f', (member) => paused.includes(member)),
     );
-    await over;
+    await resumed;
     await this.together('they go on, and all see each other');
   }
 
   async cut(): Promise<void> {
     this.#fleet.cut(true);
     await this.#until('the network is cut: each half sees that the other one failed', () =>
-      this.#fleet.agree('f', (ship, by) => ship.side !== by.side),
+      this.#fleet.agree('f', (member, observer) => member.side !== observer.side),
     );
   }
 
@@ -75,16 +75,16 @@ export class Script {
     await this.#until(what, () => this.#fleet.agree('a', runs));
   }
 
-  async #until(what: string, holds: () => boolean): Promise<void> {
+  async #until(what: string, condition: () => boolean): Promise<void> {
     const startedAt = performance.now();
     const elapsed = (): number => performance.now() - startedAt;
-    while (!holds() && elapsed() < PATIENCE_MS) await sleep(LOOK_MS);
-    const step = { what, ms: holds() ? Math.round(elapsed()) : null };
+    while (!condition() && elapsed() < TIMEOUT_MS) await sleep(POLL_MS);
+    const step = { what, ms: condition() ? Math.round(elapsed()) : null };
     this.steps.push(step);
-    this.#tell(step);
+    this.#onStep(step);
   }
 }
 
-function namesOf(ships: readonly Ship[]): string {
-  return ships.map(({ name }) => name).join(', ');
+function namesOf(members: readonly FleetMember[]): string {
+  return members.map(({ name }) => name).join(', ');
 }

@@ -10,7 +10,7 @@ export function serveParent<Start extends { readonly name: string }>(
   process.once('message', (start: Start) => {
     const opened = open(start);
     opened.then(
-      () => tellParent('ready'),
+      () => sendToParent('ready'),
       (error: unknown) => {
         process.stderr.write(`${start.name}: ${String(error)}\n`);
         process.exit(1);
@@ -23,6 +23,6 @@ export function serveParent<Start extends { readonly name: string }>(
 }
 
 /** Sends a message to the parent. Does nothing if the parent has exited. */
-export function tellParent(message: unknown): void {
+export function sendToParent(message: unknown): void {
   process.send?.(message, undefined, {}, () => {});
 }

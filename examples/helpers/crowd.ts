@@ -18,13 +18,13 @@ export interface CrowdOptions<Order, Answer> {
 export class Crowd<Order, Answer> {
   readonly #options: CrowdOptions<Order, Answer>;
   readonly #answered: { readonly order: Order; readonly answer: Answer }[] = [];
-  readonly #work: readonly Promise<void>[];
+  readonly #userLoops: readonly Promise<void>[];
   #taken = 0;
-  #isOver = false;
+  #isStopped = false;
 
   constructor(options: CrowdOptions<Order, Answer>) {
     this.#options = options;
-    this.#work = Array.from({ length: options.people }, (_, person) => this.#act(person));
+    this.#userLoops = Array.from({ length: options.people }, (_, person) => this.#runUser(person));
   }
 
   /** All orders that have an answer. */
@@ -41,19 +41,19 @@ export class Crowd<Order, Answer> {
 
   /** Stops submitting orders, and resolves once all pending orders are answered. */
   async stop(): Promise<void> {
-    this.#isOver = true;
-    await Promise.all(this.#work);
+    this.#isStopped = true;
+    await Promise.all(this.#userLoops);
   }
 
-  async #act(person: number): Promise<void> {
-    for (let count = 1; !this.#isOver; count++) {
+  async #runUser(person: number): Promise<void> {
+    for (let count = 1; !this.#isStopped; count++) {
       const order = this.#options.next(person, count);
-      this.#answered.push({ order, answer: await this.#answerTo(order) });
+      this.#answered.push({ order, answer: await this.#submitWithRetry(order) });
       await sleep(PAUSE_MS);
     }
   }
 
-  async #answerTo(order: Order): Promise<Answer> {
+  async #submitWithRetry(order: Order): Promise<Answer> {
     for (;;) {
       try {
         return await this.#options.ask(order);

@@ -6,17 +6,17 @@ import { killAtRandom } from './kills.js';
 import type { Processes } from './processes.js';
 
 /** A fault that can be switched on and off. */
-export interface Fault<Scene> {
+export interface Fault<Target> {
   readonly what: string;
-  on(scene: Scene): unknown;
-  off(scene: Scene): unknown;
+  on(scene: Target): unknown;
+  off(scene: Target): unknown;
 }
 
 /** The available faults, by name. */
-export type Faults<Scene> = Readonly<Record<string, Fault<Scene>>>;
+export type Faults<Target> = Readonly<Record<string, Fault<Target>>>;
 
 /** Prints an event, either as JSON or as human-readable text. */
-export type Say = (event: object, text: string) => void;
+export type Print = (event: object, text: string) => void;
 
 /** The command-line options of an example with fault injection. */
 export interface FaultOptions {
@@ -31,7 +31,7 @@ export interface FaultOptions {
 }
 
 /** Describes an example with fault injection, for its command line. */
-export interface FaultyExample {
+export interface FaultExampleInfo {
   /** The example's folder name. */
   readonly folder: string;
   readonly description: string;
@@ -47,11 +47,11 @@ export interface FaultyExample {
  *
  * @throws UsageError
  */
-export function parseFaultOptions(example: FaultyExample, args: readonly string[]): FaultOptions {
+export function parseFaultOptions(example: FaultExampleInfo, args: readonly string[]): FaultOptions {
   const all = Object.keys(example.faults);
   const names = (text: string): readonly string[] => {
-    const given = text === 'all' ? all : text.split(',');
-    if (given.every((name) => all.includes(name))) return given;
+    const selected = text === 'all' ? all : text.split(',');
+    if (selected.every((name) => all.includes(name))) return selected;
     throw new InvalidArgumentError(`It must be all, or some of ${all.join(', ')}, with commas.`);
   };
   const lines = Object.entries(example.faults).map(([name, { what }]) => `  ${name.padEnd(9)}${what}`);
@@ -76,7 +76,7 @@ export function upTo(max: number): (text: string) => number {
 }
 
 /** Returns a function that prints either text or JSON lines. */
-export function sayTo({ json }: Pick<FaultOptions, 'json'>): Say {
+export function createPrinter({ json }: Pick<FaultOptions, 'json'>): Print {
   return (event, text) => {
     if (json) process.stdout.write(`${JSON.stringify(event)}\n`);
     else if (text !== '') process.stdout.write(`${text}\n`);
@@ -84,10 +84,10 @@ export function sayTo({ json }: Pick<FaultOptions, 'json'>): Say {
 }
 
 /** A running system (`scene`), its faults, and the callbacks that report their effects. */
-export interface FaultyScene<Scene> {
-  readonly scene: Scene;
-  readonly faults: Faults<Scene>;
-  readonly say: Say;
+export interface FaultScenario<Target> {
+  readonly scene: Target;
+  readonly faults: Faults<Target>;
+  readonly say: Print;
   /** The names of the columns that `count` prints. */
   readonly header: string;
   /** Prints the counts for the last second. */
@@ -101,44 +101,44 @@ export interface FaultyScene<Scene> {
 }
 
 /** Toggles faults as directed by the options or by typed commands, and prints counts every second. */
-export async function playFaults<Scene>(options: FaultOptions, play: FaultyScene<Scene>): Promise<void> {
-  const { faults, say, header, count, processes } = play;
-  const isAlone = options.faults.length > 0 || options.kills > 0;
+export async function runFaults<Target>(options: FaultOptions, scenario: FaultScenario<Target>): Promise<void> {
+  const { faults, say: print, header, count, processes } = scenario;
+  const isScripted = options.faults.length > 0 || options.kills > 0;
   const names = Object.keys(faults).join(', ');
   const help = `Type ${names} to switch a fault on or off, quit to end.\n\n`;
-  say({ event: 'begin', faults: Object.keys(faults) }, (isAlone ? '\n' : help) + header);
+  print({ event: 'begin', faults: Object.keys(faults) }, (isScripted ? '\n' : help) + header);
   const timer = setInterval(count, 1000);
-  const toggle = toggleOf(play);
-  if (processes !== undefined && options.kills > 0) await killAtRandom(processes, options.kills, say);
-  else if (options.faults.length > 0) await tour(options, toggle, play.hasStory);
-  else await readNames(faults, toggle, (line) => say({ event: 'unknown', line }, `The faults are ${names}.`));
+  const toggle = createToggle(scenario);
+  if (processes !== undefined && options.kills > 0) await killAtRandom(processes, options.kills, print);
+  else if (options.faults.length > 0) await injectInSequence(options, toggle, scenario.hasStory);
+  else await readNames(faults, toggle, (line) => print({ event: 'unknown', line }, `The faults are ${names}.`));
   clearInterval(timer);
 }
 
 /**
  * Returns a function that toggles a fault. Switching a fault off prints the most notable operation during the fault.
  */
-function toggleOf<Scene>({ scene, faults, say, header, takeStory }: FaultyScene<Scene>) {
-  const on = new Set<string>();
+function createToggle<Target>({ scene, faults, say: print, header, takeStory }: FaultScenario<Target>) {
+  const active = new Set<string>();
   return async (name: string): Promise<void> => {
     const fault = faults[name]!;
-    if (on.delete(name)) {
+    if (active.delete(name)) {
       await fault.off(scene);
       const story = takeStory();
-      say({ event: 'off', fault: name, story }, [`${name} is off.`, ...story, header].join('\n'));
+      print({ event: 'off', fault: name, story }, [`${name} is off.`, ...story, header].join('\n'));
     } else {
       takeStory();
-      on.add(name);
+      active.add(name);
       await fault.on(scene);
-      say({ event: 'on', fault: name }, `${name} is on: ${fault.what}`);
+      print({ event: 'on', fault: name }, `${name} is on: ${fault.what}`);
     }
   };
 }
 
 /** The maximum number of 100 ms polls by which a fault is extended until `hasStory` returns true. */
-const MOST_TENTHS = 300;
+const MAX_EXTRA_POLLS = 300;
 
-async function tour(
+async function injectInSequence(
   { faults, seconds }: FaultOptions,
   toggle: (name: string) => Promise<void>,
   hasStory = (): boolean => true,
@@ -147,7 +147,7 @@ async function tour(
   for (const name of faults) {
     await toggle(name);
     await sleep(seconds * 1000);
-    for (let tenths = 0; tenths < MOST_TENTHS && !hasStory(); tenths++) await sleep(100);
+    for (let polls = 0; polls < MAX_EXTRA_POLLS && !hasStory(); polls++) await sleep(100);
     await toggle(name);
     await sleep(1000);
   }

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Say } from './faults.js';
+import type { Print } from './faults.js';
 import type { Processes } from './processes.js';
 
 /** The maximum number of child messages to wait for between kills, so that most kills interrupt work in progress. */
@@ -15,7 +15,7 @@ const MAX_DELAY_MS = 20;
  * Kills random processes at random times, sometimes during startup. Each restarts from its data on disk, and all are
  * running at the end.
  */
-export async function killAtRandom(processes: Processes, kills: number, say: Say): Promise<void> {
+export async function killAtRandom(processes: Processes, kills: number, print: Print): Promise<void> {
   const counts = new Map(processes.names.map((name) => [name, 0]));
   const starts = new Map<string, Promise<void>>();
   for (let kill = 0; kill < kills; kill++) {
@@ -30,6 +30,6 @@ export async function killAtRandom(processes: Processes, kills: number, say: Say
     starts.set(name, start);
   }
   await Promise.all(starts.values());
-  const each = Array.from(counts, ([name, count]) => `${name} ${count}`).join(', ');
-  say({ event: 'killed', kills, ...Object.fromEntries(counts) }, `${kills} kills: ${each}.`);
+  const summary = Array.from(counts, ([name, count]) => `${name} ${count}`).join(', ');
+  print({ event: 'killed', kills, ...Object.fromEntries(counts) }, `${kills} kills: ${summary}.`);
 }

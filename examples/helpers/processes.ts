@@ -23,8 +23,8 @@ export class Processes implements AsyncDisposable {
     onMessage: (message: unknown) => void,
   ) {
     this.#messages.on('message', onMessage);
-    const tell = (message: unknown): void => void this.#messages.emit('message', message);
-    this.#programs = new Map(names.map((name) => [name, new ChildProgram(file, tell)]));
+    const forward = (message: unknown): void => void this.#messages.emit('message', message);
+    this.#programs = new Map(names.map((name) => [name, new ChildProgram(file, forward)]));
     this.#start = start;
     this.#transport = transport;
   }

@@ -67,15 +67,15 @@ export class ApiServer {
 
   /** Sends a request, and resolves with the response whatever its status. */
   async call(method: string, path: string, body?: object): Promise<{ status: number; text: string }> {
-    const answer = await this.open(method, path, body, AbortSignal.timeout(TIMEOUT_MS));
-    return { status: answer.statusCode!, text: await text(answer) };
+    const response = await this.open(method, path, body, AbortSignal.timeout(TIMEOUT_MS));
+    return { status: response.statusCode!, text: await text(response) };
   }
 
   /** Rejects unless the status is 200. */
   async get(path: string): Promise<string> {
-    const answer = await this.call('GET', path);
-    if (answer.status === 200) return answer.text;
-    throw new Error(`${answer.status} ${answer.text.replaceAll(/^\[\+].*\n/gm, '')}`); // omit the health checks that passed
+    const response = await this.call('GET', path);
+    if (response.status === 200) return response.text;
+    throw new Error(`${response.status} ${response.text.replaceAll(/^\[\+].*\n/gm, '')}`); // omit the health checks that passed
   }
 
   /** Sends a request, and resolves when the response headers arrive. */
@@ -86,8 +86,8 @@ export class ApiServer {
       'content-type': 'application/json',
       'content-length': content.length, // Node.js does not set this header for DELETE
     };
-    const sent = request(this.url + path, { method, headers, agent: this.#agent, signal });
-    sent.on('error', () => {}); // errors surface through `once` below, or through the response
-    return ((await once(sent.end(content), 'response')) as [IncomingMessage])[0];
+    const outgoing = request(this.url + path, { method, headers, agent: this.#agent, signal });
+    outgoing.on('error', () => {}); // errors surface through `once` below, or through the response
+    return ((await once(outgoing.end(content), 'response')) as [IncomingMessage])[0];
   }
 }

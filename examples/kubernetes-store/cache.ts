@@ -1,8 +1,8 @@
 /** Reads the objects as Kubernetes clients do: through the API server's watch cache. */
 import type { ApiServer } from './api-server.js';
-import { PATH, stepIn, type ConfigMap } from './objects.js';
+import { PATH, parseStep, type ConfigMap } from './objects.js';
 import type { Change } from './verdict.js';
-import { jsonLines, type Source } from './watch.js';
+import { jsonLines, type WatchSource } from './watch.js';
 
 type WatchEvent =
   | { readonly type: 'ADDED' | 'MODIFIED' | 'DELETED' | 'BOOKMARK'; readonly object: ConfigMap }
@@ -22,7 +22,7 @@ export async function currentRevision(api: Pick<ApiServer, 'get'>): Promise<numb
 }
 
 /** Streams events from the watch cache. After a 410 it relists, like client-go, but uses only the list's revision. */
-export function cacheEvents(api: Pick<ApiServer, 'get' | 'open'>): Source {
+export function cacheEvents(api: Pick<ApiServer, 'get' | 'open'>): WatchSource {
   return async function* (after) {
     const answer = await api.open('GET', `${PATH}?watch=1&allowWatchBookmarks=true&resourceVersion=${after}`);
     if (answer.statusCode !== 200) return void answer.destroy();
@@ -39,5 +39,5 @@ export function cacheEvents(api: Pick<ApiServer, 'get' | 'open'>): Source {
 }
 
 function changeOf({ metadata, data }: ConfigMap): Change {
-  return { name: metadata.name, step: stepIn(data?.text), revision: Number(metadata.resourceVersion) };
+  return { name: metadata.name, step: parseStep(data?.text), revision: Number(metadata.resourceVersion) };
 }

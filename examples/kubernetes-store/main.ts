@@ -3,7 +3,7 @@
  * write and watch. At the end, every acknowledged write must be stored, and every watch must have received all events
  * in order.
  */
-import { sayTo, type Say } from '../helpers/faults.js';
+import { createPrinter, type Print } from '../helpers/faults.js';
 import { interrupted, runProgram } from '../helpers/program.js';
 import { ApiServer, versionOf } from './api-server.js';
 import { cacheEvents, currentRevision, listCache } from './cache.js';
@@ -28,12 +28,12 @@ async function main(): Promise<number> {
 }
 
 async function run(servers: Servers, options: Options, version: string): Promise<number> {
-  const say = sayTo(options);
+  const print = createPrinter(options);
   const members = await Members.open(servers);
   const urls = [...members.urls.values()];
-  say({ event: 'members', urls }, `Three members serve etcd's API at ${urls.join(', ')}.`);
+  print({ event: 'members', urls }, `Three members serve etcd's API at ${urls.join(', ')}.`);
   const api = await ApiServer.open(servers, urls, options);
-  say({ event: 'ready', version, url: api.url }, `The API server of ${version} runs on them, at ${api.url}.`);
+  print({ event: 'ready', version, url: api.url }, `The API server of ${version} runs on them, at ${api.url}.`);
 
   const first = await until('a first list', () => currentRevision(api));
   const watches = new Map([
@@ -42,20 +42,20 @@ async function run(servers: Servers, options: Options, version: string): Promise
   ]);
   const writers = new Writers(api);
   writers.start();
-  await killLeaders(members, writers, options.kills, say);
+  await killLeaders(members, writers, options.kills, print);
   await writers.stop();
 
-  const end = await until('the objects of each member', () => readEnd(api, members, writers));
-  const haveAll = (): boolean => [...watches.values()].every(({ revision }) => revision >= end.revision);
-  await until('the last events', haveAll).catch(() => {}); // events that never arrive count as missed
+  const finalState = await until('the objects of each member', () => readFinalState(api, members, writers));
+  const watchesCaughtUp = (): boolean => [...watches.values()].every(({ revision }) => revision >= finalState.revision);
+  await until('the last events', watchesCaughtUp).catch(() => {}); // events that never arrive count as missed
   const received = new Map([...watches].map(([where, watch]) => [where, watch.received]));
-  const verdict = judge({ ...end, history: writers.history, watches: received });
+  const verdict = judge({ ...finalState, history: writers.history, watches: received });
   const findings = [...writers.findings, ...verdict.findings];
-  report(say, options.kills, { ...verdict, findings }, watches);
+  report(print, options.kills, { ...verdict, findings }, watches);
   return findings.length === 0 ? 0 : 1;
 }
 
-async function killLeaders(members: Members, writers: Writers, kills: number, say: Say): Promise<void> {
+async function killLeaders(members: Members, writers: Writers, kills: number, print: Print): Promise<void> {
   await writers.progress(WRITES_BETWEEN);
   for (let kill = 1; kill <= kills; kill++) {
     const killed = await members.leader();
@@ -67,7 +67,7 @@ async function killLeaders(members: Members, writers: Writers, kills: number, sa
     await members.start(killed);
     await writers.progress(WRITES_BETWEEN);
     const { acknowledged } = writers;
-    say(
+    print(
       { event: 'kill', kill, killed, leader, electionMs, acknowledged },
       `Kill ${kill} of ${kills}: ${leader} took over from ${killed} in ${electionMs} ms; ${acknowledged} writes so far.`,
     );
@@ -75,7 +75,7 @@ async function killLeaders(members: Members, writers: Writers, kills: number, sa
 }
 
 /** Creates one last object, then lists all objects as of that write from each member and from the cache. */
-async function readEnd(
+async function readFinalState(
   api: ApiServer,
   members: Members,
   writers: Writers,

@@ -18,6 +18,6 @@ export function configMap(name: string, step: number, revision?: number): Config
 }
 
 /** Extracts the step number from an object's text, or from its raw Protobuf bytes in the store. */
-export function stepIn(text = ''): number {
+export function parseStep(text = ''): number {
   return Number(/this is write (\d+)\./.exec(text)?.[1]);
 }

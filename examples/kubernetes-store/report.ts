@@ -1,16 +1,16 @@
-import type { Say } from '../helpers/faults.js';
+import type { Print } from '../helpers/faults.js';
 import type { Finding, Verdict } from './verdict.js';
 import type { Watch } from './watch.js';
 
 /** How many findings of each kind are printed. */
-const SHOWN = 5;
+const MAX_PRINTED = 5;
 
 /** Prints the first few findings of each kind, and a summary. */
-export function report(say: Say, kills: number, verdict: Verdict, watches: ReadonlyMap<string, Watch>): void {
+export function report(print: Print, kills: number, verdict: Verdict, watches: ReadonlyMap<string, Watch>): void {
   const { findings, ...counts } = verdict;
   const count = (kind: Finding['kind']): number => {
     const found = findings.filter((finding) => finding.kind === kind);
-    for (const { text } of found.slice(0, SHOWN)) say({ event: 'finding', kind, text }, `WRONG: ${text}`);
+    for (const { text } of found.slice(0, MAX_PRINTED)) print({ event: 'finding', kind, text }, `WRONG: ${text}`);
     return found.length;
   };
   const [lost, missed] = [count('lost'), count('missed')];
@@ -31,5 +31,5 @@ export function report(say: Say, kills: number, verdict: Verdict, watches: Reado
     ...streams.map(({ of, resumed, gaps }) => `The watch of ${of} resumed ${resumed} times, ${gaps} after a gap.`),
   ];
   const summary = { event: 'summary', kills, ...counts, lost, missed, outOfOrder, unexpected, watches: streams };
-  say(summary, `\n${lines.join('\n')}`);
+  print(summary, `\n${lines.join('\n')}`);
 }

@@ -33,18 +33,18 @@ export class Servers implements AsyncDisposable {
   start(name: string, command: string, args: readonly string[], onLine?: (line: string) => void): void {
     if (this.#isClosed) throw new ExampleError('the run is over');
     const child = spawn(command, args, { stdio: ['ignore', 'pipe', 'pipe'] });
-    const isWanted = (): boolean => this.#running.get(name) === child;
+    const isCurrent = (): boolean => this.#running.get(name) === child;
     let lastLine = '';
     for (const input of [child.stdout, child.stderr]) {
       createInterface({ input }).on('line', (line) => {
         lastLine = line;
         if (this.#log !== undefined) appendFileSync(this.#log, `${name}: ${line}\n`);
-        if (input === child.stdout && isWanted()) onLine?.(line);
+        if (input === child.stdout && isCurrent()) onLine?.(line);
       });
     }
     child.on('error', (error) => (lastLine = error.message));
     child.on('close', (code, signal) => {
-      if (!isWanted()) return;
+      if (!isCurrent()) return;
       this.#running.delete(name);
       this.#fail(new ExampleError(`${name} ended with ${code ?? signal}: ${lastLine}`));
     });

@@ -1,8 +1,8 @@
 /** Reads the objects directly from the members through the etcd JSON gateway, bypassing the API server. */
 import type { Members } from './members.js';
-import { PREFIX, stepIn } from './objects.js';
+import { PREFIX, parseStep } from './objects.js';
 import type { Change } from './verdict.js';
-import { jsonLines, type Source } from './watch.js';
+import { jsonLines, type WatchSource } from './watch.js';
 
 interface KeyValue {
   readonly key: string;
@@ -31,7 +31,7 @@ export async function listMember(url: string, revision: number): Promise<Change[
 }
 
 /** Watches at the leader, so that each kill breaks the stream. */
-export function storeEvents(members: Pick<Members, 'urls' | 'leader'>): Source {
+export function storeEvents(members: Pick<Members, 'urls' | 'leader'>): WatchSource {
   return async function* (after) {
     const url = members.urls.get(await members.leader())!;
     const { body } = await post(`${url}/v3/watch`, { create_request: { ...RANGE, start_revision: after + 1 } });
@@ -52,5 +52,5 @@ async function post(url: string, body: object, signal: AbortSignal | null = null
 }
 
 function changeOf({ key, value = '', mod_revision: revision }: KeyValue): Change {
-  return { name: atob(key).slice(PREFIX.length), step: stepIn(atob(value)), revision: Number(revision) };
+  return { name: atob(key).slice(PREFIX.length), step: parseStep(atob(value)), revision: Number(revision) };
 }

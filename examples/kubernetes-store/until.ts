@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { ExampleError } from '../helpers/errors.js';
 
 /** Long enough for an API server to start on a busy machine. */
-const LIMIT_MS = 120_000;
+const TIMEOUT_MS = 120_000;
 const POLL_MS = 50;
 
 /**
@@ -11,17 +11,17 @@ const POLL_MS = 50;
  * @throws ExampleError after two minutes
  */
 export async function until<Value>(
-  what: string,
-  ask: () => Value | false | undefined | Promise<Value | false | undefined>,
+  description: string,
+  poll: () => Value | false | undefined | Promise<Value | false | undefined>,
 ): Promise<Value> {
   let reason = '';
-  for (const deadline = performance.now() + LIMIT_MS; performance.now() < deadline; await sleep(POLL_MS)) {
+  for (const deadline = performance.now() + TIMEOUT_MS; performance.now() < deadline; await sleep(POLL_MS)) {
     try {
-      const answer = await ask();
-      if (answer !== false && answer !== undefined) return answer;
+      const value = await poll();
+      if (value !== false && value !== undefined) return value;
     } catch (error) {
       reason = `: ${(error as Error).message}`;
     }
   }
-  throw new ExampleError(`waited ${LIMIT_MS / 1000} s for ${what}${reason}`);
+  throw new ExampleError(`waited ${TIMEOUT_MS / 1000} s for ${description}${reason}`);
 }

@@ -18,7 +18,7 @@ export interface Change {
 }
 
 /** A watch event, or a bookmark guaranteeing that all events up to a revision have been sent. */
-export type Received = Change | { readonly bookmark: number };
+export type WatchItem = Change | { readonly bookmark: number };
 
 /** Everything recorded during a run. */
 export interface Observations {
@@ -29,7 +29,7 @@ export interface Observations {
   readonly stored: readonly Change[];
   /** The revision of the last acknowledged write. Later events are ignored. */
   readonly revision: number;
-  readonly watches: ReadonlyMap<string, readonly Received[]>;
+  readonly watches: ReadonlyMap<string, readonly WatchItem[]>;
 }
 
 /** A consistency violation. */
@@ -56,7 +56,7 @@ interface NamedWrite extends Write {
 
 /** Checks the lists and watches against the responses that the writers received. */
 export function judge({ history, lists, stored, revision, watches }: Observations): Verdict {
-  const writes = [...history].flatMap(([name, own]) => own.map((write) => ({ name, ...write })));
+  const writes = [...history].flatMap(([name, objectWrites]) => objectWrites.map((write) => ({ name, ...write })));
   const steps = new Map(stored.map(({ name, step }) => [name, step]));
   const expected = writes.filter(
     ({ name, step, outcome }) => outcome === 'acknowledged' || step === (steps.get(name) ?? 'deleted'),
@@ -68,58 +68,58 @@ export function judge({ history, lists, stored, revision, watches }: Observation
     unknownStored: expected.length - acknowledged,
     eventsExpected: expected.length,
     findings: [
-      ...judgeLists(history, lists),
-      ...[...watches].flatMap(([where, received]) => [...judgeWatch(where, received, expected, revision)]),
+      ...checkLists(history, lists),
+      ...[...watches].flatMap(([source, received]) => [...checkWatch(source, received, expected, revision)]),
     ],
   };
 }
 
 /** A write is lost if some list contains neither that write nor a later write to the same object. */
-function* judgeLists(history: History, lists: Observations['lists']): Generator<Finding> {
+function* checkLists(history: History, lists: Observations['lists']): Generator<Finding> {
   const lost = new Map<string, string[]>();
-  for (const [where, list] of lists) {
+  for (const [source, list] of lists) {
     const objects = new Map(list.map((object) => [object.name, object]));
     for (const [name, writes] of history) {
       const object = objects.get(name);
-      const reached = writes.findIndex((write) => (object ? isOf(write, object) : write.step === 'deleted'));
+      const reached = writes.findIndex((write) => (object ? matches(write, object) : write.step === 'deleted'));
       if (reached >= 0) objects.delete(name);
       for (const { step, outcome } of writes.slice(reached + 1)) {
-        const what = describe({ name, step });
-        if (outcome === 'acknowledged') lost.set(what, [...(lost.get(what) ?? []), where]);
+        const label = describe({ name, step });
+        if (outcome === 'acknowledged') lost.set(label, [...(lost.get(label) ?? []), source]);
       }
     }
     for (const object of objects.values()) {
-      yield { kind: 'unexpected', text: `${where} has ${describe(object)} at ${object.revision}: no such write` };
+      yield { kind: 'unexpected', text: `${source} has ${describe(object)} at ${object.revision}: no such write` };
     }
   }
-  for (const [what, where] of lost) yield { kind: 'lost', text: `${what} is not in ${where.join(', ')}` };
+  for (const [label, source] of lost) yield { kind: 'lost', text: `${label} is not in ${source.join(', ')}` };
 }
 
 /** Every write needs its own event, so a watch that resumed after a gap has missed the events in that gap. */
-function* judgeWatch(
-  where: string,
-  received: readonly Received[],
+function* checkWatch(
+  source: string,
+  received: readonly WatchItem[],
   expected: readonly NamedWrite[],
   lastRevision: number,
 ): Generator<Finding> {
-  const owed = new Map(expected.map((write) => [describe(write), write]));
+  const pending = new Map(expected.map((write) => [describe(write), write]));
   let reached = 0;
   for (const event of received) {
     if ('bookmark' in event) {
       reached = Math.max(reached, event.bookmark);
       continue;
     }
-    const [what, write] = [describe(event), owed.get(describe(event))];
-    const isOwed = write !== undefined && isOf(write, event) && owed.delete(what);
-    const got = `the watch of ${where} got ${what} at ${event.revision}`;
+    const [label, write] = [describe(event), pending.get(describe(event))];
+    const isExpected = write !== undefined && matches(write, event) && pending.delete(label);
+    const got = `the watch of ${source} got ${label} at ${event.revision}`;
     if (event.revision <= reached) yield { kind: 'outOfOrder', text: `${got}, after ${reached}` };
-    else if (!isOwed && event.revision <= lastRevision) yield { kind: 'unexpected', text: `${got}: no such write` };
+    else if (!isExpected && event.revision <= lastRevision) yield { kind: 'unexpected', text: `${got}: no such write` };
     reached = Math.max(reached, event.revision);
   }
-  for (const what of owed.keys()) yield { kind: 'missed', text: `the watch of ${where} never got ${what}` };
+  for (const label of pending.keys()) yield { kind: 'missed', text: `the watch of ${source} never got ${label}` };
 }
 
-function isOf(write: Write, { step, revision }: Change): boolean {
+function matches(write: Write, { step, revision }: Change): boolean {
   return write.step === step && (write.revision ?? revision) === revision;
 }
 

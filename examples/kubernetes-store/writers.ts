@@ -12,7 +12,7 @@ const WRITERS = 8;
 const PAUSE_MS = 20;
 
 /** The write sequences applied to new objects in turn. Half of them end with a delete. */
-const LIVES: readonly (readonly Write['step'][])[] = [[1, 2, 3, 'deleted'], [1, 2, 3, 4], [1, 'deleted'], [1]];
+const LIFECYCLES: readonly (readonly Write['step'][])[] = [[1, 2, 3, 'deleted'], [1, 2, 3, 4], [1, 'deleted'], [1]];
 
 /**
  * Creates, updates and deletes objects, and records each outcome.
@@ -40,7 +40,7 @@ export class Writers {
 
   start(): void {
     const write = async (): Promise<void> => {
-      while (!this.#isStopped) await this.live(LIVES[this.history.size % LIVES.length]!);
+      while (!this.#isStopped) await this.live(LIFECYCLES[this.history.size % LIFECYCLES.length]!);
     };
     this.#running = Promise.all(Array.from({ length: WRITERS }, write));
   }
@@ -79,14 +79,14 @@ export class Writers {
         : step === 1
           ? ['POST', PATH, configMap(name, step)]
           : ['PUT', `${PATH}/${name}`, configMap(name, step, last)];
-    const answer = await this.#api.call(method, path, body).catch(() => undefined);
-    if (answer === undefined || answer.status >= 500) return { step, outcome: 'unknown' };
-    if (answer.status < 300) {
-      const { resourceVersion } = (JSON.parse(answer.text) as ConfigMap).metadata;
+    const response = await this.#api.call(method, path, body).catch(() => undefined);
+    if (response === undefined || response.status >= 500) return { step, outcome: 'unknown' };
+    if (response.status < 300) {
+      const { resourceVersion } = (JSON.parse(response.text) as ConfigMap).metadata;
       return { step, outcome: 'acknowledged', revision: step === 'deleted' ? undefined : Number(resourceVersion) };
     }
-    const text = `${method} of ${name} was refused: ${answer.text.trim()}`;
-    if (answer.status !== 429) this.findings.push({ kind: 'unexpected', text });
+    const text = `${method} of ${name} was refused: ${response.text.trim()}`;
+    if (response.status !== 429) this.findings.push({ kind: 'unexpected', text });
     return undefined;
   }
 }

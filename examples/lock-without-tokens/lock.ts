@@ -2,7 +2,7 @@ import type { CoordinationStore, Fenced } from 'quorate/coordination';
 import { isQuorateError, pause } from 'quorate/core';
 
 /** An acquired lock, held until it is released or expires. */
-export interface Held extends Fenced {
+export interface LockHandle extends Fenced {
   readonly token: bigint;
   release(): Promise<void>;
 }
@@ -19,30 +19,30 @@ export class ExpiringLock {
     this.#ttlMs = ttlMs;
   }
 
-  async lock(): Promise<Held> {
+  async lock(): Promise<LockHandle> {
     for (;;) {
-      const held = await this.#take();
-      if (held !== null) return held;
+      const handle = await this.#tryAcquire();
+      if (handle !== null) return handle;
       await pause(this.#store.clock, 50);
     }
   }
 
-  async #take(): Promise<Held | null> {
+  async #tryAcquire(): Promise<LockHandle | null> {
     const now = this.#store.clock.wall();
     const current = await this.#store.get(this.#key);
     if (current !== null && Number(current.text) > now) return null;
     const ifRevision = current?.revision ?? 0n;
-    const token = await unlessChanged(this.#store.put(this.#key, `${now + this.#ttlMs}`, { ifRevision }));
+    const token = await nullOnConflict(this.#store.put(this.#key, `${now + this.#ttlMs}`, { ifRevision }));
     if (token === null) return null;
     const release = async (): Promise<void> => {
-      await unlessChanged(this.#store.delete(this.#key, { ifRevision: token }));
+      await nullOnConflict(this.#store.delete(this.#key, { ifRevision: token }));
     };
     return { engine: this.#store.engine, token, release };
   }
 }
 
 /** Returns the result of a conditional write, or `null` if another process wrote first. */
-async function unlessChanged<Result>(write: Promise<Result>): Promise<Result | null> {
+async function nullOnConflict<Result>(write: Promise<Result>): Promise<Result | null> {
   try {
     return await write;
   } catch (error) {

@@ -10,7 +10,7 @@ import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Command, InvalidArgumentError } from 'commander';
 import { parseArguments, strict } from '../helpers/command-line.js';
-import { sayTo, upTo, type Say } from '../helpers/faults.js';
+import { createPrinter, upTo, type Print } from '../helpers/faults.js';
 import { freeAddresses } from '../helpers/free-addresses.js';
 import { Processes } from '../helpers/processes.js';
 import { interrupted, runProgram } from '../helpers/program.js';
@@ -44,39 +44,39 @@ function parseOptions(args: readonly string[]): Options {
 /** Runs the example and returns the exit code. */
 async function main(): Promise<number> {
   const options = parseOptions(process.argv.slice(2));
-  const say = sayTo(options);
+  const print = createPrinter(options);
   const addresses = await freeAddresses(NAMES.length);
   const members = Object.fromEntries(NAMES.map((name, at) => [name, addresses[at]!]));
   const stream = `orders-${randomUUID().slice(0, 8)}`;
   const settings: Settings = { engine: options.engine, members, stream, versions: [1] };
   await using processes = await Processes.open(new URL('./service.ts', import.meta.url), NAMES, () => {}, settings);
-  using shops = new Shops(processes, say);
-  const work = run(shops, settings, options.kills, say);
+  using shops = new Shops(processes, print);
+  const work = run(shops, settings, options.kills, print);
   work.catch(() => {}); // after a signal, `work` fails when the processes are killed
   return await Promise.race([work, interrupted]);
 }
 
-async function run(shops: Shops, settings: Settings, kills: number, say: Say): Promise<number> {
+async function run(shops: Shops, settings: Settings, kills: number, print: Print): Promise<number> {
   const [engine] = settings.engine.split(':');
   const customers = new Customers(() => shops.any());
-  const tell = (event: string, text: string): void =>
-    say({ event, orders: customers.orders }, `${text} ${customers.orders} orders so far.`);
-  say({ event: 'open', engine }, `The shop is open, with the stream ${settings.stream} (${engine}).`);
+  const printProgress = (event: string, text: string): void =>
+    print({ event, orders: customers.orders }, `${text} ${customers.orders} orders so far.`);
+  print({ event: 'open', engine }, `The shop is open, with the stream ${settings.stream} (${engine}).`);
   await shops.insist((shop) => shop.untilReady(1));
   await sleep(1000);
 
-  tell('rebuild', 'From now on, processes start with version 2 of the totals beside version 1.');
+  printProgress('rebuild', 'From now on, processes start with version 2 of the totals beside version 1.');
   settings.versions = [1, 2];
   for (const name of NAMES) await shops.kill(name);
   await shops.insist((shop) => shop.untilReady(2));
-  tell('ready', 'Version 2 has caught up, and readers use it.');
+  printProgress('ready', 'Version 2 has caught up, and readers use it.');
   settings.versions = [2];
   await shops.insist(async (shop) => (await shops.all((each) => each.retire(1)), shop.drop(1)));
-  tell('dropped', 'Version 1 is dropped.');
+  printProgress('dropped', 'Version 1 is dropped.');
 
   for (let kill = 0; kill < kills; kill++) await shops.kill(NAMES[Math.floor(Math.random() * NAMES.length)]!);
   await shops.within(customers.stop());
-  const code = compare(await shops.insist((shop) => shop.books()), customers, say);
+  const code = compare(await shops.insist((shop) => shop.books()), customers, print);
   // The embedded engine's files are deleted with the temporary folder.
   if (engine !== 'embedded')
     await shops.insist(async (shop) => (await shops.all((each) => each.stop()), shop.deleteStream()));
@@ -84,7 +84,7 @@ async function run(shops: Shops, settings: Settings, kills: number, say: Say): P
 }
 
 /** @returns the exit code */
-function compare(books: Books, customers: Customers, say: Say): number {
+function compare(books: Books, customers: Customers, print: Print): number {
   const { cents, orders } = customers.paid();
   const checks = [
     ['cents that billing has invoiced', books.billed, cents],
@@ -96,11 +96,11 @@ function compare(books: Books, customers: Customers, say: Say): number {
   ] as const;
   for (const [what, found, expected] of checks) {
     const verdict = found === expected ? 'right' : `WRONG: it must be ${expected}`;
-    say({ event: 'check', what, found, expected }, `${what.padEnd(34)}${String(found).padStart(10)}  ${verdict}`);
+    print({ event: 'check', what, found, expected }, `${what.padEnd(34)}${String(found).padStart(10)}  ${verdict}`);
   }
   const wrong = checks.filter(([, found, expected]) => found !== expected).length;
   const verdict = wrong === 0 ? 'The totals are right.' : 'The totals are WRONG.';
-  say({ event: 'end', orders: customers.orders, wrong }, `${customers.orders} orders, ${orders} paid. ${verdict}`);
+  print({ event: 'end', orders: customers.orders, wrong }, `${customers.orders} orders, ${orders} paid. ${verdict}`);
   return wrong === 0 ? 0 : 1;
 }
 

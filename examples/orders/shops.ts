@@ -1,28 +1,28 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Say } from '../helpers/faults.js';
+import type { Print } from '../helpers/faults.js';
 import type { Processes } from '../helpers/processes.js';
 import { shop, type Shop } from './contracts.js';
 
 /** How long a step may take before the example gives up, in milliseconds. */
-const PATIENCE_MS = 60_000;
+const TIMEOUT_MS = 60_000;
 
 /** Supervises the shop's processes, restarting any that exits for whatever reason. */
 export class Shops implements Disposable {
   readonly #processes: Processes;
-  readonly #say: Say;
+  readonly #print: Print;
   readonly #clients: readonly Shop[];
   /** The latest start of each process. */
   readonly #starts = new Map<string, Promise<void>>();
-  readonly #watch: NodeJS.Timeout;
+  readonly #timer: NodeJS.Timeout;
   #lastError: unknown;
-  #isOver = false;
+  #isDisposed = false;
 
-  constructor(processes: Processes, say: Say) {
+  constructor(processes: Processes, print: Print) {
     this.#processes = processes;
-    this.#say = say;
+    this.#print = print;
     this.#clients = processes.names.map((name) => processes.client(name, shop));
     for (const name of processes.names) this.#announce(name);
-    this.#watch = setInterval(() => processes.names.forEach((name) => this.#revive(name)), 200);
+    this.#timer = setInterval(() => processes.names.forEach((name) => this.#restartIfDown(name)), 200);
   }
 
   any(): Shop {
@@ -42,28 +42,28 @@ export class Shops implements Disposable {
 
   /** @throws if the work takes too long */
   within<Result>(work: Promise<Result>): Promise<Result> {
-    const late = sleep(PATIENCE_MS, undefined, { ref: false }).then(() => {
-      throw new Error(`the shop has not answered for ${PATIENCE_MS} ms; the last error: ${String(this.#lastError)}`);
+    const timeout = sleep(TIMEOUT_MS, undefined, { ref: false }).then(() => {
+      throw new Error(`the shop has not answered for ${TIMEOUT_MS} ms; the last error: ${String(this.#lastError)}`);
     });
-    return Promise.race([work, late]);
+    return Promise.race([work, timeout]);
   }
 
   /** Kills a process with SIGKILL, restarts it, and lets it run briefly. */
   async kill(name: string): Promise<void> {
-    this.#say({ event: 'kill', name }, `SIGKILL for ${name}.`);
+    this.#print({ event: 'kill', name }, `SIGKILL for ${name}.`);
     await this.#processes.kill(name);
-    this.#revive(name);
+    this.#restartIfDown(name);
     await this.#starts.get(name);
     await sleep(200 + 400 * Math.random());
   }
 
   [Symbol.dispose](): void {
-    clearInterval(this.#watch);
-    this.#isOver = true;
+    clearInterval(this.#timer);
+    this.#isDisposed = true;
   }
 
-  #revive(name: string): void {
-    if (this.#isOver || this.#processes.pidOf(name) !== undefined) return;
+  #restartIfDown(name: string): void {
+    if (this.#isDisposed || this.#processes.pidOf(name) !== undefined) return;
     this.#starts.set(
       name,
       this.#processes.start(name).catch(() => {}),
@@ -73,6 +73,6 @@ export class Shops implements Disposable {
 
   #announce(name: string): void {
     const pid = this.#processes.pidOf(name);
-    this.#say({ event: 'start', name, pid }, `  ${name} runs as process ${pid}.`);
+    this.#print({ event: 'start', name, pid }, `  ${name} runs as process ${pid}.`);
   }
 }

@@ -9,8 +9,11 @@ type Handler = (record: StreamRecord<OrderEvent>, delivery: Pick<DeliveryIn, 'qu
 
 export async function openTables(file: string, versions: readonly number[]): Promise<Database> {
   const database = sqliteDatabase(new Sqlite(file), { maxRetries: 100 });
-  const share = (): Promise<unknown> => database.connection((query) => query('PRAGMA journal_mode = WAL'));
-  for (let left = 100; (await share().catch((error: unknown) => (left-- > 0 ? null : Promise.reject(error)))) === null;)
+  const enableWal = (): Promise<unknown> => database.connection((query) => query('PRAGMA journal_mode = WAL'));
+  for (
+    let left = 100;
+    (await enableWal().catch((error: unknown) => (left-- > 0 ? null : Promise.reject(error)))) === null;
+  )
     await sleep(50 * Math.random()); // another process has locked the file
   await database.connection((query) => query('PRAGMA synchronous = NORMAL'));
   await database.transaction(async (query) => {

@@ -22,7 +22,7 @@ export function svg<Tag extends keyof SVGElementTagNameMap>(
   return fill(document.createElementNS(SVG, tag), settings, children);
 }
 
-function fill<Made extends Element>(element: Made, settings: Settings, children: readonly Child[]): Made {
+function fill<E extends Element>(element: E, settings: Settings, children: readonly Child[]): E {
   for (const [name, value] of Object.entries(settings)) {
     if (typeof value === 'function') element.addEventListener(name.slice(2), value as EventListener);
     else if (typeof value === 'boolean') element.toggleAttribute(name, value);

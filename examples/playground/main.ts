@@ -10,7 +10,7 @@ import { LockTab } from './lock/tab.js';
 interface Tab {
   readonly element: HTMLElement;
   /** Advances the simulation by `elapsedMs` of real time, and redraws. */
-  frame(passedMs: number): void;
+  frame(elapsedMs: number): void;
   /** Handles a keyboard shortcut. Returns whether the key was recognized. */
   key(key: string): boolean;
   /** Restores the state encoded in a URL fragment. */
@@ -22,20 +22,20 @@ const appearance = location.protocol === 'file:' ? null : localStorage.getItem('
 if (appearance === 'light' || appearance === 'dark') document.documentElement.style.colorScheme = appearance;
 
 /** Tab factories by URL fragment. Each tab is created on its first visit. */
-const makers: Readonly<Record<string, () => Tab>> = {
+const tabFactories: Readonly<Record<string, () => Tab>> = {
   balancing: () => new BalancingTab(),
   lock: () => new LockTab(),
 };
-const made = new Map<string, Tab>();
+const openTabs = new Map<string, Tab>();
 let tab = choose();
 addEventListener('hashchange', () => (tab = choose()));
 
 /** Shows the tab named by the URL fragment. Any other fragment opens the cluster tab. */
 function choose(): Tab {
   const fragment = location.hash.slice(1);
-  const name = fragment in makers ? fragment : 'cluster';
-  const chosen = made.get(name) ?? (makers[name] ?? (() => new ClusterTab()))();
-  made.set(name, chosen);
+  const name = fragment in tabFactories ? fragment : 'cluster';
+  const chosen = openTabs.get(name) ?? (tabFactories[name] ?? (() => new ClusterTab()))();
+  openTabs.set(name, chosen);
   chosen.follow?.(fragment);
   document.querySelector('main')!.replaceChildren(chosen.element);
   for (const link of document.querySelectorAll('.scenes a')) {
@@ -56,10 +56,10 @@ function frame(now: number): void {
 requestAnimationFrame(frame);
 
 /** Controls that handle key presses themselves. */
-const TAKES_KEYS = 'input:not([type=radio]), select, textarea';
+const KEYBOARD_CONTROLS = 'input:not([type=radio]), select, textarea';
 addEventListener('keydown', (event) => {
   const { key, target, altKey, ctrlKey, metaKey } = event;
-  if (altKey || ctrlKey || metaKey || (target as Element).matches(TAKES_KEYS)) return;
+  if (altKey || ctrlKey || metaKey || (target as Element).matches(KEYBOARD_CONTROLS)) return;
   if (key === ' ' && (target as Element).matches('button, summary, a, input')) return;
   if (tab.key(key)) event.preventDefault();
 });

@@ -7,7 +7,7 @@ import { parseArguments, strict } from '../helpers/command-line.js';
 import { UsageError } from '../helpers/errors.js';
 import { interrupted, runProgram } from '../helpers/program.js';
 import { findPostgres, Servers } from './postgres.js';
-import { play, type Scene } from './scenes.js';
+import { runScenes, type Scene } from './scenes.js';
 
 interface Options {
   readonly reads: string;
@@ -21,25 +21,25 @@ const command = strict(new Command('read-replicas'))
   .option('--bin <folder>', 'where initdb, pg_basebackup and postgres are')
   .option('--json', 'print one JSON object for each scene');
 
-function lineOf({ scene, reads, stale, by }: Scene): string {
+function formatScene({ scene, reads, stale, by }: Scene): string {
   const servers = Object.entries(by).map(([name, count]) => `${name}: ${count}`);
   return `  ${scene.padEnd(18)} ${String(stale).padStart(4)} of ${reads} reads were stale (${servers.sort().join(', ')})`;
 }
 
 async function run(servers: Servers, reads: number, isJson: boolean): Promise<number> {
-  const say = (text: string): void => console.error(text);
-  say('Starting the primary a, and its replicas b and c.');
+  const log = (text: string): void => console.error(text);
+  log('Starting the primary a, and its replicas b and c.');
   const a = await servers.start('a');
   await a.pool.query('CREATE TABLE posts (id integer PRIMARY KEY)');
   const [b, c] = [await servers.start('b', a), await servers.start('c', a)];
   const scenes: Scene[] = [];
-  const isLossReported = await play({ a, b, c }, reads, say, (scene) => {
+  const isLossReported = await runScenes({ a, b, c }, reads, log, (scene) => {
     scenes.push(scene);
-    console.log(isJson ? JSON.stringify(scene) : lineOf(scene));
+    console.log(isJson ? JSON.stringify(scene) : formatScene(scene));
   });
-  const isRight = isLossReported && scenes.slice(1).every(({ stale }) => stale === 0);
-  say(isRight ? 'No read with a token was stale.' : 'A read with a token was stale, or a lost write was not reported.');
-  return isRight ? 0 : 1;
+  const passed = isLossReported && scenes.slice(1).every(({ stale }) => stale === 0);
+  log(passed ? 'No read with a token was stale.' : 'A read with a token was stale, or a lost write was not reported.');
+  return passed ? 0 : 1;
 }
 
 await runProgram(async () => {

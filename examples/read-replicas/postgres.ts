@@ -14,20 +14,20 @@ const PROGRAMS = ['initdb', 'pg_basebackup', 'postgres'];
 const DEBIAN = '/usr/lib/postgresql';
 
 /** Finds the folder with the PostgreSQL binaries. @throws UsageError */
-export function findPostgres(given: string | undefined): string {
+export function findPostgres(binFolder: string | undefined): string {
   const versions = existsSync(DEBIAN) ? readdirSync(DEBIAN).reverse() : [];
-  const usual = [
+  const defaultFolders = [
     ...(process.env['PATH'] ?? '').split(delimiter),
     ...versions.map((version) => join(DEBIAN, version, 'bin')),
   ];
-  const found = (given === undefined ? usual : [given]).find((folder) =>
+  const found = (binFolder === undefined ? defaultFolders : [binFolder]).find((folder) =>
     PROGRAMS.every((name) => existsSync(join(folder, name))),
   );
   if (found !== undefined) return found;
   const remedy =
     'install it (apt-get install postgresql, or brew install postgresql), or name the folder of initdb with --bin';
   throw new UsageError(
-    `this example needs PostgreSQL, which is not ${given === undefined ? 'installed' : `in ${given}`}; ${remedy}`,
+    `this example needs PostgreSQL, which is not ${binFolder === undefined ? 'installed' : `in ${binFolder}`}; ${remedy}`,
   );
 }
 
@@ -39,9 +39,9 @@ function serverUser(): { readonly uid: number; readonly gid: number } | undefine
 }
 
 /** Polls until `condition` is true, for at most a minute. */
-export async function until(what: string, isSo: () => boolean | Promise<boolean>): Promise<void> {
-  for (const deadline = systemClock.now() + 60_000; !(await isSo()); await pause(systemClock, 20)) {
-    if (systemClock.now() > deadline) throw new ExampleError(`waited a minute in vain until ${what}`);
+export async function until(description: string, condition: () => boolean | Promise<boolean>): Promise<void> {
+  for (const deadline = systemClock.now() + 60_000; !(await condition()); await pause(systemClock, 20)) {
+    if (systemClock.now() > deadline) throw new ExampleError(`waited a minute in vain until ${description}`);
   }
 }
 
@@ -55,26 +55,26 @@ export interface Server {
 
 /** PostgreSQL servers in a temporary folder. Disposing stops them and removes the folder. */
 export class Servers implements AsyncDisposable {
-  readonly #programs: string;
+  readonly #binFolder: string;
   readonly #user = serverUser();
   readonly #folder = mkdtempSync(join(tmpdir(), 'quorate-example-'));
   /** Maps each child process to a promise that resolves when it and its descendants have exited. */
   readonly #children = new Map<ChildProcess, Promise<unknown>>();
-  #isOver = false;
+  #isDisposed = false;
 
-  constructor(programs: string) {
-    this.#programs = programs;
+  constructor(binFolder: string) {
+    this.#binFolder = binFolder;
     if (this.#user !== undefined) chownSync(this.#folder, this.#user.uid, this.#user.gid);
   }
 
   /** Starts a primary, or a streaming replica of `primary`. */
   async start(name: string, primary?: Server): Promise<Server> {
-    const making =
+    const setup =
       primary === undefined
         ? this.#spawn('initdb', '-D', name, '-U', 'postgres', '-A', 'trust', '--locale=C', '--no-sync')
         : this.#spawn('pg_basebackup', '-D', name, '-d', primary.url, '-R', '-c', 'fast', '--no-sync');
-    await this.#children.get(making.child);
-    if (making.child.exitCode !== 0) throw making.failure();
+    await this.#children.get(setup.child);
+    if (setup.child.exitCode !== 0) throw setup.failure();
     const [address] = (await freeAddresses(1)) as [string];
     const settings = [
       'fsync=off',
@@ -88,7 +88,7 @@ export class Servers implements AsyncDisposable {
       '-D',
       name,
       ...listening,
-      ...settings.flatMap((one) => ['-c', one]),
+      ...settings.flatMap((setting) => ['-c', setting]),
     );
     const url = `postgres://postgres@${address}/postgres`;
     const pool = new pg.Pool({ connectionString: url }).on('error', () => {}); // servers are stopped on purpose
@@ -100,23 +100,23 @@ export class Servers implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    this.#isOver = true;
+    this.#isDisposed = true;
     await Promise.all([...this.#children.keys()].map((child) => this.#stop(child)));
     rmSync(this.#folder, { recursive: true, force: true });
   }
 
   #spawn(program: string, ...args: string[]): { child: ChildProcess; failure: () => Error } {
-    if (this.#isOver) throw new ExampleError('the example is ending');
+    if (this.#isDisposed) throw new ExampleError('the example is ending');
     // Use a separate process group, so that this program handles Ctrl-C and stops the servers itself.
     const options = { cwd: this.#folder, detached: true, ...this.#user };
-    const child = spawn(join(this.#programs, program), args, { ...options, stdio: ['ignore', 'ignore', 'pipe'] });
-    let words = '';
-    child.stderr.on('data', (data: Buffer) => (words = `${words}${data.toString()}`.slice(-500)));
+    const child = spawn(join(this.#binFolder, program), args, { ...options, stdio: ['ignore', 'ignore', 'pipe'] });
+    let stderrTail = '';
+    child.stderr.on('data', (data: Buffer) => (stderrTail = `${stderrTail}${data.toString()}`.slice(-500)));
     this.#children.set(
       child,
-      once(child, 'close').catch((error: Error) => (words = error.message)),
+      once(child, 'close').catch((error: Error) => (stderrTail = error.message)),
     );
-    return { child, failure: () => new ExampleError(`${program} failed: ${words.replace(/\s+/g, ' ')}`) };
+    return { child, failure: () => new ExampleError(`${program} failed: ${stderrTail.replace(/\s+/g, ' ')}`) };
   }
 
   async #stop(child: ChildProcess): Promise<void> {

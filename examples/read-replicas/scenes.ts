@@ -4,7 +4,7 @@ import type { Session } from 'quorate/session-token';
 import { postgresDatabase } from 'quorate/sql';
 import { until, type Server } from './postgres.js';
 
-type Name = 'a' | 'b' | 'c';
+type ServerName = 'a' | 'b' | 'c';
 
 /** The results of one scenario. */
 export interface Scene {
@@ -13,12 +13,12 @@ export interface Scene {
   /** Reads that missed the row that their user had just written. */
   readonly stale: number;
   /** The number of reads served by each server. */
-  readonly by: Readonly<Partial<Record<Name, number>>>;
+  readonly by: Readonly<Partial<Record<ServerName, number>>>;
 }
 
 let lastId = 0;
 
-async function post(router: ReplicaRouter<Name>, session?: Session): Promise<number> {
+async function post(router: ReplicaRouter<ServerName>, session?: Session): Promise<number> {
   const id = ++lastId;
   await router.write((query) => query('INSERT INTO posts VALUES ($1)', [id]), { session });
   return id;
@@ -26,12 +26,12 @@ async function post(router: ReplicaRouter<Name>, session?: Session): Promise<num
 
 /** Repeatedly writes a row and immediately reads it. Without a session, any replica may answer. */
 async function postAndRead(
-  router: ReplicaRouter<Name>,
+  router: ReplicaRouter<ServerName>,
   scene: string,
   reads: number,
   session?: Session,
 ): Promise<Scene> {
-  const by: Partial<Record<Name, number>> = {};
+  const by: Partial<Record<ServerName, number>> = {};
   let stale = 0;
   for (let count = 0; count < reads; count++) {
     const id = await post(router, session);
@@ -59,10 +59,10 @@ const holds = async ({ pool }: Server, condition: string): Promise<boolean> =>
  * Runs the scenarios on the primary `a` and its replicas. Returns whether the router reported the write lost in the
  * failover.
  */
-export async function play(
-  { a, b, c }: Readonly<Record<Name, Server>>,
+export async function runScenes(
+  { a, b, c }: Readonly<Record<ServerName, Server>>,
   reads: number,
-  say: (text: string) => void,
+  log: (text: string) => void,
   show: (scene: Scene) => void,
 ): Promise<boolean> {
   await using router = await openReplicaRouter({
@@ -79,32 +79,32 @@ export async function play(
   await until('both replicas follow', () => roles() === 'primary,replica,replica');
   const session = router.session();
 
-  say('The replicas apply each commit 10 ms late, as if they were in another place.');
+  log('The replicas apply each commit 10 ms late, as if they were in another place.');
   for (const replica of [b, c]) await configure(replica, "recovery_min_apply_delay = '10ms'");
   show(await postAndRead(router, 'without a token', reads));
   show(await postAndRead(router, 'with a token', reads, session));
 
-  say('c stops applying changes.');
+  log('c stops applying changes.');
   await c.pool.query('SELECT pg_wal_replay_pause()');
   await until('c pauses', () => holds(c, "pg_get_wal_replay_pause_state() = 'paused'"));
   show(await postAndRead(router, 'c lags', reads, session));
   await c.pool.query('SELECT pg_wal_replay_resume()');
 
-  say('Both replicas lose their connection. Another user writes, and then a crashes. b is promoted, and c follows it.');
+  log('Both replicas lose their connection. Another user writes, and then a crashes. b is promoted, and c follows it.');
   for (const replica of [c, b]) {
     await configure(replica, "primary_conninfo = ''");
     await until('a replica is cut off', () => holds(replica, 'NOT EXISTS (SELECT FROM pg_stat_wal_receiver)'));
   }
-  const unlucky = router.session();
-  await post(router, unlucky);
+  const lostSession = router.session();
+  await post(router, lostSession);
   await a.crash();
   await b.pool.query('SELECT pg_promote()'); // normally done by Patroni or your cloud provider; the router only detects it
   await configure(c, `primary_conninfo = '${b.url}'`);
   await until('c follows b', () => roles() === 'unused,primary,replica');
   show(await postAndRead(router, 'after the failover', reads, session));
 
-  const error = await router.read(() => null, { session: unlucky }).catch((thrown: unknown) => thrown);
+  const error = await router.read(() => null, { session: lostSession }).catch((thrown: unknown) => thrown);
   if (!isQuorateError(error, 'session-lost')) return false;
-  say(`The other user's next read fails with ${error.code}: ${error.message}.`);
+  log(`The other user's next read fails with ${error.code}: ${error.message}.`);
   return true;
 }

@@ -12,7 +12,7 @@ const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
 
 /** Certificates outlive any demo. They are also backdated, in case the clock is set back. */
 const VALID_MS = 30 * 24 * 3_600_000;
-const EARLIER_MS = 3_600_000;
+const BACKDATE_MS = 3_600_000;
 
 /** A certificate, its private key and the trusted CA certificate, as PEM strings for the transport. */
 export interface Identity {
@@ -67,7 +67,7 @@ export class Authority {
 }
 
 function validity(): { readonly notBefore: Date; readonly notAfter: Date } {
-  return { notBefore: new Date(Date.now() - EARLIER_MS), notAfter: new Date(Date.now() + VALID_MS) };
+  return { notBefore: new Date(Date.now() - BACKDATE_MS), notAfter: new Date(Date.now() + VALID_MS) };
 }
 
 function newKeys(): Promise<CryptoKeyPair> {

@@ -29,8 +29,8 @@ const PROBE_TIMEOUT_MS = 250;
 const PROBE_PAUSE_MS = 10;
 
 /** The exponential backoff between attempts. */
-const FIRST_PAUSE_MS = 4;
-const LAST_PAUSE_MS = 100;
+const MIN_BACKOFF_MS = 4;
+const MAX_BACKOFF_MS = 100;
 
 /** The overall timeout of a call. */
 const GIVE_UP_MS = 30_000;
@@ -112,7 +112,7 @@ export class KvClient implements AsyncDisposable {
     try {
       return (await this.#requests.request(leader, { op: 'put', key, value })) as PutReply;
     } catch (error) {
-      if (!this.#closed && isRetryable(error)) this.#reconsider(leader, error);
+      if (!this.#closed && isRetryable(error)) this.#updateLeader(leader, error);
       throw error;
     }
   }
@@ -153,7 +153,7 @@ export class KvClient implements AsyncDisposable {
   async #searchLeader(): Promise<NodeId> {
     const giveUpAt = performance.now() + GIVE_UP_MS;
     while (performance.now() < giveUpAt && !this.#closed) {
-      const leader = await Promise.any(this.#ids.map((id) => this.#mustLead(id))).catch(() => null);
+      const leader = await Promise.any(this.#ids.map((id) => this.#probeLeader(id))).catch(() => null);
       if (leader !== null) {
         this.#leader = leader.node;
         this.#term = leader.term;
@@ -165,7 +165,7 @@ export class KvClient implements AsyncDisposable {
   }
 
   /** Rejects unless the server is the leader. A leader with an older term is stale, and is rejected too. */
-  async #mustLead(id: NodeId): Promise<StatusReply> {
+  async #probeLeader(id: NodeId): Promise<StatusReply> {
     const status = await this.status(id);
     if (status.role === 'leader' && status.term >= this.#term) return status;
     throw new ExampleError(`${id} does not lead`);
@@ -179,18 +179,18 @@ export class KvClient implements AsyncDisposable {
         return await this.#requests.request(leader, request);
       } catch (error) {
         if (this.#closed || !isRetryable(error)) throw error;
-        if (performance.now() > giveUpAt) throw gaveUp(request, error);
-        this.#reconsider(leader, error);
+        if (performance.now() > giveUpAt) throw timeoutError(request, error);
+        this.#updateLeader(leader, error);
       }
-      await sleep(pauseBefore(attempt));
+      await sleep(backoffMs(attempt));
     }
   }
 
   /** Updates the known leader after an error from `server`, unless another call already has. */
-  #reconsider(asked: NodeId, error: unknown): void {
-    if (this.#leader !== asked || isQuorateError(error, 'overloaded')) return;
-    const hint = isQuorateError(error, 'not-leader') ? leaderIn((error as RequestError).details) : null;
-    this.#leader = hint !== null && hint !== asked && this.#ids.includes(hint) ? hint : null;
+  #updateLeader(server: NodeId, error: unknown): void {
+    if (this.#leader !== server || isQuorateError(error, 'overloaded')) return;
+    const hint = isQuorateError(error, 'not-leader') ? leaderHintOf((error as RequestError).details) : null;
+    this.#leader = hint !== null && hint !== server && this.#ids.includes(hint) ? hint : null;
   }
 }
 
@@ -212,16 +212,16 @@ function isRetryable(error: unknown): boolean {
 }
 
 /** Extracts the leader hint from a `not-leader` error. The details come from the network, so they are validated. */
-function leaderIn(details: unknown): NodeId | null {
+function leaderHintOf(details: unknown): NodeId | null {
   const { leader } = (typeof details === 'object' && details !== null ? details : {}) as { leader?: unknown };
   return typeof leader === 'string' ? leader : null;
 }
 
 /** Capped exponential backoff with jitter, so that callers that failed together do not retry together. */
-function pauseBefore(attempt: number): number {
-  return Math.min(LAST_PAUSE_MS, FIRST_PAUSE_MS * 2 ** attempt) * (0.5 + Math.random() / 2);
+function backoffMs(attempt: number): number {
+  return Math.min(MAX_BACKOFF_MS, MIN_BACKOFF_MS * 2 ** attempt) * (0.5 + Math.random() / 2);
 }
 
-function gaveUp(request: KvRequest, error: unknown): ExampleError {
+function timeoutError(request: KvRequest, error: unknown): ExampleError {
   return new ExampleError(`a ${request.op} did not succeed within ${GIVE_UP_MS / 1000} s: ${messageOf(error)}`);
 }

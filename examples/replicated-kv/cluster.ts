@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { NodeId } from 'quorate/core';
 import type { Authority, Identity } from './certificates.js';
 import { ExampleError, UsageError } from '../helpers/errors.js';
-import { HOST, type Engine, type JoinAs } from './protocol.js';
+import { HOST, type Engine, type JoinOptions } from './protocol.js';
 import { PortTakenError, ServerProcess } from './server-process.js';
 
 /** The attempts, and the delay between them, to restart a server whose port was taken while it was down. */
@@ -29,7 +29,7 @@ export class Cluster {
   readonly #authority: Authority | null;
   readonly #processes = new Map<NodeId, ServerProcess>();
   readonly #addresses: Record<NodeId, string> = {};
-  #over = false;
+  #isStopping = false;
   #reportFailure: (id: NodeId, error: Error) => void = () => {};
   /** Rejects when a process exits unexpectedly, unless `lookAfter` has set a handler. Never resolves. */
   readonly failure = new Promise<never>((_, reject) => (this.#reportFailure = (_id, error) => reject(error)));
@@ -57,7 +57,7 @@ export class Cluster {
 
   /** Whether the cluster is shutting down. */
   get over(): boolean {
-    return this.#over;
+    return this.#isStopping;
   }
 
   /** Starts all servers. Each first listens on its port, then receives the addresses of the others. */
@@ -65,12 +65,12 @@ export class Cluster {
     await Promise.all(
       this.ids.map(async (id, i) => (this.#addresses[id] = await this.#listenFirst(id, this.#portOf(i)))),
     );
-    await Promise.all(this.ids.map((id) => this.#processes.get(id)!.join(this.#joinAs())));
+    await Promise.all(this.ids.map((id) => this.#processes.get(id)!.join(this.#joinOptions())));
   }
 
   /** Reports unexpected exits to `onExit` instead of rejecting `failure`. */
-  lookAfter(ended: (id: NodeId, error: Error) => void): void {
-    this.#reportFailure = ended;
+  lookAfter(onExit: (id: NodeId, error: Error) => void): void {
+    this.#reportFailure = onExit;
   }
 
   /** Kills a process with SIGKILL, and resolves when it has exited. */
@@ -85,7 +85,7 @@ export class Cluster {
       const server = this.#launch(id);
       try {
         await server.listen(port, await this.#identity(id));
-        return await server.join(this.#joinAs());
+        return await server.join(this.#joinOptions());
       } catch (error) {
         await server.kill();
         if (!(error instanceof PortTakenError) || attempt === PORT_ATTEMPTS) throw error;
@@ -96,13 +96,13 @@ export class Cluster {
 
   /** Shuts all processes down gracefully. */
   async stop(): Promise<void> {
-    this.#over = true;
+    this.#isStopping = true;
     await Promise.all([...this.#processes.values()].map((server) => server.stop()));
   }
 
   /** Kills all processes immediately. */
   async killAll(): Promise<void> {
-    this.#over = true;
+    this.#isStopping = true;
     await Promise.all([...this.#processes.values()].map((server) => server.kill()));
   }
 
@@ -116,7 +116,7 @@ export class Cluster {
     }
   }
 
-  #joinAs(): JoinAs {
+  #joinOptions(): JoinOptions {
     return { engine: this.#engine, members: this.#addresses };
   }
 
@@ -129,7 +129,7 @@ export class Cluster {
   }
 
   #launch(id: NodeId): ServerProcess {
-    if (this.#over) throw new ExampleError('the servers are being ended');
+    if (this.#isStopping) throw new ExampleError('the servers are being ended');
     const report = (error: Error): void => this.#reportFailure(id, error);
     const server = new ServerProcess(id, join(this.#directory, id), report);
     this.#processes.set(id, server);

@@ -7,7 +7,7 @@ import { askControl, type ControlReply, type ControlRequest } from './control.js
 import { messageOf } from './errors.js';
 import { ExampleError, UsageError } from '../helpers/errors.js';
 import type { Json } from './kv-state-machine.js';
-import { controlPath, findRunning, removeStale, staleMessage, type Running, type ServerPlace } from './place.js';
+import { controlPath, findCluster, removeStale, staleMessage, type ClusterInfo, type ServerInfo } from './place.js';
 import type { PutReply, StatusReply } from './protocol.js';
 import { whyNotStorable } from './workload.js';
 
@@ -29,15 +29,16 @@ const STATUS_PAUSE_MS = 20;
 
 /** Runs a command, prints the result, and returns the exit code. @throws UsageError if no cluster is running */
 export async function runCommand(command: ClientCommand): Promise<number> {
-  const found = await findRunning();
-  if (found.state === 'none') throw new UsageError('no cluster is there; npm run demo -- --keep starts one that stays');
-  if (command.op === 'stop') return await stop(found.state === 'stale' ? found.running : 'alive', command.json);
-  if (found.state === 'stale') throw new ExampleError(staleMessage(found.running));
-  const servers = found.running.servers;
+  const lookup = await findCluster();
+  if (lookup.state === 'none')
+    throw new UsageError('no cluster is there; npm run demo -- --keep starts one that stays');
+  if (command.op === 'stop') return await stop(lookup.state === 'stale' ? lookup.running : 'alive', command.json);
+  if (lookup.state === 'stale') throw new ExampleError(staleMessage(lookup.running));
+  const servers = lookup.running.servers;
   if (servers === null)
-    throw new ExampleError(`the cluster of process ${found.running.pid} is still busy with its run`);
+    throw new ExampleError(`the cluster of process ${lookup.running.pid} is still busy with its run`);
   const addresses = Object.fromEntries(Object.entries(servers).map(([id, { address }]) => [id, address]));
-  await using client = await KvClient.open(addresses, await identityFor(found.running));
+  await using client = await KvClient.open(addresses, await identityFor(lookup.running));
   if (command.op === 'get') return await get(client, command.key, command.json);
   if (command.op === 'put') return await put(client, command.key, parseValue(command.value), command.json);
   return await status(client, servers, command.json);
@@ -76,13 +77,9 @@ async function putSafely(client: KvClient, key: string, value: Json): Promise<Pu
 }
 
 /** Prints each server's status. Returns exit code 0 if there is a leader. */
-async function status(
-  client: KvClient,
-  servers: Readonly<Record<NodeId, ServerPlace>>,
-  json: boolean,
-): Promise<number> {
+async function status(client: KvClient, servers: Readonly<Record<NodeId, ServerInfo>>, json: boolean): Promise<number> {
   const lines = await Promise.all(
-    Object.entries(servers).map(async ([node, place]) => ({ ...place, node, found: await statusOf(client, node) })),
+    Object.entries(servers).map(async ([node, info]) => ({ ...info, node, found: await statusOf(client, node) })),
   );
   if (json) for (const { node, pid, address, found } of lines) print(statusLine({ node, pid, address }, found));
   else print(statusTable(lines));
@@ -101,7 +98,7 @@ async function statusOf(client: KvClient, id: NodeId): Promise<StatusReply | nul
   return null;
 }
 
-function statusLine(server: ServerPlace & { readonly node: NodeId }, found: StatusReply | null): string {
+function statusLine(server: ServerInfo & { readonly node: NodeId }, found: StatusReply | null): string {
   const { role, term, commitIndex, appliedIndex } = found ?? {
     role: null,
     term: null,
@@ -112,21 +109,21 @@ function statusLine(server: ServerPlace & { readonly node: NodeId }, found: Stat
 }
 
 function statusTable(
-  lines: readonly (ServerPlace & { readonly node: NodeId; readonly found: StatusReply | null })[],
+  lines: readonly (ServerInfo & { readonly node: NodeId; readonly found: StatusReply | null })[],
 ): string {
   const head = ['server', 'process', 'address', 'role', 'term', 'committed', 'applied'];
   const table = new Table({ head, style: { head: [], border: [], compact: true } });
   for (const { node, pid, address, found } of lines)
-    table.push([node, pid, address, ...(found === null ? ['down', '', '', ''] : described(found))]);
+    table.push([node, pid, address, ...(found === null ? ['down', '', '', ''] : statusCells(found))]);
   return table.toString();
 }
 
-function described({ role, term, commitIndex, appliedIndex }: StatusReply): (string | number)[] {
+function statusCells({ role, term, commitIndex, appliedIndex }: StatusReply): (string | number)[] {
   return [role, term, commitIndex, appliedIndex];
 }
 
 /** Stops the cluster, or removes the leftover files of a crashed cluster. */
-async function stop(stale: Running | null | 'alive', json: boolean): Promise<number> {
+async function stop(stale: ClusterInfo | null | 'alive', json: boolean): Promise<number> {
   if (stale === 'alive') await ask({ op: 'stop' });
   else removeStale(stale);
   const text = stale === 'alive' ? 'the cluster has ended' : 'what a cluster left that had died is removed';
@@ -134,7 +131,7 @@ async function stop(stale: Running | null | 'alive', json: boolean): Promise<num
   return 0;
 }
 
-async function identityFor({ secure }: Running): Promise<Identity | null> {
+async function identityFor({ secure }: ClusterInfo): Promise<Identity | null> {
   return secure ? ((await ask({ op: 'certificate', id: CLIENT_ID })) as Identity) : null;
 }
 

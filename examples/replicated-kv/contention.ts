@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { isQuorateError } from 'quorate/core';
 import type { KvClient } from './client.js';
 import { ExampleError } from '../helpers/errors.js';
-import { noted, type History } from './history.js';
+import { recordCall, type History } from './history.js';
 
 /** The keys that callers contend for. They cannot collide with workload keys, which end in `#` and a number. */
 export const CONTENDED_KEYS: readonly string[] = ['contended/1', 'contended/2', 'contended/3'];
@@ -14,7 +14,7 @@ const CALLERS = 4;
 const PAUSE_MS = 25;
 
 /** The maximum number of attempts for the final put. */
-const LAST_PUTS = 100;
+const FINAL_PUT_ATTEMPTS = 100;
 
 /** The client methods that {@link Contention} uses. */
 type ContentionClient = Pick<KvClient, 'putOnce' | 'get'>;
@@ -57,7 +57,7 @@ export class Contention {
   async settle(): Promise<void> {
     for (const [i, key] of CONTENDED_KEYS.entries()) {
       for (let tries = 1; !(await this.#put(key, this.#firstProcess + i * CALLERS)); tries++) {
-        if (tries === LAST_PUTS) throw new ExampleError(`the last put of ${key} did not succeed`);
+        if (tries === FINAL_PUT_ATTEMPTS) throw new ExampleError(`the last put of ${key} did not succeed`);
         await sleep(PAUSE_MS);
       }
     }
@@ -77,19 +77,21 @@ export class Contention {
     const value = ++this.#puts;
     const make = () => this.#client.putOnce(key, value);
     const call = { op: 'put', process, key, value } as const;
-    return this.#tried(noted(this.#history, call, { make, repeats: false, describe: () => ({ outcome: 'ok' }) }));
+    return this.#succeeds(
+      recordCall(this.#history, call, { make, repeats: false, describe: () => ({ outcome: 'ok' }) }),
+    );
   }
 
   #get(key: string, process: number): Promise<boolean> {
     const make = () => this.#client.get(key);
     const call = { op: 'get', process, key } as const;
-    return this.#tried(
-      noted(this.#history, call, { make, repeats: true, describe: (reply) => ({ outcome: 'ok', ...reply }) }),
+    return this.#succeeds(
+      recordCall(this.#history, call, { make, repeats: true, describe: (reply) => ({ outcome: 'ok', ...reply }) }),
     );
   }
 
   /** Returns whether a call succeeded. Errors caused by a killed leader are expected. */
-  async #tried(call: Promise<unknown>): Promise<boolean> {
+  async #succeeds(call: Promise<unknown>): Promise<boolean> {
     try {
       await call;
       return true;

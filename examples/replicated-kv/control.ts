@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { messageOf } from './errors.js';
 
 /** How long `close` waits for pending replies to be delivered. */
-const ANSWER_MS = 1000;
+const CLOSE_GRACE_MS = 1000;
 
 /** A request from another terminal to a `--keep` cluster. Requests and replies are single JSON lines. */
 export type ControlRequest =
@@ -23,19 +23,19 @@ export type ControlReply = { readonly ok: unknown } | { readonly error: string }
  */
 export class ControlServer {
   readonly #server: Server;
-  readonly #open = new Set<Socket>();
+  readonly #sockets = new Set<Socket>();
 
-  private constructor(answer: (request: ControlRequest) => Promise<unknown>) {
+  private constructor(handler: (request: ControlRequest) => Promise<unknown>) {
     this.#server = createServer((socket) => {
       socket.on('error', () => {}); // the client disconnected
-      this.#open.add(socket);
-      socket.once('close', () => this.#open.delete(socket));
-      serve(socket, answer).catch(() => socket.destroy()); // malformed request
+      this.#sockets.add(socket);
+      socket.once('close', () => this.#sockets.delete(socket));
+      serve(socket, handler).catch(() => socket.destroy()); // malformed request
     });
   }
 
-  static async listen(path: string, answer: (request: ControlRequest) => Promise<unknown>): Promise<ControlServer> {
-    const control = new ControlServer(answer);
+  static async listen(path: string, handler: (request: ControlRequest) => Promise<unknown>): Promise<ControlServer> {
+    const control = new ControlServer(handler);
     control.#server.listen(path);
     await once(control.#server, 'listening');
     return control;
@@ -45,14 +45,14 @@ export class ControlServer {
   async close(): Promise<void> {
     const closed = once(this.#server, 'close');
     this.#server.close();
-    await Promise.race([closed, sleep(ANSWER_MS, null, { ref: false })]);
-    for (const socket of this.#open) socket.destroy();
+    await Promise.race([closed, sleep(CLOSE_GRACE_MS, null, { ref: false })]);
+    for (const socket of this.#sockets) socket.destroy();
   }
 }
 
-async function serve(socket: Socket, answer: (request: ControlRequest) => Promise<unknown>): Promise<void> {
+async function serve(socket: Socket, handler: (request: ControlRequest) => Promise<unknown>): Promise<void> {
   for await (const line of createInterface({ input: socket })) {
-    const reply: ControlReply = await answer(JSON.parse(line) as ControlRequest).then(
+    const reply: ControlReply = await handler(JSON.parse(line) as ControlRequest).then(
       (ok) => ({ ok: ok ?? null }),
       (error: unknown) => ({ error: messageOf(error) }),
     );

@@ -2,10 +2,10 @@ import type { Authority } from './certificates.js';
 import { CLIENT_ID, KvClient } from './client.js';
 import type { Cluster } from './cluster.js';
 import { CONTENDED_KEYS, Contention } from './contention.js';
-import { Failures } from './failures.js';
+import { LeaderKiller } from './failures.js';
 import { killPoints } from './kill-schedule.js';
 import { runLoad } from './load.js';
-import type { Narrator } from './narrator.js';
+import type { Reporter } from './narrator.js';
 import type { Options } from './options.js';
 import { Progress } from './progress.js';
 import type { RecordedHistory } from './recorded-history.js';
@@ -21,7 +21,7 @@ export interface DemoParts {
   /** Issues the client's certificate; `null` without TLS. */
   readonly authority: Authority | null;
   readonly history: RecordedHistory;
-  readonly narrator: Narrator;
+  readonly narrator: Reporter;
   /** Rejects when the run must be aborted. */
   readonly stopped: Promise<never>;
 }
@@ -41,19 +41,19 @@ export async function runDemo(parts: DemoParts): Promise<Result> {
 async function writeAndVerify(parts: DemoParts, client: KvClient): Promise<Result> {
   const { options, workload, cluster, history, narrator } = parts;
   const progress = new Progress(workload.size);
-  const failures = new Failures(cluster, client, progress, narrator);
+  const killer = new LeaderKiller(cluster, client, progress, narrator);
   const inFlight = writesInFlight(options);
   const contention = new Contention(client, history, inFlight + 1);
   narrator.follow(progress, client);
   const [load, failoverMs] = await Promise.all([
     runLoad(workload, client, progress, history, inFlight).finally(() => contention.stop()),
-    failures.run(killPoints(options.seed, workload.size), inFlight),
+    killer.run(killPoints(options.seed, workload.size), inFlight),
     contention.run(),
   ]);
   await contention.settle();
   narrator.stop();
   narrator.say('all writes are acknowledged; reading everything back from each server');
-  for (const id of cluster.ids) await failures.caughtUp(id);
+  for (const id of cluster.ids) await killer.caughtUp(id);
   const firstProcess = inFlight + 1 + Contention.processes;
   const verdict = await verify({
     workload,

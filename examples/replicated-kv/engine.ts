@@ -21,20 +21,20 @@ export interface LogNode<Result> {
 export async function openLog<Result>(
   engine: Engine,
   options: LogNodeOptions<Result>,
-  failed: (error: unknown) => void,
+  onFailure: (error: unknown) => void,
 ): Promise<LogNode<Result>> {
   const timing = { electionTimeoutMs: ELECTION_TIMEOUT_MS, heartbeatIntervalMs: HEARTBEAT_INTERVAL_MS };
   if (engine === 'raft') {
     const node = await RaftNode.open({ ...options, ...timing });
-    node.on('failed', failed);
+    node.on('failed', onFailure);
     return { log: node, role: () => node.status().role, term: () => node.status().term };
   }
   if (engine === 'zab') {
     const node = await ZabNode.open({ ...options, ...timing });
-    node.on('failed', failed);
+    node.on('failed', onFailure);
     return { log: node, role: () => node.status().role, term: () => node.status().term };
   }
   const node = await MultiPaxosNode.open({ ...options, ...timing });
-  node.on('failed', failed);
+  node.on('failed', onFailure);
   return { log: node, role: () => node.status().role, term: () => node.status().ballot?.round ?? 0 };
 }

@@ -3,7 +3,7 @@ import { isQuorateError, type NodeId } from 'quorate/core';
 import type { KvClient } from './client.js';
 import type { Cluster } from './cluster.js';
 import { ExampleError } from '../helpers/errors.js';
-import type { Narrator } from './narrator.js';
+import type { Reporter } from './narrator.js';
 import type { Progress } from './progress.js';
 
 /** How long a server may take to catch up with the leader's current commit index. */
@@ -11,17 +11,17 @@ const CATCH_UP_MS = 30_000;
 const CATCH_UP_PAUSE_MS = 10;
 
 /** Kills the leader at scheduled points of the run, and restarts it. */
-export class Failures {
+export class LeaderKiller {
   readonly #cluster: Cluster;
   readonly #client: KvClient;
   readonly #progress: Progress;
-  readonly #narrator: Narrator;
+  readonly #reporter: Reporter;
 
-  constructor(cluster: Cluster, client: KvClient, progress: Progress, narrator: Narrator) {
+  constructor(cluster: Cluster, client: KvClient, progress: Progress, reporter: Reporter) {
     this.#cluster = cluster;
     this.#client = client;
     this.#progress = progress;
-    this.#narrator = narrator;
+    this.#reporter = reporter;
   }
 
   /**
@@ -69,24 +69,24 @@ export class Failures {
     const first = this.#progress.next((ack) => ack.term > term);
     const killedAt = performance.now();
     const dead = this.#cluster.kill(victim);
-    this.#narrator.say(`SIGKILL to ${victim}, the leader of term ${term}, after ${this.#progress.acknowledged} writes`);
+    this.#reporter.say(`SIGKILL to ${victim}, the leader of term ${term}, after ${this.#progress.acknowledged} writes`);
     await dead;
     const survives = this.#cluster.ids.length > 2; // the remaining servers still form a majority
     if (!survives) await this.#restart(victim);
     const ack = await first;
     const failoverMs = ack.at - killedAt;
-    this.#narrator.say(
+    this.#reporter.say(
       `${ack.node} leads in term ${ack.term}; first acknowledgement after ${failoverMs.toFixed(0)} ms`,
     );
     if (survives) await this.#restart(victim);
     await this.caughtUp(victim);
-    this.#narrator.say(`${victim} has caught up`);
+    this.#reporter.say(`${victim} has caught up`);
     return failoverMs;
   }
 
   async #restart(id: NodeId): Promise<void> {
     const start = performance.now();
     await this.#cluster.restart(id);
-    this.#narrator.say(`${id} is back on its journal after ${(performance.now() - start).toFixed(0)} ms`);
+    this.#reporter.say(`${id} is back on its journal after ${(performance.now() - start).toFixed(0)} ms`);
   }
 }

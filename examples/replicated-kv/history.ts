@@ -38,7 +38,7 @@ export interface Attempt<T> {
 }
 
 /** Makes a call, and records its invocation and its result. */
-export async function noted<T>(history: History, call: Call, { make, repeats, describe }: Attempt<T>): Promise<T> {
+export async function recordCall<T>(history: History, call: Call, { make, repeats, describe }: Attempt<T>): Promise<T> {
   const id = history.call(call);
   try {
     const reply = await make();
@@ -46,8 +46,8 @@ export async function noted<T>(history: History, call: Call, { make, repeats, de
     return reply;
   } catch (error) {
     // Only a `QuorateError` can guarantee that a call had no effect. A read never has one.
-    const known = isQuorateError(error) && (call.op === 'get' || (!repeats && error.outcome === 'failed'));
-    history.returned(id, { outcome: known ? 'failed' : 'unknown', error: messageOf(error) });
+    const hadNoEffect = isQuorateError(error) && (call.op === 'get' || (!repeats && error.outcome === 'failed'));
+    history.returned(id, { outcome: hadNoEffect ? 'failed' : 'unknown', error: messageOf(error) });
     throw error;
   }
 }

@@ -5,35 +5,35 @@ import type { Cluster } from './cluster.js';
 import type { ControlRequest } from './control.js';
 import { messageOf } from './errors.js';
 import { ExampleError } from '../helpers/errors.js';
-import type { Narrator } from './narrator.js';
-import { Place, type Running } from './place.js';
+import type { Reporter } from './narrator.js';
+import { ClusterRegistration, type ClusterInfo } from './place.js';
 
 /** The restart attempts for a server that exited, and the initial delay: long enough to observe the outage. */
-const REVIVE_ATTEMPTS = 5;
-const REVIVE_PAUSE_MS = 1000;
+const RESTART_ATTEMPTS = 5;
+const RESTART_DELAY_MS = 1000;
 
 /** The dependencies of a {@link KeptCluster}. */
-export interface KeptParts {
+export interface KeptClusterParts {
   readonly cluster: Cluster;
   readonly directory: string;
   readonly authority: Authority | null;
-  readonly narrator: Narrator;
+  readonly narrator: Reporter;
 }
 
 /**
  * A cluster that keeps running after the demo (`--keep`). Other terminals can use it, and killed servers are restarted.
  */
 export class KeptCluster {
-  readonly #parts: KeptParts;
-  #place: Place | null = null;
-  #askToStop: () => void = () => {};
-  #tellGone: () => void = () => {};
+  readonly #parts: KeptClusterParts;
+  #registration: ClusterRegistration | null = null;
+  #requestStop: () => void = () => {};
+  #resolveCleanedUp: () => void = () => {};
   /** Resolves when a `stop` request arrives. */
-  readonly #stopAsked = new Promise<void>((resolve) => (this.#askToStop = resolve));
+  readonly #stopRequested = new Promise<void>((resolve) => (this.#requestStop = resolve));
   /** Resolves when the servers have exited and their files are removed. */
-  readonly #gone = new Promise<void>((resolve) => (this.#tellGone = resolve));
+  readonly #cleanedUp = new Promise<void>((resolve) => (this.#resolveCleanedUp = resolve));
 
-  private constructor(parts: KeptParts) {
+  private constructor(parts: KeptClusterParts) {
     this.#parts = parts;
   }
 
@@ -42,44 +42,46 @@ export class KeptCluster {
    *
    * @throws UsageError if another cluster is registered
    */
-  static async prepare(parts: KeptParts): Promise<KeptCluster> {
+  static async prepare(parts: KeptClusterParts): Promise<KeptCluster> {
     const kept = new KeptCluster(parts);
-    kept.#place = await Place.take(kept.#running(false), (request) => kept.#answer(request));
+    kept.#registration = await ClusterRegistration.take(kept.#clusterInfo(false), (request) =>
+      kept.#handleRequest(request),
+    );
     return kept;
   }
 
   /** Rejects if `stop` is requested during the run. Never resolves. */
   async stoppedEarly(): Promise<never> {
-    await this.#stopAsked;
+    await this.#stopRequested;
     throw new ExampleError('it was stopped before its run was over');
   }
 
   /** Opens the cluster to clients. Resolves on a `stop` request, or when `interrupted` rejects. */
   async stay(interrupted: Promise<never>): Promise<void> {
     const { cluster, narrator } = this.#parts;
-    cluster.lookAfter((id, error) => void this.#revive(id, error));
-    this.#place!.update(this.#running(true));
-    for (const line of advice(cluster)) narrator.say(line);
-    await Promise.race([this.#stopAsked, interrupted.catch(() => {})]);
+    cluster.lookAfter((id, error) => void this.#restart(id, error));
+    this.#registration!.update(this.#clusterInfo(true));
+    for (const line of usageHints(cluster)) narrator.say(line);
+    await Promise.race([this.#stopRequested, interrupted.catch(() => {})]);
     narrator.say('ending the cluster');
   }
 
   /** Unregisters the cluster. Call it after the servers have exited and their files are removed. */
   async leave(): Promise<void> {
-    this.#tellGone();
-    await this.#place?.leave();
+    this.#resolveCleanedUp();
+    await this.#registration?.leave();
   }
 
   /** Restarts a server that exited unexpectedly. */
-  async #revive(id: NodeId, error: Error): Promise<void> {
+  async #restart(id: NodeId, error: Error): Promise<void> {
     const { cluster, narrator } = this.#parts;
     narrator.say(`${error.message}; the others go on, and it is started again`);
-    for (let attempt = 1; attempt <= REVIVE_ATTEMPTS; attempt++) {
-      await sleep(REVIVE_PAUSE_MS * attempt, null, { ref: false });
+    for (let attempt = 1; attempt <= RESTART_ATTEMPTS; attempt++) {
+      await sleep(RESTART_DELAY_MS * attempt, null, { ref: false });
       if (cluster.over) return;
       try {
         await cluster.restart(id);
-        this.#place!.update(this.#running(true));
+        this.#registration!.update(this.#clusterInfo(true));
         return narrator.say(`${id} is back, as process ${cluster.pids[id]}`);
       } catch (reason) {
         if (cluster.over) return;
@@ -89,18 +91,18 @@ export class KeptCluster {
     narrator.say(`${id} is given up; to get it back, end the cluster and start another one`);
   }
 
-  async #answer(request: ControlRequest): Promise<unknown> {
+  async #handleRequest(request: ControlRequest): Promise<unknown> {
     switch (request.op) {
       case 'stop':
-        this.#askToStop();
-        return await this.#gone;
+        this.#requestStop();
+        return await this.#cleanedUp;
       case 'certificate':
         if (this.#parts.authority === null) throw new ExampleError('this cluster has no certificates');
         return await this.#parts.authority.issue(request.id);
     }
   }
 
-  #running(usable: boolean): Running {
+  #clusterInfo(usable: boolean): ClusterInfo {
     const { cluster, directory, authority } = this.#parts;
     const { addresses, pids } = cluster;
     const servers = cluster.ids.map((id) => [id, { pid: pids[id]!, address: addresses[id]! }] as const);
@@ -113,7 +115,7 @@ export class KeptCluster {
   }
 }
 
-function advice({ pids, addresses, ids }: Cluster): string[] {
+function usageHints({ pids, addresses, ids }: Cluster): string[] {
   return [
     `the cluster stays: ${ids.map((id) => `${id} at ${addresses[id]} (process ${pids[id]})`).join(', ')}`,
     'in another terminal: npm run demo -- get KEY | put KEY VALUE | status | stop',

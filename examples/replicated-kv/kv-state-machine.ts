@@ -50,14 +50,14 @@ export class KvStateMachine implements StateMachine<PutResult> {
   page(from: number, maxBytes: number): Page {
     const entries: Entry[] = [];
     let bytes = 0;
-    let at = from;
-    for (; at < this.#keys.length; at++) {
-      const entry = this.#entryAt(at);
+    let index = from;
+    for (; index < this.#keys.length; index++) {
+      const entry = this.#entryAt(index);
       bytes += codec.encode(entry).length;
       if (bytes > maxBytes && entries.length > 0) break;
       entries.push(entry);
     }
-    return { entries, next: at < this.#keys.length ? at : null };
+    return { entries, next: index < this.#keys.length ? index : null };
   }
 
   /** Applies committed commands. A malformed command gets an error result, because throwing would stop the node. */
@@ -72,7 +72,7 @@ export class KvStateMachine implements StateMachine<PutResult> {
 
   /** Copies the entries now, and encodes them lazily. */
   snapshot(): Iterable<Uint8Array> {
-    const entries = Array.from(this.#keys, (_, at) => this.#entryAt(at));
+    const entries = Array.from(this.#keys, (_, index) => this.#entryAt(index));
     return encodeEntries(entries);
   }
 
@@ -84,8 +84,8 @@ export class KvStateMachine implements StateMachine<PutResult> {
     }
   }
 
-  #entryAt(at: number): Entry {
-    const key = this.#keys[at]!;
+  #entryAt(index: number): Entry {
+    const key = this.#keys[index]!;
     return [key, this.#values.get(key)!];
   }
 
@@ -99,10 +99,10 @@ export class KvStateMachine implements StateMachine<PutResult> {
 function* encodeEntries(entries: readonly Entry[]): Iterable<Uint8Array> {
   for (let from = 0; from < entries.length; from += SNAPSHOT_ENTRIES) {
     const body = codec.encode(entries.slice(from, from + SNAPSHOT_ENTRIES));
-    const piece = new Uint8Array(4 + body.length);
-    new DataView(piece.buffer).setUint32(0, body.length);
-    piece.set(body, 4);
-    yield piece;
+    const chunk = new Uint8Array(4 + body.length);
+    new DataView(chunk.buffer).setUint32(0, body.length);
+    chunk.set(body, 4);
+    yield chunk;
   }
 }
 

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { KvClient } from './client.js';
-import { noted, type History } from './history.js';
+import { recordCall, type History } from './history.js';
 import type { Json } from './kv-state-machine.js';
 import type { Progress } from './progress.js';
 import type { Workload } from './workload.js';
@@ -75,7 +75,7 @@ class Load {
   async #put(process: number, index: number): Promise<void> {
     const [key, value] = this.#workload.at(index);
     const start = performance.now();
-    const { node, term } = await noted(
+    const { node, term } = await recordCall(
       this.#history,
       { op: 'put', process, key, value },
       { make: () => this.#client.put(key, value), repeats: true, describe: () => ({ outcome: 'ok' }) },
@@ -88,7 +88,7 @@ class Load {
   }
 
   async #check(process: number, key: string, expected: Json): Promise<void> {
-    const { found, value } = await noted(
+    const { found, value } = await recordCall(
       this.#history,
       { op: 'get', process, key },
       { make: () => this.#client.get(key), repeats: true, describe: (reply) => ({ outcome: 'ok', ...reply }) },

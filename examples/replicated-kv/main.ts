@@ -12,11 +12,11 @@ import { runDemo, type DemoParts } from './demo.js';
 import { reasonOf } from './errors.js';
 import { noHistory, openHistory } from './history.js';
 import { KeptCluster } from './keep.js';
-import { createNarrator } from './narrator.js';
+import { createReporter } from './narrator.js';
 import { parseCall, type Options } from './options.js';
 import { makeJournalFolder } from './place.js';
 import { RecordedHistory } from './recorded-history.js';
-import { complaints, isGood, jsonLine, table, type Result } from './report.js';
+import { listProblems, hasPassed, jsonLine, table, type Result } from './report.js';
 import { fileRecords, mimeRecords, Workload } from './workload.js';
 import { interrupted, runProgram } from '../helpers/program.js';
 
@@ -30,12 +30,12 @@ async function runOnce(options: Options): Promise<number> {
   const { records, note } = options.input === undefined ? mimeRecords() : fileRecords(options.input);
   const file = options.history === undefined ? noHistory : openHistory(options.history);
   const history = new RecordedHistory(file, options.ops * (options.nodes + 1));
-  const narrator = createNarrator();
+  const narrator = createReporter();
   if (note !== null) narrator.say(note);
-  if (options.nodes < 3) narrator.say(noMajority(options.nodes));
+  if (options.nodes < 3) narrator.say(noMajorityWarning(options.nodes));
   const result = await run({ options, workload: new Workload(records, options.ops), history, narrator });
-  if (!(options.keep && isGood(result))) tell(options, result);
-  return isGood(result) ? 0 : 1;
+  if (!(options.keep && hasPassed(result))) printResult(options, result);
+  return hasPassed(result) ? 0 : 1;
 }
 
 /**
@@ -52,8 +52,8 @@ async function run(parts: Omit<DemoParts, 'cluster' | 'authority' | 'stopped'>):
     if (options.keep) kept = await KeptCluster.prepare({ cluster, directory, authority, narrator });
     const stopped = Promise.race([cluster.failure, interrupted, ...(kept === null ? [] : [kept.stoppedEarly()])]);
     const result = await runDemo({ ...parts, cluster, authority, stopped });
-    if (kept !== null && isGood(result)) {
-      tell(options, result);
+    if (kept !== null && hasPassed(result)) {
+      printResult(options, result);
       await kept.stay(interrupted);
     }
     await (kept === null ? Promise.race([cluster.stop(), interrupted]) : cluster.stop());
@@ -73,9 +73,9 @@ async function createAuthority(): Promise<Authority> {
   return await Authority.create();
 }
 
-function tell(options: Options, result: Result): void {
+function printResult(options: Options, result: Result): void {
   process.stdout.write(`${options.json ? jsonLine(options, result) : table(options, result)}\n`);
-  for (const complaint of complaints(result)) process.stderr.write(`${complaint}\n`);
+  for (const problem of listProblems(result)) process.stderr.write(`${problem}\n`);
   if (result.consistency.violation !== null) writePage(options, result.consistency.violation.page);
 }
 
@@ -91,7 +91,7 @@ function writePage(options: Options, page: string): void {
   }
 }
 
-function noMajority(nodes: number): string {
+function noMajorityWarning(nodes: number): string {
   const left = nodes === 1 ? 'nobody is left' : 'one of two is no majority';
   return `no kill is survived here (${left}): the dead process is restarted at once, and failover includes that`;
 }

@@ -9,7 +9,7 @@ interface Leadership {
 }
 
 /** Reports the run's progress on standard error. */
-export interface Narrator {
+export interface Reporter {
   /** Logs a message. */
   say(text: string): void;
   /** Starts displaying progress. */
@@ -19,8 +19,8 @@ export interface Narrator {
 }
 
 /** Shows a progress bar on a terminal, and otherwise a plain line every two seconds. */
-export function createNarrator(stream: NodeJS.WriteStream = process.stderr): Narrator {
-  return stream.isTTY ? new BarNarrator(stream) : new LineNarrator(stream);
+export function createReporter(stream: NodeJS.WriteStream = process.stderr): Reporter {
+  return stream.isTTY ? new BarReporter(stream) : new LineReporter(stream);
 }
 
 /** The sampling interval, and the number of samples over which the speed is averaged. */
@@ -29,7 +29,7 @@ const SPEED_TICKS = 10;
 const LINE_MS = 2000;
 
 /** Samples the progress periodically. */
-class Follower {
+class ProgressSampler {
   readonly #progress: Progress;
   readonly #leadership: Leadership;
   readonly #timer: NodeJS.Timeout;
@@ -71,10 +71,10 @@ class Follower {
   }
 }
 
-class BarNarrator implements Narrator {
+class BarReporter implements Reporter {
   readonly #bars: MultiBar;
   #bar: SingleBar | null = null;
-  #follower: Follower | null = null;
+  #sampler: ProgressSampler | null = null;
 
   constructor(stream: NodeJS.WriteStream) {
     this.#bars = new MultiBar(
@@ -97,24 +97,24 @@ class BarNarrator implements Narrator {
   }
 
   follow(progress: Progress, leadership: Leadership): void {
-    const follower = new Follower(progress, leadership, () => this.#bar?.update(follower.writes, follower.payload));
-    this.#follower = follower;
-    this.#bar = this.#bars.create(follower.total, 0, follower.payload);
+    const sampler = new ProgressSampler(progress, leadership, () => this.#bar?.update(sampler.writes, sampler.payload));
+    this.#sampler = sampler;
+    this.#bar = this.#bars.create(sampler.total, 0, sampler.payload);
   }
 
   stop(): void {
-    if (this.#follower === null) return;
-    this.#follower.stop();
-    this.#bar?.update(this.#follower.writes, this.#follower.payload);
+    if (this.#sampler === null) return;
+    this.#sampler.stop();
+    this.#bar?.update(this.#sampler.writes, this.#sampler.payload);
     this.#bars.stop();
-    this.#follower = null;
+    this.#sampler = null;
     this.#bar = null;
   }
 }
 
-class LineNarrator implements Narrator {
+class LineReporter implements Reporter {
   readonly #stream: NodeJS.WriteStream;
-  #follower: Follower | null = null;
+  #sampler: ProgressSampler | null = null;
 
   constructor(stream: NodeJS.WriteStream) {
     this.#stream = stream;
@@ -126,18 +126,18 @@ class LineNarrator implements Narrator {
 
   follow(progress: Progress, leadership: Leadership): void {
     let ticks = 0;
-    const follower = new Follower(progress, leadership, () => {
-      if (++ticks % (LINE_MS / TICK_MS) === 0) this.#sayState(follower);
+    const sampler = new ProgressSampler(progress, leadership, () => {
+      if (++ticks % (LINE_MS / TICK_MS) === 0) this.#logProgress(sampler);
     });
-    this.#follower = follower;
+    this.#sampler = sampler;
   }
 
   stop(): void {
-    this.#follower?.stop();
-    this.#follower = null;
+    this.#sampler?.stop();
+    this.#sampler = null;
   }
 
-  #sayState({ writes, total, payload: { speed, leader, term } }: Follower): void {
+  #logProgress({ writes, total, payload: { speed, leader, term } }: ProgressSampler): void {
     this.say(`${writes} of ${total} writes, ${speed} ops/s, leader ${leader}, term ${term}`);
   }
 }

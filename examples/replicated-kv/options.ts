@@ -49,7 +49,7 @@ export function parseCall(args: readonly string[]): Call {
   return call!;
 }
 
-function describeRun(tell: (options: Options) => void): Command {
+function describeRun(onParsed: (options: Options) => void): Command {
   return strict(new Command('npm run demo --'))
     .description(
       'Runs a replicated key-value store in processes of its own, writes to it, kills its leader twice with SIGKILL,\n' +
@@ -78,26 +78,28 @@ function describeRun(tell: (options: Options) => void): Command {
       '\nExit codes: 0 all is well, 1 something was lost or differs, 2 the call or its input is wrong.',
     )
     .enablePositionalOptions() // so that `--json` after `get` applies to `get`
-    .action((options: Omit<Options, 'seed'>) => tell(checked({ seed: systemSeed(), ...options })));
+    .action((options: Omit<Options, 'seed'>) => onParsed(checkPortRange({ seed: systemSeed(), ...options })));
 }
 
 /** Defines the subcommands for a `--keep` cluster. */
-function describeCommands(program: Command, tell: (command: ClientCommand) => void): void {
+function describeCommands(program: Command, onParsed: (command: ClientCommand) => void): void {
   const add = (name: string, description: string): Command => {
     const command = strict(program.command(name).description(description));
     return command.option('--json', 'JSON on standard output', false);
   };
   add('get', 'print a value of the cluster that stays; exits with 1 when there is none')
     .argument('<key>')
-    .action((key: string, { json }: Json) => tell({ op: 'get', key, json }));
+    .action((key: string, { json }: Json) => onParsed({ op: 'get', key, json }));
   add('put', 'store a value there: JSON, and what is none is taken as a text')
     .argument('<key>')
     .argument('<value>')
-    .action((key: string, value: string, { json }: Json) => tell({ op: 'put', key, value, json }));
+    .action((key: string, value: string, { json }: Json) => onParsed({ op: 'put', key, value, json }));
   add('status', 'print where its servers stand; exits with 1 when none of them leads').action(({ json }: Json) =>
-    tell({ op: 'status', json }),
+    onParsed({ op: 'status', json }),
   );
-  add('stop', 'end it, or remove what is left of one that died').action(({ json }: Json) => tell({ op: 'stop', json }));
+  add('stop', 'end it, or remove what is left of one that died').action(({ json }: Json) =>
+    onParsed({ op: 'stop', json }),
+  );
 }
 
 interface Json {
@@ -105,7 +107,7 @@ interface Json {
 }
 
 /** @throws UsageError */
-function checked(options: Options): Options {
+function checkPortRange(options: Options): Options {
   const { port, nodes } = options;
   if (port === undefined || port + nodes - 1 <= MAX_PORT) return options;
   throw new UsageError(`--port ${port} leaves no room for ${nodes} servers: the highest port is ${MAX_PORT}`);

@@ -20,7 +20,7 @@ export class Progress {
   #acknowledged = 0;
   #limit = Infinity;
   #waiters: Waiter[] = [];
-  #lifted: (() => void)[] = [];
+  #limitWaiters: (() => void)[] = [];
 
   constructor(total: number) {
     this.total = total;
@@ -53,11 +53,11 @@ export class Progress {
   /** Blocks all writes from `index` on until the limit is raised. */
   limit(index: number): void {
     this.#limit = index;
-    for (const lifted of this.#lifted.splice(0)) lifted();
+    for (const wake of this.#limitWaiters.splice(0)) wake();
   }
 
   /** Resolves when `index()` is below the limit. */
   async admitted(index: () => number): Promise<void> {
-    while (index() >= this.#limit) await new Promise<void>((resolve) => this.#lifted.push(resolve));
+    while (index() >= this.#limit) await new Promise<void>((resolve) => this.#limitWaiters.push(resolve));
   }
 }

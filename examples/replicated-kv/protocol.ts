@@ -56,21 +56,21 @@ export type DumpReply = Page;
 /** An IPC message from the demo to a server process. */
 export type ToServer =
   /** Listen on this port of 127.0.0.1 (0 for any free port), optionally with TLS, and reply with the address. */
-  | ({ readonly type: 'listen' } & ListenAt)
+  | ({ readonly type: 'listen' } & ListenOptions)
   /** Open the journal and join the cluster. */
-  | ({ readonly type: 'join' } & JoinAs)
+  | ({ readonly type: 'join' } & JoinOptions)
   /** Shut down gracefully. */
   | { readonly type: 'stop' };
 
 /** The cluster that a server should join. */
-export interface JoinAs {
+export interface JoinOptions {
   readonly engine: Engine;
   /** The servers with their addresses. */
   readonly members: Readonly<Record<NodeId, string>>;
 }
 
 /** A server's identity, storage and port. */
-export interface ListenAt {
+export interface ListenOptions {
   readonly id: NodeId;
   /** The folder for the journal. */
   readonly directory: string;

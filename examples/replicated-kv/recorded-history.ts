@@ -33,45 +33,45 @@ export class RecordedHistory implements History {
     clock: performance,
     maxOperations: 3 * MAX_CALLS,
   });
-  readonly #other: History;
-  readonly #every: number;
+  readonly #next: History;
+  readonly #sampleEvery: number;
   /**
    * Maps the ids of pending calls to the recorder's ids. `null` when every call is kept: the recorder's id is then
    * `id - 1`, which avoids a costly lookup.
    */
-  readonly #open: Map<number, number> | null;
+  readonly #pendingIds: Map<number, number> | null;
   /** Caches values as JSON strings, which are fast to compare and are stored only once. */
-  readonly #texts = new WeakMap<object, string>();
+  readonly #jsonCache = new WeakMap<object, string>();
   #lastId = 0;
 
   /** @param expectedCalls - about how many calls there will be */
-  constructor(other: History, expectedCalls: number) {
-    this.#other = other;
-    this.#every = Math.ceil(expectedCalls / MAX_CALLS);
-    this.#open = this.#every === 1 ? null : new Map();
+  constructor(next: History, expectedCalls: number) {
+    this.#next = next;
+    this.#sampleEvery = Math.ceil(expectedCalls / MAX_CALLS);
+    this.#pendingIds = this.#sampleEvery === 1 ? null : new Map();
   }
 
   call(call: Call): number {
     const id = ++this.#lastId;
-    this.#other.call(call);
+    this.#next.call(call);
     if (!this.#isKept(call.key)) return id;
     const recorded = this.#recorder.call(processOf(call), this.#inputOf(call));
-    this.#open?.set(id, recorded);
+    this.#pendingIds?.set(id, recorded);
     return id;
   }
 
   returned(id: number, result: Return): void {
-    this.#other.returned(id, result);
-    const recorded = this.#open === null ? id - 1 : this.#open.get(id);
+    this.#next.returned(id, result);
+    const recorded = this.#pendingIds === null ? id - 1 : this.#pendingIds.get(id);
     if (recorded === undefined) return;
-    this.#open?.delete(id);
+    this.#pendingIds?.delete(id);
     if (result.outcome !== 'ok') return this.#recorder[result.outcome](recorded);
     const { found, value = null } = result;
-    this.#recorder.ok(recorded, found === undefined ? undefined : { found, value: this.#textOf(value) });
+    this.#recorder.ok(recorded, found === undefined ? undefined : { found, value: this.#toJson(value) });
   }
 
   close(): void {
-    this.#other.close();
+    this.#next.close();
   }
 
   /** Checks the recorded history for linearizability. */
@@ -87,18 +87,18 @@ export class RecordedHistory implements History {
 
   /** Samples workload keys by hash. The few contended keys, which contain no `#`, are always kept. */
   #isKept(key: string): boolean {
-    return this.#every === 1 || !key.includes('#') || hashKey32(key) % this.#every === 0;
+    return this.#sampleEvery === 1 || !key.includes('#') || hashKey32(key) % this.#sampleEvery === 0;
   }
 
   #inputOf(call: Call): KeyValueInput {
     const { op, key } = call;
-    return op === 'put' ? { op, key, value: this.#textOf(call.value) } : { op, key };
+    return op === 'put' ? { op, key, value: this.#toJson(call.value) } : { op, key };
   }
 
-  #textOf(value: Json): string {
+  #toJson(value: Json): string {
     if (typeof value !== 'object' || value === null) return JSON.stringify(value);
-    let text = this.#texts.get(value);
-    if (text === undefined) this.#texts.set(value, (text = JSON.stringify(value)));
+    let text = this.#jsonCache.get(value);
+    if (text === undefined) this.#jsonCache.set(value, (text = JSON.stringify(value)));
     return text;
   }
 }

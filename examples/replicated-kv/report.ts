@@ -14,10 +14,10 @@ export interface Result {
 }
 
 /** The maximum number of keys listed per problem. */
-const NAMED_KEYS = 10;
+const MAX_LISTED_KEYS = 10;
 
 /** Whether all acknowledged writes are present, the replicas are equal, and no linearizability violation was found. */
-export function isGood({ load, verdict, consistency }: Result): boolean {
+export function hasPassed({ load, verdict, consistency }: Result): boolean {
   const wrong = load.staleReads.length + verdict.lost.length + verdict.foreign.length + verdict.unequal.length;
   return wrong === 0 && consistency.linearizable !== false;
 }
@@ -61,26 +61,26 @@ export function table(options: Options, result: Result): string {
 }
 
 /** Returns one line per problem, with the affected keys. */
-export function complaints(result: Result): string[] {
+export function listProblems(result: Result): string[] {
   const { lost, foreign, unequal } = result.verdict;
   const { linearizable, violation } = result.consistency;
   return [
     linearizable === null
       ? 'whether the history is linearizable could not be told: the budget of the check ran out'
       : null,
-    complaint('with a history that is not linearizable', violation === null ? [] : [violation.key]),
-    complaint('acknowledged and lost', lost),
-    complaint('acknowledged and not found by a read through the leader', result.load.staleReads),
-    complaint('not the same on all servers', unequal),
-    complaint('never written, and yet there', foreign),
+    formatProblem('with a history that is not linearizable', violation === null ? [] : [violation.key]),
+    formatProblem('acknowledged and lost', lost),
+    formatProblem('acknowledged and not found by a read through the leader', result.load.staleReads),
+    formatProblem('not the same on all servers', unequal),
+    formatProblem('never written, and yet there', foreign),
   ].flatMap((line) => line ?? []);
 }
 
-function complaint(what: string, keys: readonly string[]): string | null {
+function formatProblem(description: string, keys: readonly string[]): string | null {
   if (keys.length === 0) return null;
-  const named = keys.slice(0, NAMED_KEYS).map((key) => JSON.stringify(key));
-  const more = keys.length > NAMED_KEYS ? ` and ${keys.length - NAMED_KEYS} more` : '';
-  return `${plural(keys.length, 'key', 'keys')} ${what}: ${named.join(', ')}${more}`;
+  const named = keys.slice(0, MAX_LISTED_KEYS).map((key) => JSON.stringify(key));
+  const more = keys.length > MAX_LISTED_KEYS ? ` and ${keys.length - MAX_LISTED_KEYS} more` : '';
+  return `${plural(keys.length, 'key', 'keys')} ${description}: ${named.join(', ')}${more}`;
 }
 
 /** A write that a later read missed counts as lost, even if it appeared afterwards. */

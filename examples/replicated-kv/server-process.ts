@@ -4,7 +4,7 @@ import { fileURLToPath } from 'node:url';
 import type { NodeId } from 'quorate/core';
 import type { Identity } from './certificates.js';
 import { ExampleError } from '../helpers/errors.js';
-import type { FromServer, JoinAs, ToServer } from './protocol.js';
+import type { FromServer, JoinOptions, ToServer } from './protocol.js';
 
 const SERVER = fileURLToPath(new URL('./server.ts', import.meta.url));
 
@@ -25,7 +25,7 @@ export class ServerProcess {
   readonly #exited: Promise<unknown>;
   #failed: (FromServer & { type: 'failed' }) | null = null;
   #started = false;
-  #ending = false;
+  #isStopping = false;
 
   /** @param reportFailure - called if the process exits unexpectedly after startup */
   constructor(id: NodeId, directory: string, reportFailure: (error: Error) => void) {
@@ -38,7 +38,7 @@ export class ServerProcess {
       if (message.type === 'failed') this.#failed = message;
     });
     void this.#exited.then(() => {
-      if (this.#started && !this.#ending) reportFailure(this.#whyEnded());
+      if (this.#started && !this.#isStopping) reportFailure(this.#exitError());
     });
   }
 
@@ -48,27 +48,27 @@ export class ServerProcess {
 
   /** Makes the server listen, and returns its address. @param tls - the server's certificate; `null` for plain TCP */
   async listen(port: number, tls: Identity | null): Promise<string> {
-    const place = { id: this.#id, directory: this.#directory, port, tls };
-    const answer = await this.#ask({ type: 'listen', ...place }, 'listening');
+    const options = { id: this.#id, directory: this.#directory, port, tls };
+    const answer = await this.#ask({ type: 'listen', ...options }, 'listening');
     return answer.address;
   }
 
-  async join(as: JoinAs): Promise<void> {
-    await this.#ask({ type: 'join', ...as }, 'joined');
+  async join(options: JoinOptions): Promise<void> {
+    await this.#ask({ type: 'join', ...options }, 'joined');
     this.#started = true;
   }
 
   async kill(): Promise<void> {
-    this.#ending = true;
+    this.#isStopping = true;
     this.#child.kill('SIGKILL');
     await this.#exited;
   }
 
   async stop(): Promise<void> {
-    this.#ending = true;
+    this.#isStopping = true;
     if (this.#child.connected) this.#child.send({ type: 'stop' } satisfies ToServer, () => {});
-    const late = sleep(STOP_TIMEOUT_MS, 'late', { ref: false });
-    if ((await Promise.race([this.#exited, late])) === 'late') await this.kill();
+    const timeout = sleep(STOP_TIMEOUT_MS, 'late', { ref: false });
+    if ((await Promise.race([this.#exited, timeout])) === 'late') await this.kill();
   }
 
   /** Sends a message and waits for a reply of the given type. Rejects on timeout or if the process exits. */
@@ -78,15 +78,15 @@ export class ServerProcess {
         if (answer.type === type) resolve(answer as FromServer & { type: T });
       });
     });
-    const ended = this.#exited.then(() => Promise.reject(this.#whyEnded()));
-    const late = sleep(START_TIMEOUT_MS, null, { ref: false });
+    const ended = this.#exited.then(() => Promise.reject(this.#exitError()));
+    const timeout = sleep(START_TIMEOUT_MS, null, { ref: false });
     this.#child.send(message, () => {});
-    const answer = await Promise.race([answered, ended, late]);
+    const answer = await Promise.race([answered, ended, timeout]);
     if (answer === null) throw new ExampleError(`server ${this.#id} did not start within ${START_TIMEOUT_MS / 1000} s`);
     return answer;
   }
 
-  #whyEnded(): ExampleError {
+  #exitError(): ExampleError {
     const { exitCode, signalCode } = this.#child;
     const how = signalCode === null ? `with exit code ${exitCode}` : `by ${signalCode}`;
     if (this.#failed === null) return new ExampleError(`server ${this.#id} ended unexpectedly, ${how}`);

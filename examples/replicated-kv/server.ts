@@ -17,9 +17,9 @@ import {
   KV_CHANNEL,
   parseRequest,
   type FromServer,
-  type JoinAs,
+  type JoinOptions,
   type KvRequest,
-  type ListenAt,
+  type ListenOptions,
   type PutReply,
   type StatusReply,
   type ToServer,
@@ -31,7 +31,7 @@ const SNAPSHOT_EVERY_ENTRIES = 20_000;
 /** How many bytes of entries a page of a dump holds: far below the largest frame of the transport. */
 const PAGE_BYTES = 256 * 1024;
 
-interface Place {
+interface ServerContext {
   readonly id: NodeId;
   readonly directory: string;
   readonly transport: TcpTransport;
@@ -41,9 +41,9 @@ interface Place {
 
 /** The open resources, in opening order. */
 const open: AsyncDisposable[] = [];
-let place: Place | null = null;
+let context: ServerContext | null = null;
 
-async function listen({ id, directory, port, tls }: ListenAt): Promise<void> {
+async function listen({ id, directory, port, tls }: ListenOptions): Promise<void> {
   // The gpid distinguishes this incarnation from the previous one, so that peers drop their old connections.
   const incarnation = formatGpid(localGpid({ ip: HOST, port }));
   const transport = await openTcpTransport({
@@ -56,11 +56,14 @@ async function listen({ id, directory, port, tls }: ListenAt): Promise<void> {
   open.push(transport);
   const requests = openRequests(transport.channel(KV_CHANNEL), { clock: systemClock });
   open.push(requests);
-  place = { id, directory, transport, requests };
-  tell({ type: 'listening', address: transport.address! });
+  context = { id, directory, transport, requests };
+  sendToParent({ type: 'listening', address: transport.address! });
 }
 
-async function join({ id, directory, transport, requests }: Place, { engine, members }: JoinAs): Promise<void> {
+async function join(
+  { id, directory, transport, requests }: ServerContext,
+  { engine, members }: JoinOptions,
+): Promise<void> {
   const journal = await openFileJournal({ directory, cluster: CLUSTER, node: id });
   open.push(journal);
   const map = new KvStateMachine();
@@ -77,7 +80,7 @@ async function join({ id, directory, transport, requests }: Place, { engine, mem
   );
   open.push(node.log);
   requests.serve((body) => answer(node, map, parseRequest(body)));
-  tell({ type: 'joined' });
+  sendToParent({ type: 'joined' });
 }
 
 /** Handles a client request. Thrown errors are sent to the client, and a `NotLeaderError` names the leader. */
@@ -108,13 +111,13 @@ function statusOf(node: LogNode<PutResult>): StatusReply {
   return { node: id, role: node.role(), term: node.term(), commitIndex, appliedIndex };
 }
 
-function tell(message: FromServer): void {
+function sendToParent(message: FromServer): void {
   if (process.connected) process.send!(message);
 }
 
 function fail(error: unknown): void {
   const message = error instanceof Error ? error.message : String(error);
-  tell({ type: 'failed', message, code: isQuorateError(error) ? error.code : 'internal' });
+  sendToParent({ type: 'failed', message, code: isQuorateError(error) ? error.code : 'internal' });
   void stop(1);
 }
 
@@ -125,13 +128,13 @@ async function stop(exitCode: number): Promise<void> {
   process.exit(exitCode);
 }
 
-async function obey(message: ToServer): Promise<void> {
+async function handleMessage(message: ToServer): Promise<void> {
   if (message.type === 'listen') await listen(message);
-  if (message.type === 'join' && place !== null) await join(place, message);
+  if (message.type === 'join' && context !== null) await join(context, message);
   if (message.type === 'stop') await stop(0);
 }
 
-process.on('message', (message) => void obey(message as ToServer).catch(fail));
+process.on('message', (message) => void handleMessage(message as ToServer).catch(fail));
 process.on('disconnect', () => process.exit(1)); // the demo is gone, perhaps killed: do not outlive it
 process.on('SIGINT', () => {}); // Ctrl-C signals the whole process group; let the demo stop this process
 if (!process.connected) process.exit(1);

@@ -40,9 +40,9 @@ export async function verify(options: VerificationOptions): Promise<Verdict> {
   const keys = [...expected.keys(), ...unforeseen];
   const replicas: Contents[] = [];
   for (const [i, id] of ids.entries()) {
-    const note = noteReads(history, id, keys, firstProcess + i * keys.length);
+    const recordResults = recordReads(history, id, keys, firstProcess + i * keys.length);
     const contents = await readReplica(client, id);
-    note(contents);
+    recordResults(contents);
     replicas.push(contents);
   }
   return compare(expected, replicas, new Set(unforeseen));
@@ -72,7 +72,7 @@ async function readReplica(client: Dumper, id: NodeId): Promise<Contents> {
  * Records a dump as concurrent reads of all keys, each by its own logical process. Returns a function that records
  * their results.
  */
-function noteReads(history: History, replica: NodeId, keys: readonly string[], firstProcess: number) {
+function recordReads(history: History, replica: NodeId, keys: readonly string[], firstProcess: number) {
   const ids = keys.map((key, i) => history.call({ op: 'get', process: firstProcess + i, key, replica }));
   return (contents: Contents): void => {
     const values = new Map<string, Json>(); // cache parsed values, since the same few records repeat

@@ -4,7 +4,7 @@ export class Load {
   readonly answers = new Map<string, number>();
   readonly failures: string[] = [];
   readonly #url: string;
-  readonly #open = new Set<Promise<void>>();
+  readonly #inFlight = new Set<Promise<void>>();
   readonly #timer: NodeJS.Timeout;
 
   constructor(url: string, rate: number) {
@@ -22,13 +22,13 @@ export class Load {
   /** Stops sending, and waits for the requests in flight. */
   async stop(): Promise<void> {
     clearInterval(this.#timer);
-    await Promise.all(this.#open);
+    await Promise.all(this.#inFlight);
   }
 
   #send(): void {
     const request = this.#request().catch((error: unknown) => void this.failures.push(String(error)));
-    this.#open.add(request);
-    void request.then(() => this.#open.delete(request));
+    this.#inFlight.add(request);
+    void request.then(() => this.#inFlight.delete(request));
   }
 
   async #request(): Promise<void> {

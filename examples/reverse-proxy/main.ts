@@ -13,8 +13,8 @@ import { parseOptions, type Options } from './options.js';
 import { ServerProcess } from './servers.js';
 
 /** How long a server stays down, and the delay before the next one is stopped. */
-const AWAY_MS = 300;
-const THERE_MS = 300;
+const DOWN_MS = 300;
+const UP_MS = 300;
 
 /** Runs the example and returns the exit code. */
 async function main(): Promise<number> {
@@ -41,7 +41,7 @@ async function run(options: Options, servers: readonly ServerProcess[]): Promise
   await once(front, 'listening');
 
   const load = new Load(`http://127.0.0.1:${(front.address() as AddressInfo).port}/`, options.rate);
-  const restarts = await comeAndGo(options, servers);
+  const restarts = await restartInTurn(options, servers);
   await load.stop();
   front.close();
   await proxy.close();
@@ -55,29 +55,29 @@ async function run(options: Options, servers: readonly ServerProcess[]): Promise
     answers: Object.fromEntries(answers),
   };
   const byServer = [...answers].sort().map(([name, count]) => `${count} by ${name}`);
-  say(options, summary, `\n${requests} requests, ${failures.length} failed; ${byServer.join(', ')}.`);
+  print(options, summary, `\n${requests} requests, ${failures.length} failed; ${byServer.join(', ')}.`);
   for (const failure of new Set(failures)) process.stderr.write(`${failure}\n`);
   return requests > 0 && failures.length === 0 ? 0 : 1;
 }
 
 /** Stops and restarts the servers in turn. Returns the number of restarts. */
-async function comeAndGo(options: Options, servers: readonly ServerProcess[]): Promise<number> {
+async function restartInTurn(options: Options, servers: readonly ServerProcess[]): Promise<number> {
   const end = performance.now() + options.seconds * 1000;
   let restarts = 0;
   for (; performance.now() < end; restarts++) {
     const server = servers[restarts % servers.length]!;
     const signal = restarts % 2 === 0 ? 'SIGKILL' : 'SIGTERM';
     await server.stop(signal);
-    say(options, { event: 'gone', server: server.name, signal }, `${server.name} is gone (${signal})`);
-    await sleep(AWAY_MS);
+    print(options, { event: 'gone', server: server.name, signal }, `${server.name} is gone (${signal})`);
+    await sleep(DOWN_MS);
     await server.start();
-    say(options, { event: 'back', server: server.name }, `${server.name} is back`);
-    await sleep(THERE_MS);
+    print(options, { event: 'back', server: server.name }, `${server.name} is back`);
+    await sleep(UP_MS);
   }
   return restarts;
 }
 
-function say({ json }: Options, event: object, text: string): void {
+function print({ json }: Options, event: object, text: string): void {
   process.stdout.write(json ? `${JSON.stringify(event)}\n` : `${text}\n`);
 }
 

@@ -1,5 +1,5 @@
 import type { KeyHash } from 'quorate/hashing';
-import type { Measured } from './measure.js';
+import type { KeyDistribution } from './measure.js';
 
 const WIDTH = 760;
 const HEIGHT = 400;
@@ -17,7 +17,7 @@ interface DrawnRing {
 }
 
 /** Draws a ring's virtual nodes as SVG, next to a bar chart of each node's share of the keys. */
-export function draw(nodes: readonly string[], ring: DrawnRing, measured: Measured): string {
+export function draw(nodes: readonly string[], ring: DrawnRing, measured: KeyDistribution): string {
   const { pointsPerNode } = ring;
   const font = 'font-family="system-ui, sans-serif" fill="#1f2328"';
   const circle = `<circle cx="${CENTER.x}" cy="${CENTER.y}" r="${RADIUS}" fill="none" stroke="#8c959f"/>`;

@@ -9,7 +9,7 @@ import { HashRing, type ConsistentHash } from 'quorate/hashing';
 import { algorithms } from './algorithms.js';
 import { draw } from './draw.js';
 import { hashes } from './hashes.js';
-import { measure, type Measured } from './measure.js';
+import { measure, type KeyDistribution } from './measure.js';
 
 interface Flags {
   readonly nodes: number;
@@ -20,11 +20,11 @@ interface Flags {
   readonly json: boolean;
 }
 
-function number(least: number, most: number): (text: string) => number {
+function number(min: number, max: number): (text: string) => number {
   return (text) => {
     const value = Number(text);
-    if (text.trim() !== '' && Number.isInteger(value) && value >= least && value <= most) return value;
-    throw new InvalidArgumentError(`It must be a whole number from ${least} to ${most}.`);
+    if (text.trim() !== '' && Number.isInteger(value) && value >= min && value <= max) return value;
+    throw new InvalidArgumentError(`It must be a whole number from ${min} to ${max}.`);
   };
 }
 
@@ -43,7 +43,7 @@ function parse(): Flags {
 
 const percent = (share: number): string => `${(100 * share).toFixed(2)} %`;
 
-function table(measured: readonly Measured[]): string {
+function table(measured: readonly KeyDistribution[]): string {
   const rows = new Table({
     head: ['algorithm', 'fullest', 'emptiest', 'moved', 'moved in vain'],
     colAligns: ['left', 'right', 'right', 'right', 'right'],

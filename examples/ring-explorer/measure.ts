@@ -2,7 +2,7 @@ import type { ConsistentHash } from 'quorate/hashing';
 import type { Algorithm } from './algorithms.js';
 
 /** The key distribution of one algorithm. Shares are fractions of all keys. */
-export interface Measured {
+export interface KeyDistribution {
   readonly name: string;
   /** Each node's share, sorted by node. */
   readonly shares: readonly number[];
@@ -16,15 +16,15 @@ export interface Measured {
 }
 
 /** Assigns all keys, removes the middle node, and assigns them again. */
-export function measure(algorithm: Algorithm, nodes: readonly string[], keys: readonly string[]): Measured {
+export function measure(algorithm: Algorithm, nodes: readonly string[], keys: readonly string[]): KeyDistribution {
   const hash = algorithm.make(nodes);
-  const before = placed(hash, keys);
+  const before = assignKeys(hash, keys);
   const counts = new Map(hash.nodes.map((node) => [node, 0]));
   for (const node of before) counts.set(node, counts.get(node)! + 1);
   const shares = Array.from(counts.values(), (count) => count / keys.length);
-  const gone = hash.nodes[nodes.length >> 1]!;
-  hash.remove(gone);
-  const after = placed(hash, keys);
+  const removed = hash.nodes[nodes.length >> 1]!;
+  hash.remove(removed);
+  const after = assignKeys(hash, keys);
   const moved = before.filter((node, i) => node !== after[i]);
   return {
     name: algorithm.name,
@@ -32,10 +32,10 @@ export function measure(algorithm: Algorithm, nodes: readonly string[], keys: re
     peak: Math.max(...shares) * nodes.length,
     least: Math.min(...shares) * nodes.length,
     moved: moved.length / keys.length,
-    extra: moved.filter((node) => node !== gone).length / keys.length,
+    extra: moved.filter((node) => node !== removed).length / keys.length,
   };
 }
 
-function placed(hash: ConsistentHash, keys: readonly string[]): string[] {
+function assignKeys(hash: ConsistentHash, keys: readonly string[]): string[] {
   return keys.map((key) => hash.get(key)!);
 }

@@ -17,7 +17,7 @@ export class Client {
     onError: () => {}, // a server that drains fails its checks on purpose
   });
   readonly #balancer = new HealthGate(new LeastOutstanding(), { source: this.#checks });
-  readonly #open = new Set<Promise<void>>();
+  readonly #inFlight = new Set<Promise<void>>();
   readonly answers = new Map<string, number>();
   readonly failures: string[] = [];
   #timer: NodeJS.Timeout | undefined;
@@ -50,15 +50,15 @@ export class Client {
   /** Stops sending, and waits for the requests in flight. */
   async stop(): Promise<void> {
     clearInterval(this.#timer);
-    await Promise.all(this.#open);
+    await Promise.all(this.#inFlight);
     await this.#checks.close();
     this.#balancer.close();
   }
 
   #send(): void {
     const request = this.#request().catch((error: unknown) => void this.failures.push(reasonOf(error)));
-    this.#open.add(request);
-    void request.then(() => this.#open.delete(request));
+    this.#inFlight.add(request);
+    void request.then(() => this.#inFlight.delete(request));
   }
 
   /** Does not retry, because retries would hide failures caused by the restart. */

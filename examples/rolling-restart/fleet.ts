@@ -42,7 +42,7 @@ export class Fleet {
 
   /** Kills all servers, and resolves when they have exited. */
   async close(): Promise<void> {
-    await Promise.all([...this.#processes.keys()].map((node) => this.#end(node, 'SIGKILL')));
+    await Promise.all([...this.#processes.keys()].map((node) => this.#kill(node, 'SIGKILL')));
   }
 
   async #start(port: number, version: Version): Promise<string> {
@@ -57,10 +57,10 @@ export class Fleet {
   }
 
   async #stop(node: string): Promise<void> {
-    await this.#end(node, 'SIGTERM');
+    await this.#kill(node, 'SIGTERM');
   }
 
-  async #end(node: string, signal: NodeJS.Signals): Promise<void> {
+  async #kill(node: string, signal: NodeJS.Signals): Promise<void> {
     const child = this.#processes.get(node);
     this.#processes.delete(node);
     if (child === undefined || child.exitCode !== null || child.signalCode !== null) return;

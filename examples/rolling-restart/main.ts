@@ -44,7 +44,7 @@ async function run(options: Options, fleet: Fleet, signal: AbortSignal): Promise
     rolledBack: error?.rolledBack ?? [],
     seconds: Number(seconds.toFixed(1)),
   };
-  say(options, summary, () => {
+  print(options, summary, () => {
     const versions = [...answers].map(([version, count]) => `${count} by version ${version}`).join(', ');
     const end = error === undefined ? 'All servers run the new version' : error.message;
     return `\n${end}.\n${requests} requests in ${summary.seconds} s, ${failures.length} failed; ${versions}.`;
@@ -66,7 +66,7 @@ async function restart(
     ? { ...good, start: (node: string) => (node === nodes.at(-1) ? broken : good).start(node) }
     : good;
   const onProgress = (progress: RestartProgress): void =>
-    say(options, { event: 'step', ...progress }, () => describe(progress));
+    print(options, { event: 'step', ...progress }, () => describe(progress));
   try {
     await rollingRestart(nodes, actions, {
       noticeMs: 1000, // the client needs two checks, 100 ms apart
@@ -86,7 +86,7 @@ function describe({ node, step, done, total, rollingBack }: RestartProgress): st
   return `${rollingBack ? 'back: ' : ''}${done} of ${total}  ${node}  ${step}`;
 }
 
-function say(options: Options, event: object, text: () => string): void {
+function print(options: Options, event: object, text: () => string): void {
   process.stdout.write(options.json ? `${JSON.stringify(event)}\n` : `${text()}\n`);
 }
 

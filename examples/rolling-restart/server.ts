@@ -37,15 +37,15 @@ function start({ port, version, broken }: Start): void {
         response.writeHead(404).end();
     }
   });
-  server.on('error', ({ message }) => tell({ type: 'failed', message }));
-  server.listen(port, HOST, () => tell({ type: 'listening', port: (server.address() as AddressInfo).port }));
+  server.on('error', ({ message }) => sendToParent({ type: 'failed', message }));
+  server.listen(port, HOST, () => sendToParent({ type: 'listening', port: (server.address() as AddressInfo).port }));
   process.on('SIGTERM', () => {
     server.close(() => process.exit(0));
     server.closeIdleConnections();
   });
 }
 
-function tell(message: FromServer): void {
+function sendToParent(message: FromServer): void {
   if (process.connected) process.send!(message);
 }
 

@@ -13,15 +13,15 @@ const ITEMS = ['book', 'lamp', 'chair'];
 
 /** Sends orders at a fixed rate, and counts the outcomes. */
 export class Customers {
-  readonly #web: string;
+  readonly #url: string;
   readonly #timers = new Map<string, NodeJS.Timeout>();
-  readonly #open = new Set<Promise<void>>();
+  readonly #inFlight = new Set<Promise<void>>();
   /** Why orders failed. */
   readonly failures = new Set<string>();
-  #counts = noCounts();
+  #counts = emptyCounts();
 
-  constructor(web: string) {
-    this.#web = web;
+  constructor(url: string) {
+    this.#url = url;
   }
 
   /** Adds a customer who places `rate` orders per second. */
@@ -41,14 +41,14 @@ export class Customers {
   /** Returns the counts since the previous call. */
   take(): Counts {
     const counts = this.#counts;
-    this.#counts = noCounts();
+    this.#counts = emptyCounts();
     return counts;
   }
 
   /** Stops sending, and waits for the orders in flight. */
   async stop(): Promise<void> {
     for (const name of this.#timers.keys()) this.remove(name);
-    await Promise.all(this.#open);
+    await Promise.all(this.#inFlight);
   }
 
   #order(customer: string): void {
@@ -63,13 +63,13 @@ export class Customers {
       .then((result) => {
         this.#counts[result]++;
         this.#counts.slowestMs = Math.max(this.#counts.slowestMs, performance.now() - start);
-        this.#open.delete(order);
+        this.#inFlight.delete(order);
       });
-    this.#open.add(order);
+    this.#inFlight.add(order);
   }
 
   async #send(customer: string, item: string): Promise<'paid' | 'unpaid' | 'limited'> {
-    const response = await fetch(`${this.#web}/front/order`, {
+    const response = await fetch(`${this.#url}/front/order`, {
       method: 'POST',
       redirect: 'manual',
       headers: { 'content-type': 'application/json', customer },
@@ -82,6 +82,6 @@ export class Customers {
   }
 }
 
-function noCounts(): Counts {
+function emptyCounts(): Counts {
   return { paid: 0, unpaid: 0, limited: 0, failed: 0, slowestMs: 0 };
 }

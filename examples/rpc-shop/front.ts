@@ -6,19 +6,19 @@ import { CircuitBreaker, Fallback, RateLimiter, TimeLimit, wrap } from 'quorate/
 import { implement, limited, RequestError, rpcClient, type CallContext, type Middleware } from 'quorate/rpc';
 import { httpHandler } from 'quorate/rpc/http';
 import { front, payment, stock } from './contracts.js';
-import type { Service, Surroundings } from './protocol.js';
+import type { Service, ServiceContext } from './protocol.js';
 
 /** How many orders a customer may place in a second. */
-const ORDERS_A_SECOND = 50;
+const ORDERS_PER_SECOND = 50;
 
 /** The orders per minute shared by all guests (customers without an account). */
-const GUEST_ORDERS_A_MINUTE = 20;
+const GUEST_ORDERS_PER_MINUTE = 20;
 
 /**
  * Handles an order: fetches the price, reserves the item and takes payment. If payment is unavailable, the customer
  * pays later.
  */
-export function frontService({ start, registry, config, transport, traced }: Surroundings): Service {
+export function frontService({ start, registry, config, transport, traced }: ServiceContext): Service {
   const clientOf = (service: string) =>
     rpcClient({ transport, servers: registry.endpoints(service), middleware: [traced] });
   const clients = [clientOf('stock'), clientOf('payment')] as const;
@@ -31,7 +31,7 @@ export function frontService({ start, registry, config, transport, traced }: Sur
     staleWhileRevalidateMs: 10_000,
     staleIfErrorMs: 600_000,
   });
-  const paying = wrap(
+  const paymentPolicy = wrap(
     new Fallback({ use: () => null }),
     new CircuitBreaker({ minCalls: 10, openMs: 500, maxOpenMs: 1000 }),
     new TimeLimit({ timeoutMs: 200 }),
@@ -45,7 +45,7 @@ export function frontService({ start, registry, config, transport, traced }: Sur
       const cents = await prices.fetch(item, { signal: context.signal });
       if (cents === undefined) throw new RequestError('not-found', `there is no ${item}`);
       await stocks.reserve({ order, item }, { within: context });
-      const receipt = await paying.run((signal) => payments.pay({ order, cents }, { within: context, signal }), {
+      const receipt = await paymentPolicy.run((signal) => payments.pay({ order, cents }, { within: context, signal }), {
         signal: context.signal,
       });
       return { order, cents, paid: receipt !== null };
@@ -53,10 +53,10 @@ export function frontService({ start, registry, config, transport, traced }: Sur
   });
 
   const key = ({ metadata }: CallContext): string => metadata.customer ?? 'guest';
-  const ofCustomers = limited(new RateLimiter({ limit: ORDERS_A_SECOND, windowMs: 1000 }), { key });
-  const ofGuests = limited(new RateLimiter({ limit: GUEST_ORDERS_A_MINUTE, windowMs: 60_000 }));
+  const customerLimit = limited(new RateLimiter({ limit: ORDERS_PER_SECOND, windowMs: 1000 }), { key });
+  const guestLimit = limited(new RateLimiter({ limit: GUEST_ORDERS_PER_MINUTE, windowMs: 60_000 }));
   const limit: Middleware<CallContext> = (next) => {
-    const [customer, guest] = [ofCustomers(next), ofGuests(next)];
+    const [customer, guest] = [customerLimit(next), guestLimit(next)];
     return (input, context) => (key(context) === 'guest' ? guest : customer)(input, context);
   };
   // Longer than the clients' idle timeout, so that an order never races with a connection being closed.

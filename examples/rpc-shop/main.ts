@@ -3,7 +3,7 @@
  * payments. They discover each other through a registry and share live settings. Toggle faults to see which orders
  * fail, and where the slowest order spent its time.
  */
-import { playFaults, sayTo, type FaultOptions, type Say } from '../helpers/faults.js';
+import { runFaults, createPrinter, type FaultOptions, type Print } from '../helpers/faults.js';
 import { interrupted, runProgram } from '../helpers/program.js';
 import { Customers, type Counts } from './customers.js';
 import { FAULTS } from './faults.js';
@@ -16,22 +16,22 @@ async function main(): Promise<number> {
   const options = parseOptions(process.argv.slice(2));
   const traces = new Traces();
   await using shop = await Shop.open(traces.add);
-  const work = run(options, shop, traces, sayTo(options));
+  const work = run(options, shop, traces, createPrinter(options));
   work.catch(() => {}); // after a signal, `work` fails when the processes are killed
   return await Promise.race([work, interrupted]);
 }
 
-async function run(options: FaultOptions, shop: Shop, traces: Traces, say: Say): Promise<number> {
+async function run(options: FaultOptions, shop: Shop, traces: Traces, print: Print): Promise<number> {
   await shop.start();
   const order = `curl --json '{"customer":"me","item":"lamp"}' ${shop.web}/front/order`;
-  say({ event: 'open', web: shop.web }, `The shop is open. Order something: ${order}`);
+  print({ event: 'open', web: shop.web }, `The shop is open. Order something: ${order}`);
   const customers = new Customers(shop.web);
   for (const name of ['ann', 'ben', 'eve']) customers.add(name, 20);
   let failed = 0;
   const count = (): void => {
     const counts = customers.take();
     failed += counts.failed;
-    say({ event: 'second', ...counts }, rowOf(counts));
+    print({ event: 'second', ...counts }, rowOf(counts));
   };
   const takeStory = (): readonly string[] => [
     'The slowest order took:',
@@ -40,7 +40,7 @@ async function run(options: FaultOptions, shop: Shop, traces: Traces, say: Say):
   const hasStory = (): boolean => traces.orders >= 20;
   const header = '  paid  unpaid  limited  failed  slowest';
   const scene = { shop, customers };
-  await playFaults(options, { scene, faults: FAULTS, say, header, count, takeStory, hasStory });
+  await runFaults(options, { scene, faults: FAULTS, say: print, header, count, takeStory, hasStory });
   await customers.stop();
   count();
   for (const failure of customers.failures) process.stderr.write(`${failure}\n`);

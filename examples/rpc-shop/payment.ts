@@ -1,10 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { implement } from 'quorate/rpc';
 import { payment } from './contracts.js';
-import type { Service, Surroundings } from './protocol.js';
+import type { Service, ServiceContext } from './protocol.js';
 
 /** A payment service whose latency and failures are controlled by the settings. */
-export function paymentService({ config }: Surroundings): Service {
+export function paymentService({ config }: ServiceContext): Service {
   return {
     implementation: implement(payment, {
       async pay({ order }, { signal }) {

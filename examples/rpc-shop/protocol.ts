@@ -25,7 +25,7 @@ export type ReportedSpan = Omit<Span, 'error'> & { readonly failed: boolean };
 export type Event = 'ready' | { readonly span: ReportedSpan };
 
 /** The dependencies passed to each service. */
-export interface Surroundings {
+export interface ServiceContext {
   readonly start: Start;
   readonly registry: Registry;
   readonly config: Config<z.output<typeof settings>>;

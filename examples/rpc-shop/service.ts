@@ -4,7 +4,7 @@ import { connectStore, openStore } from 'quorate/coordination/node';
 import { openConfig, sharedSettings } from 'quorate/config';
 import { rpcServer, tracing } from 'quorate/rpc';
 import { openTcpTransport } from 'quorate/transport/tcp';
-import { serveParent, tellParent } from '../helpers/child-service.js';
+import { serveParent, sendToParent } from '../helpers/child-service.js';
 import { settings as schema } from './contracts.js';
 import { frontService } from './front.js';
 import { paymentService } from './payment.js';
@@ -31,7 +31,7 @@ async function open(start: Start): Promise<() => Promise<void>> {
   const [host, port] = address.split(':') as [string, string];
   const transport = await openTcpTransport({ id: address, cluster: 'shop', listen: { host, port: Number(port) } });
   const traced = tracing({
-    onSpan: ({ error, ...span }) => tellParent({ span: { ...span, failed: error !== undefined } } satisfies Event),
+    onSpan: ({ error, ...span }) => sendToParent({ span: { ...span, failed: error !== undefined } } satisfies Event),
   });
 
   const service: Service = SERVICES[name]({ start, registry, config, transport, traced });

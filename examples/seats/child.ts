@@ -1,7 +1,7 @@
 /**
  * Runs `member.ts` as a child process of a `Cluster`. It answers the parent's queries, and exits when the parent does.
  */
-import { serveParent, tellParent } from '../helpers/child-service.js';
+import { serveParent, sendToParent } from '../helpers/child-service.js';
 import type { Answers, Start } from './protocol.js';
 
 serveParent<Start>(async ({ environment }) => {
@@ -19,8 +19,8 @@ serveParent<Start>(async ({ environment }) => {
     return { taken, byUser: Object.fromEntries(byUser) };
   };
   process.on('message', (question: keyof Answers) => {
-    if (question === 'status') tellParent(status());
-    else void contents().then(tellParent);
+    if (question === 'status') sendToParent(status());
+    else void contents().then(sendToParent);
   });
   return () => member.stop();
 });

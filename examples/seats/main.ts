@@ -6,7 +6,7 @@ import { Command } from 'commander';
 import type { StateClient } from 'quorate/state';
 import { connect } from 'quorate/state/node';
 import { parseArguments, strict } from '../helpers/command-line.js';
-import { sayTo, type Say } from '../helpers/faults.js';
+import { createPrinter, type Print } from '../helpers/faults.js';
 import { interrupted, runProgram } from '../helpers/program.js';
 import { booking } from './booking.js';
 import { Buyers } from './buyers.js';
@@ -34,39 +34,39 @@ type Client = StateClient<typeof booking>;
 
 /** Runs the example and returns the exit code. */
 async function main(): Promise<number> {
-  const say = sayTo(parseArguments(strict(program), process.argv.slice(2)).opts<{ json: boolean }>());
+  const print = createPrinter(parseArguments(strict(program), process.argv.slice(2)).opts<{ json: boolean }>());
   await using cluster = await Cluster.open();
   await Promise.race([cluster.startAll(), interrupted]);
   const { members } = cluster;
   const clients = await Promise.all(Array.from({ length: BUYERS }, () => connect({ members, state: booking })));
   try {
-    return await Promise.race([tell(cluster, clients, say), interrupted]);
+    return await Promise.race([runPhases(cluster, clients, print), interrupted]);
   } finally {
     await Promise.all(clients.map((client) => client.close()));
   }
 }
 
-async function tell(cluster: Cluster, clients: readonly Client[], say: Say): Promise<number> {
+async function runPhases(cluster: Cluster, clients: readonly Client[], print: Print): Promise<number> {
   const buyers = new Buyers(clients.map(({ state }) => state));
   let errors = 0;
-  const part = async (name: string, title: string, work: () => Promise<void>): Promise<void> => {
-    say({ event: 'begin', part: name }, title);
+  const runPhase = async (name: string, title: string, work: () => Promise<void>): Promise<void> => {
+    print({ event: 'begin', part: name }, title);
     await work();
     const tally = buyers.take();
     errors += tally.errors;
     const calls = `${tally.calls} calls, ${tally.errors} errors, longest wait ${tally.longestWaitMs} ms`;
     const seats = `${tally.sold} seats sold, ${tally.tooMany} refused as a third seat`;
-    say({ event: 'calls', part: name, ...tally }, `  ${calls}; ${seats}`);
+    print({ event: 'calls', part: name, ...tally }, `  ${calls}; ${seats}`);
   };
   const roll = async (release: Release): Promise<void> => {
-    for await (const step of cluster.roll(release)) say({ event: 'restart', ...step }, `  ${describeStep(step)}`);
+    for await (const step of cluster.roll(release)) print({ event: 'restart', ...step }, `  ${describeStep(step)}`);
   };
 
-  await part('before', `${BUYERS} buyers book seats on release 1.`, () => buyers.makeCalls(QUIET_CALLS));
-  await part('release', 'Rolling release:', () => roll(2));
-  await part('between', 'Release 2 allows two seats for each user.', () => buyers.makeCalls(QUIET_CALLS));
-  await part('rollback', 'Rolling rollback:', () => roll(1));
-  await part('after', 'Release 1 again.', () => buyers.makeCalls(QUIET_CALLS).then(() => buyers.stop()));
+  await runPhase('before', `${BUYERS} buyers book seats on release 1.`, () => buyers.makeCalls(QUIET_CALLS));
+  await runPhase('release', 'Rolling release:', () => roll(2));
+  await runPhase('between', 'Release 2 allows two seats for each user.', () => buyers.makeCalls(QUIET_CALLS));
+  await runPhase('rollback', 'Rolling rollback:', () => roll(1));
+  await runPhase('after', 'Release 1 again.', () => buyers.makeCalls(QUIET_CALLS).then(() => buyers.stop()));
 
   // Once the last hold has expired, the data stops changing and members can be compared.
   for await (const taken of clients[0]!.watch('taken', [], { signal: AbortSignal.timeout(EXPIRY_TIMEOUT_MS) })) {
@@ -74,7 +74,7 @@ async function tell(cluster: Cluster, clients: readonly Client[], say: Say): Pro
   }
   const verdict = judge(buyers.sales, await Promise.all(IDS.map((id) => cluster.ask(id, 'contents'))));
   const owners = `Of ${verdict.sold} acknowledged seats, ${verdict.changed} changed their owner.`;
-  say({ event: 'end', errors, ...verdict }, `${owners} The members ${verdict.areEqual ? 'are equal' : 'DIFFER'}.`);
+  print({ event: 'end', errors, ...verdict }, `${owners} The members ${verdict.areEqual ? 'are equal' : 'DIFFER'}.`);
   return errors === 0 && verdict.changed === 0 && verdict.areEqual ? 0 : 1;
 }
 

@@ -25,12 +25,12 @@ async function main(): Promise<number> {
   await using site = await openSite(cluster.webSockets);
   await Promise.race([cluster.startAll(site.origin), interrupted]);
   console.log(`Open these in two windows:\n  ${site.origin}/?user=Ann\n  ${site.origin}/?user=Bob\n\n${COMMANDS}`);
-  await Promise.race([obey(cluster), interrupted]);
+  await Promise.race([runCommands(cluster), interrupted]);
   return 0;
 }
 
 /** Runs typed commands until `quit` or the end of input. */
-async function obey(cluster: Cluster): Promise<void> {
+async function runCommands(cluster: Cluster): Promise<void> {
   let killed: Id | undefined;
   for await (const line of createInterface({ input: process.stdin })) {
     const command = line.trim();

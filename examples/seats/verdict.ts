@@ -13,13 +13,13 @@ export interface Verdict {
 }
 
 export function judge(sales: readonly Sale[], members: readonly Contents[]): Verdict {
-  const isKept = ({ seat, user }: Sale): boolean =>
+  const isIntact = ({ seat, user }: Sale): boolean =>
     members.every(
       ({ taken, byUser }) => isDeepStrictEqual(taken[seat], { user, isSold: true }) && byUser[user]?.includes(seat),
     );
   return {
     sold: sales.length,
-    changed: sales.filter((sale) => !isKept(sale)).length,
+    changed: sales.filter((sale) => !isIntact(sale)).length,
     areEqual: members.every((contents) => isDeepStrictEqual(contents, members[0])),
   };
 }

@@ -43,7 +43,7 @@ export const api = defineService(
 );
 
 /** The bank and the mail server. After a crash, a call may be repeated with the same key or order. */
-export interface Outside {
+export interface ExternalServices {
   /** Resolves with whether the card was accepted. */
   charge(key: string, user: string, order: string): Promise<boolean>;
   mail(order: string): Promise<void>;
@@ -60,12 +60,12 @@ interface Sale {
 type ShopApp = Omit<App<typeof shopState>, 'state'> & { readonly state: App<typeof shopState>['state'] | undefined };
 
 /** Starts the shop's workers on an app, and returns its service. Call it once in each process. */
-export async function startShop(app: ShopApp, outside: Outside) {
+export async function startShop(app: ShopApp, services: ExternalServices) {
   const sales = app.streams.stream<Sale>('sales', { partitions: 4 });
 
   const checkout = saga('checkout', async (step, { order, user }: Sale) => {
     const charge = async ({ key }: { key: string }) => {
-      if (!(await outside.charge(key, user, order))) throw new FinalError('the card was refused');
+      if (!(await services.charge(key, user, order))) throw new FinalError('the card was refused');
     };
     await step('reserve', () => app.state?.reserve(order), { undo: () => app.state?.release(order) });
     await step('charge', charge, { pivot: true });
@@ -76,12 +76,12 @@ export async function startShop(app: ShopApp, outside: Outside) {
   const mails = app.jobs.queue<Sale>('mails');
   // After an outage of over two minutes, a sale can be published again. The job's id keeps that from causing a second mail.
   sales.consume('mail', ({ data }) => mails.add(data, { id: data.order, key: data.user }));
-  mails.work(({ input }) => outside.mail(input.order), { concurrency: 4 });
+  mails.work(({ input }) => services.mail(input.order), { concurrency: 4 });
 
   const books = new Mutex(app.store, 'books');
   const reports = app.jobs.queue('reports');
   reports.work(({ id, signal }) => books.run(async () => void (await app.store.put('last-report', id)), { signal }));
-  await reports.schedule('books', { everyMs: outside.reportEveryMs ?? 3_600_000 });
+  await reports.schedule('books', { everyMs: services.reportEveryMs ?? 3_600_000 });
 
   const numbers = new IdBlocks(app.store, 'orders');
   const limiter = app.rateLimiter('orders', { limit: 600, windowMs: 60_000 });

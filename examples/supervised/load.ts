@@ -15,7 +15,7 @@ const CLIENTS = 4;
 export class Load {
   readonly #members: Readonly<Record<string, string>>;
   readonly #work: Promise<void>[] = [];
-  #isOver = false;
+  #isStopped = false;
   #calls = 0;
   #lost = 0;
   #slowestMs = 0;
@@ -32,7 +32,7 @@ export class Load {
 
   async #run(key: string): Promise<void> {
     await using store = await connectStore({ members: this.#members });
-    for (let count = 1; !this.#isOver; count++) {
+    for (let count = 1; !this.#isStopped; count++) {
       const began = performance.now();
       try {
         await store.put(key, String(count));
@@ -57,7 +57,7 @@ export class Load {
   }
 
   async stop(): Promise<LoadReport> {
-    this.#isOver = true;
+    this.#isStopped = true;
     await Promise.all(this.#work);
     return this.report;
   }

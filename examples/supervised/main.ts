@@ -32,7 +32,7 @@ async function run(options: Options, folder: string): Promise<number> {
   const [a, b, c] = (await freeAddresses(3)) as [string, string, string];
   const members = { a, b, c };
   await using agent = await openClusterAgent(options, folder, members);
-  agent.events(({ name, message }) => say(options, { event: name, message }, message));
+  agent.events(({ name, message }) => print(options, { event: name, message }, message));
   return await Promise.race([deployBadVersion(agent, options, new Load(members)), interrupted]);
 }
 
@@ -70,13 +70,13 @@ async function deployBadVersion(agent: Agent, options: Options, load: Load): Pro
   load.start();
   await using _page = options.keep ? await openPage(agent, load, options) : null;
   agent.deploy('bad');
-  const { phase, reason } = await endOfRollout(agent);
+  const { phase, reason } = await waitForRollout(agent);
   if (options.keep) {
-    say(options, { event: 'kept', phase, reason }, `\nThe version is ${phase}: ${reason}. Ctrl-C ends all.`);
+    print(options, { event: 'kept', phase, reason }, `\nThe version is ${phase}: ${reason}. Ctrl-C ends all.`);
     await interrupted;
   }
   const report = await load.stop();
-  say(
+  print(
     options,
     { event: 'summary', phase, reason, ...report },
     `\nThe version is ${phase}: ${reason}.\n${report.calls} calls, ${report.failed} failed, ${report.lost} writes lost, the slowest took ${report.slowestMs} ms.`,
@@ -85,13 +85,13 @@ async function deployBadVersion(agent: Agent, options: Options, load: Load): Pro
   return phase === 'reverted' && report.calls > 0 && report.failed + report.lost === 0 ? 0 : 1;
 }
 
-async function endOfRollout(agent: Agent): Promise<{ readonly phase: string; readonly reason: string | null }> {
+async function waitForRollout(agent: Agent): Promise<{ readonly phase: string; readonly reason: string | null }> {
   for (;;) {
     const rollout = agent.status().rollout!;
     if (rollout.phase === 'done' || rollout.phase === 'reverted') return rollout;
     await new Promise<void>((resolve) => {
-      const end = agent.events(() => {
-        end();
+      const unsubscribe = agent.events(() => {
+        unsubscribe();
         resolve();
       });
     });
@@ -104,7 +104,7 @@ async function openPage(agent: Agent, load: Load, options: Options): Promise<Ope
   const token = randomBytes(16).toString('hex');
   const page = await openInspection({ agent, load: loadPart(agent, load) }, { port: options.port, token });
   const url = `${page.url}#token=${token}`;
-  say(options, { event: 'page', url }, `\nOpen ${url} to watch, deploy or kill.\n`);
+  print(options, { event: 'page', url }, `\nOpen ${url} to watch, deploy or kill.\n`);
   return page;
 }
 
@@ -125,7 +125,7 @@ function loadPart(agent: Agent, load: Load): Part {
   };
 }
 
-function say({ json }: Options, data: object, text: string): void {
+function print({ json }: Options, data: object, text: string): void {
   process.stdout.write(json ? `${JSON.stringify(data)}\n` : `${text}\n`);
 }
 

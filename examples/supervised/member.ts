@@ -20,10 +20,10 @@ const store = await openStore({
 });
 await store.ready();
 
-const tell = (leader: string | null): void =>
+const reportLeader = (leader: string | null): void =>
   notifySupervisor({ leader: leader === id, status: leader === id ? 'leads' : 'follows' });
-tell(store.status().leader);
-store.node.on('leader', tell);
+reportLeader(store.status().leader);
+store.node.on('leader', reportLeader);
 if (failsAfterMs !== null) {
   setTimeout(() => {
     console.error('the bad version fails');

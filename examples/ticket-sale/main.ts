@@ -20,7 +20,7 @@ const changes = {
   },
 };
 
-const awake = setInterval(() => {}, 1000); // unlike sockets, an in-memory network does not keep the process alive
+const keepAlive = setInterval(() => {}, 1000); // unlike sockets, an in-memory network does not keep the process alive
 const network = new MemoryNetwork();
 const members = { a: null, b: null, c: null };
 const start = (id: string): Promise<RegisterNode<typeof changes>> =>
@@ -54,5 +54,5 @@ console.log(`Dan buys at c:              ${await buy(c, 'Dan')}`);
 
 const show = await c.read('tonight');
 await Promise.all([b.stop(), c.stop()]);
-clearInterval(awake);
+clearInterval(keepAlive);
 process.exitCode = show?.guests.join() === 'Ann,Ben,Cleo' ? 0 : 1;

@@ -10,7 +10,7 @@ export interface Change {
 }
 
 /** The faults that a bank simulates. */
-export interface Manners {
+export interface BankFaults {
   /** The delay before each change, in milliseconds. */
   readonly slowMs?: number;
   /** Whether to lose two of every three responses, after applying the change. */
@@ -24,7 +24,7 @@ export const bank = defineService(
     change: method({ input: type<Change>(), idempotent: true, timeoutMs: 1000 }),
     undo: method({ input: type<Change>(), idempotent: true, timeoutMs: 1000 }),
     balances: method({ output: type<Readonly<Record<string, number>>>(), idempotent: true }),
-    behave: method({ input: type<Manners>(), idempotent: true }),
+    behave: method({ input: type<BankFaults>(), idempotent: true }),
   },
   { exact: true },
 );

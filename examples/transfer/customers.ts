@@ -1,6 +1,6 @@
 import { Crowd } from '../helpers/crowd.js';
 import { BANKS, type Account, type Receipt, type Transfer } from './contracts.js';
-import type { Town } from './town.js';
+import type { BankingSystem } from './town.js';
 
 /** Customers who move money between banks. */
 export type Customers = Crowd<Transfer, Receipt>;
@@ -10,7 +10,7 @@ const NAMES = ['ann', 'ben', 'eve'];
 const ACCOUNTS: readonly Account[] = BANKS.flatMap((bank) => NAMES.map((name) => ({ bank, name })));
 
 /** Starts customers who transfer money, sometimes to a closed account. */
-export function customersOf({ teller }: Town): Customers {
+export function startCustomers({ teller }: BankingSystem): Customers {
   return new Crowd({
     people: 5,
     next(person, count): Transfer {

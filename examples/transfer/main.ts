@@ -3,52 +3,52 @@
  * takes effect in both banks or in neither. The banks and the teller are separate processes, and you can toggle faults.
  * At the end, every balance is compared with the receipts.
  */
-import { playFaults, sayTo, type FaultOptions, type Say } from '../helpers/faults.js';
+import { runFaults, createPrinter, type FaultOptions, type Print } from '../helpers/faults.js';
 import { interrupted, runProgram } from '../helpers/program.js';
-import { Stories } from '../helpers/stories.js';
+import { TransactionLogs } from '../helpers/stories.js';
 import { BANKS } from './contracts.js';
-import { changeOf, customersOf, type Customers } from './customers.js';
+import { changeOf, startCustomers, type Customers } from './customers.js';
 import { FAULTS } from './faults.js';
 import { parseOptions } from './options.js';
-import { Town } from './town.js';
+import { BankingSystem } from './town.js';
 
 /** Runs the example and returns the exit code. */
 async function main(): Promise<number> {
   const options = parseOptions(process.argv.slice(2));
-  const stories = new Stories();
-  await using town = await Town.open(stories.add);
-  const work = run(options, town, stories, sayTo(options));
+  const logs = new TransactionLogs();
+  await using system = await BankingSystem.open(logs.add);
+  const work = run(options, system, logs, createPrinter(options));
   work.catch(() => {}); // after a signal, `work` fails when the processes are killed
   return await Promise.race([work, interrupted]);
 }
 
-async function run(options: FaultOptions, town: Town, stories: Stories, say: Say): Promise<number> {
-  const before = await balancesOf(town);
-  say({ event: 'open' }, 'The banks are open.');
-  const customers = customersOf(town);
+async function run(options: FaultOptions, system: BankingSystem, logs: TransactionLogs, print: Print): Promise<number> {
+  const before = await balancesOf(system);
+  print({ event: 'open' }, 'The banks are open.');
+  const customers = startCustomers(system);
   const count = (): void => {
     const receipts = customers.take();
     const done = receipts.filter(({ isDone }) => isDone).length;
     const refused = receipts.length - done;
-    say({ event: 'second', done, refused }, `${String(done).padStart(6)}${String(refused).padStart(9)}`);
+    print({ event: 'second', done, refused }, `${String(done).padStart(6)}${String(refused).padStart(9)}`);
   };
   const header = '  done  refused';
-  const { processes } = town;
-  const takeStory = stories.takeLongest;
-  await playFaults(options, { scene: town, faults: FAULTS, say, header, count, takeStory, processes });
+  const { processes } = system;
+  const takeStory = logs.takeLongest;
+  await runFaults(options, { scene: system, faults: FAULTS, say: print, header, count, takeStory, processes });
   await customers.stop();
   count();
-  return compare(before, await balancesOf(town), customers, say);
+  return compare(before, await balancesOf(system), customers, print);
 }
 
 type Balances = ReadonlyMap<string, Readonly<Record<string, number>>>;
 
-async function balancesOf(town: Town): Promise<Balances> {
-  return new Map(await Promise.all(BANKS.map(async (bank) => [bank, await town.banks[bank]!.balances()] as const)));
+async function balancesOf(system: BankingSystem): Promise<Balances> {
+  return new Map(await Promise.all(BANKS.map(async (bank) => [bank, await system.banks[bank]!.balances()] as const)));
 }
 
 /** Compares each balance with the receipts. @returns the exit code */
-function compare(before: Balances, after: Balances, customers: Customers, say: Say): number {
+function compare(before: Balances, after: Balances, customers: Customers, print: Print): number {
   let wrong = 0;
   for (const [bank, accounts] of after) {
     for (const [name, balance] of Object.entries(accounts)) {
@@ -56,12 +56,12 @@ function compare(before: Balances, after: Balances, customers: Customers, say: S
       if (balance !== expected) wrong++;
       const verdict = balance === expected ? 'right' : `WRONG: by its receipts it has ${expected}`;
       const text = `${bank.padEnd(6)}${name.padEnd(7)}${String(balance).padStart(6)}  ${verdict}`;
-      say({ event: 'account', bank, name, balance, expected }, text);
+      print({ event: 'account', bank, name, balance, expected }, text);
     }
   }
   const total = [...after.values()].flatMap((accounts) => Object.values(accounts)).reduce((sum, next) => sum + next, 0);
   const verdict = wrong === 0 ? 'every balance is right' : `${wrong} balances are wrong`;
-  say({ event: 'end', total, wrong }, `All accounts together have ${total}: ${verdict}.`);
+  print({ event: 'end', total, wrong }, `All accounts together have ${total}: ${verdict}.`);
   return wrong === 0 ? 0 : 1;
 }
 

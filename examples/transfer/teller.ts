@@ -12,13 +12,13 @@ export async function openTeller(
   banks: Readonly<Record<string, BankClient>>,
 ): Promise<Implementation> {
   const change =
-    ({ bank, name }: Account, amount: number, what: 'change' | 'undo') =>
-    async (part: StepContext) => {
-      const { transaction, branch, signal } = part;
-      const text = `${what} ${name} of ${bank} by ${amount}`;
-      const asked: Change = { transaction, branch, account: name, amount };
+    ({ bank, name }: Account, amount: number, operation: 'change' | 'undo') =>
+    async (context: StepContext) => {
+      const { transaction, branch, signal } = context;
+      const text = `${operation} ${name} of ${bank} by ${amount}`;
+      const request: Change = { transaction, branch, account: name, amount };
       try {
-        await banks[bank]![what](asked, { signal });
+        await banks[bank]![operation](request, { signal });
         note(transaction, `${text}: done`);
       } catch (error) {
         note(transaction, `${text}: ${isQuorateError(error) ? error.code : String(error)}`);
@@ -27,8 +27,10 @@ export async function openTeller(
     };
 
   const transfer = saga('transfer', async (step, { from, to, amount }: Transfer) => {
-    await step('debit', change(from, -amount, 'change'), { undo: (_, part) => change(from, -amount, 'undo')(part) });
-    await step('credit', change(to, amount, 'change'), { undo: (_, part) => change(to, amount, 'undo')(part) });
+    await step('debit', change(from, -amount, 'change'), {
+      undo: (_, context) => change(from, -amount, 'undo')(context),
+    });
+    await step('credit', change(to, amount, 'change'), { undo: (_, context) => change(to, amount, 'undo')(context) });
   });
 
   const store = new TransactionTable(sqliteDatabase(new Sqlite(join(directory, 'teller.db'))));

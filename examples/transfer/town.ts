@@ -3,7 +3,7 @@ import { Processes } from '../helpers/processes.js';
 import { bank, BANKS, teller, type BankClient } from './contracts.js';
 
 /** Two banks and a teller, each a process that can be killed and started again. */
-export class Town implements AsyncDisposable {
+export class BankingSystem implements AsyncDisposable {
   readonly banks: Readonly<Record<string, BankClient>>;
   readonly teller: ServiceClient<typeof teller.methods>;
   readonly processes: Processes;
@@ -15,8 +15,10 @@ export class Town implements AsyncDisposable {
   }
 
   /** @param onMessage - receives the processes' messages */
-  static async open(onMessage: (message: unknown) => void): Promise<Town> {
-    return new Town(await Processes.open(new URL('./service.ts', import.meta.url), [...BANKS, 'teller'], onMessage));
+  static async open(onMessage: (message: unknown) => void): Promise<BankingSystem> {
+    return new BankingSystem(
+      await Processes.open(new URL('./service.ts', import.meta.url), [...BANKS, 'teller'], onMessage),
+    );
   }
 
   [Symbol.asyncDispose](): Promise<void> {

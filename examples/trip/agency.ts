@@ -20,14 +20,14 @@ export async function openAgency(
   directory: string,
   sellers: Readonly<Record<string, SellerClient>>,
 ): Promise<Implementation> {
-  const place = (name: string, day: string): Branch<void> => {
-    const call = (what: 'reserve' | 'confirm' | 'cancel') => async (context: BranchContext) => {
+  const reservation = (name: string, day: string): Branch<void> => {
+    const call = (operation: 'reserve' | 'confirm' | 'cancel') => async (context: BranchContext) => {
       const { transaction, branch, signal } = context;
       try {
-        await sellers[name]![what]({ transaction, branch, day }, { signal });
-        note(transaction, `${what} a ${name} on ${day}: done`);
+        await sellers[name]![operation]({ transaction, branch, day }, { signal });
+        note(transaction, `${operation} a ${name} on ${day}: done`);
       } catch (error) {
-        note(transaction, `${what} a ${name} on ${day}: ${isQuorateError(error) ? error.code : String(error)}`);
+        note(transaction, `${operation} a ${name} on ${day}: ${isQuorateError(error) ? error.code : String(error)}`);
         throw error;
       }
     };
@@ -35,7 +35,7 @@ export async function openAgency(
   };
 
   const trip = saga('trip', async (step, { day }: Trip) => {
-    await Promise.all(SELLERS.map((name) => step(name, place(name, day))));
+    await Promise.all(SELLERS.map((name) => step(name, reservation(name, day))));
   });
 
   const store = new TransactionTable(sqliteDatabase(new Sqlite(join(directory, 'agency.db'))));

@@ -14,7 +14,7 @@ export interface Part {
 }
 
 /** A seller's inventory for one day. */
-export interface Places {
+export interface Inventory {
   readonly free: number;
   /** Reserved for trips that are not booked yet. */
   readonly held: number;
@@ -28,7 +28,7 @@ export const seller = defineService(
     reserve: method({ input: type<Part>(), idempotent: true, timeoutMs: 1000 }),
     confirm: method({ input: type<Part>(), idempotent: true, timeoutMs: 1000 }),
     cancel: method({ input: type<Part>(), idempotent: true, timeoutMs: 1000 }),
-    places: method({ output: type<Readonly<Record<string, Places>>>(), idempotent: true }),
+    places: method({ output: type<Readonly<Record<string, Inventory>>>(), idempotent: true }),
     /** Toggles a fault that loses two of every three responses, after applying the operation. */
     loseAnswers: method({ input: type<boolean>(), idempotent: true }),
   },

@@ -6,7 +6,7 @@ import { BranchFence, sqliteDatabase } from 'quorate/transaction';
 import { DAYS, seller, type Part } from './contracts.js';
 
 /** Each seller's daily capacity. Cars sell out first. */
-const PLACES: Readonly<Record<string, number>> = { flight: 30, hotel: 25, car: 20 };
+const CAPACITY: Readonly<Record<string, number>> = { flight: 30, hotel: 25, car: 20 };
 
 /** A seller with its own database. It holds a reservation until the agency confirms or cancels it. */
 export async function openSeller(directory: string, name: string): Promise<Implementation> {
@@ -16,13 +16,13 @@ export async function openSeller(directory: string, name: string): Promise<Imple
   await database.connection(async (query) => {
     await query('CREATE TABLE IF NOT EXISTS places (day text PRIMARY KEY, free integer, held integer, sold integer)');
     for (const day of DAYS)
-      await query('INSERT INTO places VALUES (?, ?, 0, 0) ON CONFLICT DO NOTHING', [day, PLACES[name]]);
+      await query('INSERT INTO places VALUES (?, ?, 0, 0) ON CONFLICT DO NOTHING', [day, CAPACITY[name]]);
   });
   let losesAnswers = false;
   let calls = 0;
 
   /** Updates one day's inventory at most once, guarded by the fence. */
-  const once = async ({ day, transaction, branch }: Part, operation: string, text: string): Promise<void> => {
+  const updateOnce = async ({ day, transaction, branch }: Part, operation: string, text: string): Promise<void> => {
     const undoes = operation === 'cancel' && { undoes: 'reserve' };
     await fence.run({ transaction, branch, operation, ...undoes }, async (query) => {
       const changed = await query(`UPDATE places SET ${text} RETURNING day`, [day]);
@@ -32,9 +32,9 @@ export async function openSeller(directory: string, name: string): Promise<Imple
   };
 
   return implement(seller, {
-    reserve: (part) => once(part, 'reserve', 'free = free - 1, held = held + 1 WHERE day = ? AND free > 0'),
-    confirm: (part) => once(part, 'confirm', 'held = held - 1, sold = sold + 1 WHERE day = ?'),
-    cancel: (part) => once(part, 'cancel', 'held = held - 1, free = free + 1 WHERE day = ?'),
+    reserve: (part) => updateOnce(part, 'reserve', 'free = free - 1, held = held + 1 WHERE day = ? AND free > 0'),
+    confirm: (part) => updateOnce(part, 'confirm', 'held = held - 1, sold = sold + 1 WHERE day = ?'),
+    cancel: (part) => updateOnce(part, 'cancel', 'held = held - 1, free = free + 1 WHERE day = ?'),
     async places() {
       const rows = await database.connection((query) => query('SELECT day, free, held, sold FROM places'));
       const count = (value: unknown): number => Number(value);

@@ -13,7 +13,7 @@ export interface RunOptions {
 }
 
 /** The result of a child process. */
-export interface Ended {
+export interface ProcessResult {
   /** The exit code; `null` if the process was killed by a signal. */
   readonly code: number | null;
   readonly stdout: string;
@@ -23,19 +23,19 @@ export interface Ended {
 }
 
 /** Runs each child in its own process group, so that a timeout or abort also kills its descendants. */
-export class Children {
-  readonly #aborted: AbortSignal;
+export class ProcessRunner {
+  readonly #signal: AbortSignal;
   readonly #temporary: string;
 
   /** @param temporary - the children's `TMPDIR`; npm leaves files there on some Node versions */
-  constructor(aborted: AbortSignal, temporary: string) {
-    this.#aborted = aborted;
+  constructor(signal: AbortSignal, temporary: string) {
+    this.#signal = signal;
     this.#temporary = temporary;
   }
 
   /** Rejects only when the signal aborts; a program that cannot be started ends with code 127. */
-  async run(command: string, args: readonly string[], options: RunOptions): Promise<Ended> {
-    this.#aborted.throwIfAborted();
+  async run(command: string, args: readonly string[], options: RunOptions): Promise<ProcessResult> {
+    this.#signal.throwIfAborted();
     const child = spawn(command, args, {
       cwd: options.cwd,
       env: { ...process.env, TMPDIR: this.#temporary, ...options.env },
@@ -46,28 +46,32 @@ export class Children {
     child.stdout.on('data', (data: Buffer) => (output.stdout += data.toString()));
     child.stderr.on('data', (data: Buffer) => (output.stderr += data.toString()));
     if (options.onLine !== undefined) createInterface({ input: child.stdout }).on('line', options.onLine);
-    const ended = new Promise<Ended>((resolve) => {
+    const exited = new Promise<ProcessResult>((resolve) => {
       child.once('error', ({ message }) => resolve({ code: 127, ...output, how: message }));
       child.once('close', (code, signal) => resolve({ code, ...output, how: `it ended with ${code ?? signal}` }));
     });
-    return await this.#bounded(child.pid, ended, options.timeoutMs);
+    return await this.#withTimeout(child.pid, exited, options.timeoutMs);
   }
 
-  async #bounded(group: number | undefined, ended: Promise<Ended>, timeoutMs: number): Promise<Ended> {
-    let late = false;
+  async #withTimeout(
+    group: number | undefined,
+    exited: Promise<ProcessResult>,
+    timeoutMs: number,
+  ): Promise<ProcessResult> {
+    let timedOut = false;
     const kill = (): void => killGroup(group);
     const timer = setTimeout(() => {
-      late = true;
+      timedOut = true;
       kill();
     }, timeoutMs);
-    this.#aborted.addEventListener('abort', kill);
+    this.#signal.addEventListener('abort', kill);
     try {
-      const end = await ended;
-      this.#aborted.throwIfAborted();
-      return late ? { ...end, code: null, how: `it did not end within ${timeoutMs / 1000} s` } : end;
+      const result = await exited;
+      this.#signal.throwIfAborted();
+      return timedOut ? { ...result, code: null, how: `it did not end within ${timeoutMs / 1000} s` } : result;
     } finally {
       clearTimeout(timer);
-      this.#aborted.removeEventListener('abort', kill);
+      this.#signal.removeEventListener('abort', kill);
     }
   }
 }

@@ -2,8 +2,8 @@ import { mkdirSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { entries } from '../entries.js';
 import { countTests, failures, readReport } from '../test-report.js';
-import type { Children, Ended } from './children.js';
-import { findRuntime, type Found, type Runtime } from './runtimes.js';
+import type { ProcessRunner, ProcessResult } from './children.js';
+import { findRuntime, type InstalledRuntime, type Runtime } from './runtimes.js';
 
 const PROGRAM_MS = 120_000;
 const TESTS_MS = 3_600_000;
@@ -29,14 +29,14 @@ export interface Outcome {
 }
 
 /** The context shared by all runtimes. */
-export interface Bench {
+export interface MatrixContext {
   /** The copy of the checkout, where the tests run. */
   readonly checkout: string;
   /** The project that has the packed tarball. */
   readonly project: string;
   /** A folder for other temporary files. */
   readonly temporary: string;
-  readonly children: Children;
+  readonly children: ProcessRunner;
   /** Whether to skip the test suite. */
   readonly quick: boolean;
   /** Logs the current step. */
@@ -46,116 +46,120 @@ export interface Bench {
 }
 
 /** Runs everything in one runtime. Rejects only when it is interrupted. */
-export async function runEntry(runtime: Runtime, bench: Bench): Promise<Outcome> {
+export async function runEntry(runtime: Runtime, context: MatrixContext): Promise<Outcome> {
   const { name } = runtime;
-  bench.say(`${name}: looking for it`);
-  const found = await findRuntime(runtime, bench.temporary, bench.children);
-  if ('missing' in found) {
+  context.say(`${name}: looking for it`);
+  const installation = await findRuntime(runtime, context.temporary, context.children);
+  if ('missing' in installation) {
     const row = { runtime: name, version: null, tests: null, import: null, require: null, smoke: null };
-    return { row, problems: [], missing: found.missing };
+    return { row, problems: [], missing: installation.missing };
   }
-  return await new Entry(runtime, found, bench).run();
+  return await new Entry(runtime, installation, context).run();
 }
 
 class Entry {
   readonly #runtime: Runtime;
-  readonly #found: Found;
-  readonly #bench: Bench;
+  readonly #installation: InstalledRuntime;
+  readonly #context: MatrixContext;
   readonly #problems: string[] = [];
 
-  constructor(runtime: Runtime, found: Found, bench: Bench) {
+  constructor(runtime: Runtime, installation: InstalledRuntime, context: MatrixContext) {
     this.#runtime = runtime;
-    this.#found = found;
-    this.#bench = bench;
+    this.#installation = installation;
+    this.#context = context;
   }
 
   async run(): Promise<Outcome> {
     const { name, runsTests } = this.#runtime;
-    const { version } = this.#found;
-    this.#bench.say(`${name}: ${version}, the packed tarball`);
+    const { version } = this.#installation;
+    this.#context.say(`${name}: ${version}, the packed tarball`);
     const names = entries.map((entry) => entry.name);
-    const imported = await this.#program('import', 'import.mjs', names, (value) => typeof value === 'number');
-    const required = await this.#program('require', 'require.cjs', names, (value) => typeof value === 'number');
-    const folder = join(this.#bench.temporary, `smoke-${name}`);
+    const imported = await this.#runProgram('import', 'import.mjs', names, (value) => typeof value === 'number');
+    const required = await this.#runProgram('require', 'require.cjs', names, (value) => typeof value === 'number');
+    const folder = join(this.#context.temporary, `smoke-${name}`);
     mkdirSync(folder);
-    const smoke = await this.#program('smoke', 'smoke.mjs', [folder], (value) => value === null);
-    const tests = runsTests && !this.#bench.quick ? await this.#tests() : null;
+    const smoke = await this.#runProgram('smoke', 'smoke.mjs', [folder], (value) => value === null);
+    const tests = runsTests && !this.#context.quick ? await this.#runTests() : null;
     const row = { runtime: name, version, tests, import: imported, require: required, smoke };
     return { row, problems: this.#problems, missing: null };
   }
 
   /** Runs a check program, which prints its results as a JSON object. Returns whether all checks passed. */
-  async #program(
+  async #runProgram(
     step: string,
     file: string,
     args: readonly string[],
-    good: (value: unknown) => boolean,
+    isOk: (value: unknown) => boolean,
   ): Promise<boolean> {
-    const { project: cwd, children } = this.#bench;
-    const ended = await children.run(this.#found.path, [...this.#runtime.args, file, ...args], {
+    const { project: cwd, children } = this.#context;
+    const result = await children.run(this.#installation.path, [...this.#runtime.args, file, ...args], {
       cwd,
       timeoutMs: PROGRAM_MS,
       env: { NO_COLOR: '1' },
     });
-    const findings = parseFindings(ended);
-    if (findings === null) return this.#complain(`${step}: no result; ${ended.how}`, ended.stderr.trim());
-    const bad = Object.entries(findings).filter(([, value]) => !good(value));
-    for (const [what, value] of bad) this.#complain(`${step} of ${what}: ${shortened(String(value))}`);
+    const findings = parseFindings(result);
+    if (findings === null) return this.#addProblem(`${step}: no result; ${result.how}`, result.stderr.trim());
+    const bad = Object.entries(findings).filter(([, value]) => !isOk(value));
+    for (const [what, value] of bad) this.#addProblem(`${step} of ${what}: ${truncateError(String(value))}`);
     return bad.length === 0;
   }
 
-  async #tests(): Promise<{ passed: number; failed: number }> {
-    const { checkout, children, temporary } = this.#bench;
+  async #runTests(): Promise<{ passed: number; failed: number }> {
+    const { checkout, children, temporary } = this.#context;
     const { name } = this.#runtime;
-    this.#bench.say(`${name}: ${this.#found.version}, the tests`);
+    this.#context.say(`${name}: ${this.#installation.version}, the tests`);
     const report = join(temporary, `tests-${name}.json`);
     const TMPDIR = join(temporary, `t-${name}`);
     mkdirSync(TMPDIR);
     const reporters = ['--reporter=default', '--reporter=json', `--outputFile.json=${report}`];
     let files = 0;
-    this.#bench.tested(files);
-    const ended = await children.run(this.#found.path, ['node_modules/vitest/vitest.mjs', 'run', ...reporters], {
-      cwd: checkout,
-      timeoutMs: TESTS_MS,
-      env: {
-        TMPDIR,
-        TEST_SUITE: 'gate',
-        NO_COLOR: '1',
-        PATH: `${this.#found.folder}${delimiter}${process.env.PATH ?? ''}`,
+    this.#context.tested(files);
+    const result = await children.run(
+      this.#installation.path,
+      ['node_modules/vitest/vitest.mjs', 'run', ...reporters],
+      {
+        cwd: checkout,
+        timeoutMs: TESTS_MS,
+        env: {
+          TMPDIR,
+          TEST_SUITE: 'gate',
+          NO_COLOR: '1',
+          PATH: `${this.#installation.folder}${delimiter}${process.env.PATH ?? ''}`,
+        },
+        onLine: (line) => void (/^ [✓❯] .*\S\.test\.ts/.test(line) && this.#context.tested(++files)),
       },
-      onLine: (line) => void (/^ [✓❯] .*\S\.test\.ts/.test(line) && this.#bench.tested(++files)),
-    });
-    return this.#testCount(report, ended);
+    );
+    return this.#testCount(report, result);
   }
 
-  #testCount(file: string, ended: Ended): { passed: number; failed: number } {
+  #testCount(file: string, result: ProcessResult): { passed: number; failed: number } {
     try {
       const report = readReport(file);
       const count = countTests(report);
-      for (const failure of failures(report)) this.#complain(`test ${failure}`);
-      if (count.failed > 0 || ended.code === 0) return count;
-      this.#complain(`tests: ${ended.how}, though none failed`, ended.stderr.trim()); // an error outside of any test
+      for (const failure of failures(report)) this.#addProblem(`test ${failure}`);
+      if (count.failed > 0 || result.code === 0) return count;
+      this.#addProblem(`tests: ${result.how}, though none failed`, result.stderr.trim()); // an error outside of any test
       return { ...count, failed: 1 };
     } catch {
-      this.#complain(`tests: no report; ${ended.how}`, ended.stderr.trim());
+      this.#addProblem(`tests: no report; ${result.how}`, result.stderr.trim());
       return { passed: 0, failed: 1 };
     }
   }
 
-  #complain(...lines: readonly string[]): false {
+  #addProblem(...lines: readonly string[]): false {
     const text = lines.filter((line) => line !== '').join('\n');
-    this.#problems.push(`${this.#runtime.name} ${this.#found.version}: ${text}`);
+    this.#problems.push(`${this.#runtime.name} ${this.#installation.version}: ${text}`);
     return false;
   }
 }
 
 /** Keeps the first lines of an error, dropping the rest of the stack trace. */
-function shortened(text: string): string {
+function truncateError(text: string): string {
   return text.trim().split('\n').slice(0, ERROR_LINES).join('\n');
 }
 
 /** Parses the last line of a program's output; `null` if the program failed. */
-function parseFindings({ code, stdout }: Ended): Readonly<Record<string, unknown>> | null {
+function parseFindings({ code, stdout }: ProcessResult): Readonly<Record<string, unknown>> | null {
   if (code !== 0) return null;
   try {
     return JSON.parse(stdout.trim().split('\n').at(-1)!) as Record<string, unknown>;

@@ -19,7 +19,7 @@ export function parseOptions(): Options {
     )
     .addOption(
       new Option('--only <names>', `some of: ${names} (a comma between two)`)
-        .argParser(chosen)
+        .argParser(parseRuntimes)
         .default(runtimes, 'all'),
     )
     .option('--quick', 'leave the tests out', false)
@@ -39,12 +39,12 @@ export function parseOptions(): Options {
   return { runtimes: only, ...flags };
 }
 
-function chosen(text: string): Runtime[] {
-  const wished = text.split(',').map((name) => name.trim());
-  const unknown = wished.find((name) => !runtimes.some((runtime) => runtime.name === name));
+function parseRuntimes(text: string): Runtime[] {
+  const requested = text.split(',').map((name) => name.trim());
+  const unknown = requested.find((name) => !runtimes.some((runtime) => runtime.name === name));
   if (unknown !== undefined)
     throw new InvalidArgumentError(`There is no "${unknown}", but ${runtimes.map(({ name }) => name).join(', ')}.`);
-  return runtimes.filter(({ name }) => wished.includes(name));
+  return runtimes.filter(({ name }) => requested.includes(name));
 }
 
 function help(): string {

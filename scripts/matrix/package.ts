@@ -1,7 +1,7 @@
 import { cpSync, existsSync, mkdirSync, readFileSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { Authority } from '../../examples/replicated-kv/certificates.js';
-import type { Children } from './children.js';
+import type { ProcessRunner } from './children.js';
 
 const BUILD_MS = 300_000;
 
@@ -22,19 +22,19 @@ export function copyCheckout(root: string, copy: string): void {
  * Creates a project that has only the unpacked tarball, its locked runtime dependencies and `ws` installed. Also adds
  * the check programs and their certificates.
  */
-export async function makeProject(checkout: string, project: string, children: Children): Promise<void> {
-  const tool = async (cwd: string, command: string, ...args: readonly string[]): Promise<void> => {
+export async function makeProject(checkout: string, project: string, children: ProcessRunner): Promise<void> {
+  const runTool = async (cwd: string, command: string, ...args: readonly string[]): Promise<void> => {
     const { code, stdout, stderr, how } = await children.run(command, args, { cwd, timeoutMs: BUILD_MS });
     if (code !== 0) throw new Error(`${command} ${args.join(' ')}: ${how}\n${stdout}${stderr}`.trim());
   };
   const installed = join(project, 'node_modules/quorate');
   mkdirSync(installed, { recursive: true });
-  await tool(checkout, 'npm', 'run', '--silent', 'build:code');
-  await tool(checkout, 'npm', 'pack', '--ignore-scripts', '--loglevel=error', '--pack-destination', project);
+  await runTool(checkout, 'npm', 'run', '--silent', 'build:code');
+  await runTool(checkout, 'npm', 'pack', '--ignore-scripts', '--loglevel=error', '--pack-destination', project);
   const tarball = readdirSync(project).find((file) => file.endsWith('.tgz'))!;
   const manifest = { private: true, dependencies: { quorate: `file:${tarball}` } }; // Deno resolves only the dependencies in the manifest
   writeFileSync(join(project, 'package.json'), JSON.stringify(manifest));
-  await tool(project, 'tar', '-xzf', tarball, '-C', installed, '--strip-components=1');
+  await runTool(project, 'tar', '-xzf', tarball, '-C', installed, '--strip-components=1');
   for (const path of runtimePackages(checkout))
     if (existsSync(join(checkout, path)))
       // optional packages for other platforms are not installed

@@ -17,7 +17,7 @@ export function table(outcomes: readonly Outcome[]): string {
  * Whether the matrix passed. At least one runtime must have run, and a missing runtime fails unless `allowMissing` is
  * set.
  */
-export function isGood(outcomes: readonly Outcome[], allowMissing: boolean): boolean {
+export function hasPassed(outcomes: readonly Outcome[], allowMissing: boolean): boolean {
   const run = outcomes.filter(({ missing }) => missing === null);
   return (
     run.length > 0 &&
@@ -27,7 +27,7 @@ export function isGood(outcomes: readonly Outcome[], allowMissing: boolean): boo
 }
 
 /** Formats a runtime's failures; empty if it passed. */
-export function complaints({ row, problems, missing }: Outcome): string {
+export function formatProblems({ row, problems, missing }: Outcome): string {
   const lines = missing === null ? problems : [`${row.runtime}: not run: ${missing}`];
   return lines.map((line) => `${line}\n`).join('');
 }

@@ -1,6 +1,6 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Children, Ended } from './children.js';
+import type { ProcessRunner, ProcessResult } from './children.js';
 
 /** A JavaScript runtime that the package must support. */
 export interface Runtime {
@@ -20,7 +20,7 @@ export interface Runtime {
 }
 
 /** A runtime that can be used. */
-export interface Found {
+export interface InstalledRuntime {
   readonly path: string;
   readonly version: string;
   /** A folder for `PATH` that contains only the executable, under its standard name. */
@@ -28,7 +28,7 @@ export interface Found {
 }
 
 /** An unavailable runtime, with the reason. */
-export interface Missing {
+export interface MissingRuntime {
   readonly missing: string;
 }
 
@@ -66,19 +66,26 @@ function nodeRuntime(name: string, version: string): Runtime {
  * Finds a runtime through its environment variable, then tries the current Node, then installs it from npm under
  * `folder`. Install scripts are disabled, so nothing is downloaded from outside the registry.
  */
-export async function findRuntime(runtime: Runtime, folder: string, children: Children): Promise<Found | Missing> {
-  const named = process.env[runtime.variable];
-  if (named !== undefined) return await tryProgram(runtime, named, folder, children);
+export async function findRuntime(
+  runtime: Runtime,
+  folder: string,
+  children: ProcessRunner,
+): Promise<InstalledRuntime | MissingRuntime> {
+  const overridePath = process.env[runtime.variable];
+  if (overridePath !== undefined) return await tryProgram(runtime, overridePath, folder, children);
   if (Number.parseInt(process.versions.node) === runtime.major)
     return await tryProgram(runtime, process.execPath, folder, children);
-  const place = join(folder, `install-${runtime.name}`);
-  mkdirSync(place);
-  writeFileSync(join(place, 'package.json'), '{"private":true}');
+  const installFolder = join(folder, `install-${runtime.name}`);
+  mkdirSync(installFolder);
+  writeFileSync(join(installFolder, 'package.json'), '{"private":true}');
   const args = ['install', '--ignore-scripts', '--no-save', '--loglevel=error', runtime.npmPackage];
-  const { code, stderr, how } = await children.run('npm', args, { cwd: place, timeoutMs: INSTALL_MS });
+  const { code, stderr, how } = await children.run('npm', args, { cwd: installFolder, timeoutMs: INSTALL_MS });
   if (code !== 0) return missing(runtime, `npm could not install ${runtime.npmPackage} (${npmReason(stderr) ?? how})`);
-  let result: Found | Missing = missing(runtime, `${runtime.npmPackage} has no program for this machine`);
-  for (const path of programs(join(place, 'node_modules'))) {
+  let result: InstalledRuntime | MissingRuntime = missing(
+    runtime,
+    `${runtime.npmPackage} has no program for this machine`,
+  );
+  for (const path of findExecutables(join(installFolder, 'node_modules'))) {
     result = await tryProgram(runtime, path, folder, children);
     if ('path' in result) break;
   }
@@ -86,7 +93,7 @@ export async function findRuntime(runtime: Runtime, folder: string, children: Ch
 }
 
 /** Lists the executables in the platform packages. Bun has several, including builds for older CPUs. */
-function programs(modules: string): string[] {
+function findExecutables(modules: string): string[] {
   const platformPackages = readdirSync(modules).flatMap((name) =>
     name.startsWith('@') ? readdirSync(join(modules, name)).map((inner) => join(name, inner)) : [name],
   );
@@ -101,11 +108,11 @@ async function tryProgram(
   runtime: Runtime,
   path: string,
   folder: string,
-  children: Children,
-): Promise<Found | Missing> {
-  const ended = await children.run(path, ['--version'], { cwd: folder, timeoutMs: VERSION_MS });
-  const version = /(\d+)\.\d+\.\d+[^\s,]*/.exec(ended.stdout);
-  if (ended.code !== 0 || version === null) return missing(runtime, `${path} cannot be run: ${firstLine(ended)}`);
+  children: ProcessRunner,
+): Promise<InstalledRuntime | MissingRuntime> {
+  const result = await children.run(path, ['--version'], { cwd: folder, timeoutMs: VERSION_MS });
+  const version = /(\d+)\.\d+\.\d+[^\s,]*/.exec(result.stdout);
+  if (result.code !== 0 || version === null) return missing(runtime, `${path} cannot be run: ${firstLine(result)}`);
   if (runtime.major !== undefined && Number(version[1]) !== runtime.major)
     return missing(runtime, `${path} is version ${version[0]}`);
   const bin = join(folder, `bin-${runtime.name}`);
@@ -114,7 +121,7 @@ async function tryProgram(
   return { path, version: version[0], folder: bin };
 }
 
-function missing({ variable, name }: Runtime, reason: string): Missing {
+function missing({ variable, name }: Runtime, reason: string): MissingRuntime {
   return { missing: `${reason}; set ${variable} to the path of a ${name} program, or give --allow-missing` };
 }
 
@@ -122,6 +129,6 @@ function npmReason(stderr: string): string | undefined {
   return /npm error code (\S+)/.exec(stderr)?.[1];
 }
 
-function firstLine({ stderr, how }: Ended): string {
+function firstLine({ stderr, how }: ProcessResult): string {
   return stderr.trim().split('\n', 1)[0] || how;
 }

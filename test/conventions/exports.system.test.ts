@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { readExports, type Export } from './duties.js';
+import { readExports, type Export } from './required-checks.js';
 import type { Row } from './table.js';
 import { loadTables } from './tables.js';
 
@@ -14,7 +14,7 @@ function rowOf({ name, subpaths }: Export): Row | undefined {
   return found.find(({ rows }) => name in rows)?.rows[name] ?? (isPlain ? {} : undefined);
 }
 
-function dutiesOf({ make, fails, protects = [], waits = {} }: Row): string[] {
+function definedChecksOf({ make, fails, protects = [], waits = {} }: Row): string[] {
   return [
     ...(make === undefined ? [] : ['make']),
     ...(fails === undefined ? [] : ['fails']),
@@ -33,7 +33,7 @@ it('every export is covered by each convention check that applies to its type', 
     const row = rowOf(one) ?? {};
     const isExcused = (duty: string): boolean => duty.startsWith('protects.') && typeof row.make === 'string';
     return one.duties
-      .filter((duty) => !dutiesOf(row).includes(duty) && !isExcused(duty))
+      .filter((duty) => !definedChecksOf(row).includes(duty) && !isExcused(duty))
       .map((duty) => `${one.name} of ${one.subpaths[0]!}: ${duty}`);
   });
   expect(untried).toEqual([]);

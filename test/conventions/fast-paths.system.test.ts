@@ -9,7 +9,7 @@ import type { Settlement } from '../../src/services/jobs/engine.js';
 import { seedsFor } from '../support/budget.js';
 import { isInstalled } from '../support/servers/installed.js';
 import { postgresUrl, startPostgres, type PostgresServer } from '../support/servers/postgres.js';
-import { benchOn, intercepted, sqliteAt } from '../services/jobs/sql/bench.js';
+import { jobFixtureOn, intercepted, sqliteAt } from '../services/jobs/sql/fixtures.js';
 
 type Choose = <const Value>(...values: Value[]) => Value;
 /** Makes random calls, and yields what it observes after each. A number is a time to wait, which the fast path may shorten. */
@@ -19,7 +19,7 @@ type Workload = (database: Database, pick: Choose, name: string) => AsyncGenerat
 const KEYS_FROM = 40;
 
 const jobCalls: Workload = async function* (database, pick, name) {
-  const bench = await benchOn(database, database, name);
+  const bench = await jobFixtureOn(database, database, name);
   const { engine, queue } = bench;
   const tokens = new Map<string, number>();
   let held: { id: string; claim: string }[] = [];

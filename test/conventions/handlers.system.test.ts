@@ -15,7 +15,7 @@ import { MockAmqp } from '../services/transaction/rabbitmq/mock-amqp.js';
 type Handler = (id: string, signal: AbortSignal) => Promise<unknown>;
 
 /** A service that runs user handlers. */
-interface Part {
+interface HandlerService {
   /** The rules that apply to this service. */
   readonly has: readonly ('timeout' | 'order' | 'keys' | 'retries' | 'final' | 'drain')[];
   /** Starts the service, which handles {@link IDS} one at a time. */
@@ -37,10 +37,10 @@ beforeEach(() => {
 const onError = (error: unknown): void => void reports.push(String(error));
 const log = (_level: string, message: string): void => void reports.push(message);
 const sleep = (ms: number, signal?: AbortSignal) => pauseInBackground(clock, ms, signal);
-const pass = (ms: number) => drive(clock, sleep(ms), 100);
+const advance = (ms: number) => drive(clock, sleep(ms), 100);
 const openDatabase = () => intercept(sqliteDatabase(new Sqlite(':memory:')), (_, run) => run(), clock);
 
-const parts: Record<string, Part> = {
+const services: Record<string, HandlerService> = {
   jobs: {
     has: ['timeout', 'order', 'keys', 'retries', 'final', 'drain'],
     async open(handle) {
@@ -146,27 +146,28 @@ async function start(name: string, first: (signal: AbortSignal) => Promise<unkno
   let calls = 0;
   const handle: Handler = async (id, signal) =>
     calls++ === 0 ? first(signal).finally(() => events.push('end')) : events.push(id);
-  const part = await drive(clock, parts[name]!.open(handle), 100);
+  const part = await drive(clock, services[name]!.open(handle), 100);
   const close = () => drive(clock, part.close(), 100);
   onTestFinished(async () => void (await close()));
-  while (calls === 0) await pass(100);
+  while (calls === 0) await advance(100);
   return { events, close };
 }
 
-const having = (rule: Part['has'][number]) => Object.keys(parts).filter((name) => parts[name]!.has.includes(rule));
+const servicesWith = (rule: HandlerService['has'][number]) =>
+  Object.keys(services).filter((name) => services[name]!.has.includes(rule));
 const cleanUp = (signal: AbortSignal) => sleep(Infinity, signal).then(() => sleep(600));
 
 describe('a handler that honours its abort signal', () => {
-  it.each(having('timeout'))('times out and finishes its cleanup before other work starts (%s)', async (name) => {
+  it.each(servicesWith('timeout'))('times out and finishes its cleanup before other work starts (%s)', async (name) => {
     const { events } = await start(name, cleanUp);
-    await pass(4000);
+    await advance(4000);
     expect(events[0]).toBe('end');
     expect(events).toContain('a2');
     expect(reports).toContainEqual(expect.stringContaining('1000 ms'));
     expect(reports.join()).not.toContain('has not stopped');
   });
 
-  it.each(having('drain'))('finishes its cleanup before `close` resolves (%s)', async (name) => {
+  it.each(servicesWith('drain'))('finishes its cleanup before `close` resolves (%s)', async (name) => {
     const { events, close } = await start(name, cleanUp);
     await close();
     expect(events).toEqual(['end']);
@@ -174,38 +175,38 @@ describe('a handler that honours its abort signal', () => {
 });
 
 describe('a handler that ignores its abort signal', () => {
-  it.each(having('order'))('blocks its key until it returns, and is reported as stuck (%s)', async (name) => {
+  it.each(servicesWith('order'))('blocks its key until it returns, and is reported as stuck (%s)', async (name) => {
     const { events } = await start(name, () => sleep(5000));
-    await pass(8000);
+    await advance(8000);
     expect(events.find((event) => event !== 'b1')).toBe('end');
     expect(events).toContain('a2');
     expect(reports.filter((report) => report.includes('has not stopped'))).toHaveLength(1);
   });
 
-  it.each(having('order'))('stops blocking its key after `maxStuckMs` (%s)', async (name) => {
+  it.each(servicesWith('order'))('stops blocking its key after `maxStuckMs` (%s)', async (name) => {
     const { events } = await start(name, () => sleep(Infinity));
-    await pass(7500);
+    await advance(7500);
     expect(events).not.toContain('a2');
-    await pass(2500);
+    await advance(2500);
     expect(events).toContain('a2');
   });
 
-  it.each(having('keys'))('does not block other keys (%s)', async (name) => {
+  it.each(servicesWith('keys'))('does not block other keys (%s)', async (name) => {
     const { events } = await start(name, () => sleep(Infinity));
-    await pass(4000);
+    await advance(4000);
     expect(events).toEqual(['b1']);
   });
 
-  it.each(having('timeout').filter((name) => !having('order').includes(name)))(
+  it.each(servicesWith('timeout').filter((name) => !servicesWith('order').includes(name)))(
     'is retried after its timeout if the service guarantees no ordering (%s)',
     async (name) => {
       const { events } = await start(name, () => sleep(Infinity));
-      await pass(5000);
+      await advance(5000);
       expect(events.sort()).toEqual(IDS);
     },
   );
 
-  it.each(having('drain'))('does not block `close` (%s)', async (name) => {
+  it.each(servicesWith('drain'))('does not block `close` (%s)', async (name) => {
     const { events, close } = await start(name, () => sleep(4000));
     await close();
     expect(events).toEqual([]);
@@ -215,21 +216,21 @@ describe('a handler that ignores its abort signal', () => {
 describe('retries of a failed handler', () => {
   const failWith = (cause: Error) => () => Promise.reject(new Error('wrapped', { cause }));
 
-  it.each(having('retries'))("waits for the `retryAfterMs` of the error's cause (%s)", async (name) => {
+  it.each(servicesWith('retries'))("waits for the `retryAfterMs` of the error's cause (%s)", async (name) => {
     const { events } = await start(name, failWith(Object.assign(new Error('busy'), { retryAfterMs: 3000 })));
-    await pass(2500);
+    await advance(2500);
     expect(events).not.toContain('a1');
-    await pass(2500);
+    await advance(2500);
     expect(events).toContain('a1');
   });
 
-  it.each(having('retries'))(
+  it.each(servicesWith('retries'))(
     'stops retrying on a wrapped `FinalError` only if the service has dead letters (%s)',
     async (name) => {
       const { events } = await start(name, failWith(new FinalError('no')));
-      await pass(3000);
+      await advance(3000);
       expect(events).toContain('a2');
-      expect(events.includes('a1')).toBe(!having('final').includes(name));
+      expect(events.includes('a1')).toBe(!servicesWith('final').includes(name));
     },
   );
 
@@ -237,9 +238,9 @@ describe('retries of a failed handler', () => {
     'waits for the Retry-After header of a failed response that the handler returns (%s)',
     async (name) => {
       const { events } = await start(name, async () => ({ ok: false, headers: new Map([['retry-after', '3']]) }));
-      await pass(2500);
+      await advance(2500);
       expect(events).not.toContain('a1');
-      await pass(2500);
+      await advance(2500);
       expect(events).toContain('a1');
     },
   );
@@ -257,7 +258,7 @@ describe('a handler that returns without doing its work', () => {
       consumeRabbitMq(async () => new MockAmqp(), { queue: 'q', inbox: new Inbox(openDatabase()), clock }, handler),
   };
 
-  it.each(Object.keys(parts))('rejects a generator function as a handler (%s)', async (name) => {
+  it.each(Object.keys(services))('rejects a generator function as a handler (%s)', async (name) => {
     for (const handler of [function* () {}, async function* () {}])
       await expect(async () => starts[name]!(handler)).rejects.toThrow('generator');
   });
@@ -270,7 +271,7 @@ describe('a handler that returns without doing its work', () => {
     ['RabbitMQ', 'queue q'],
   ])('logs a failed `Response` returned by the handler, and does not retry (%s)', async (name, owner) => {
     const { events } = await start(name, async () => new Response('', { status: 503 }));
-    await pass(1000);
+    await advance(1000);
     expect(reports).toContainEqual(expect.stringMatching(`${owner} .*status 503`));
     expect(events).not.toContain('a1');
   });

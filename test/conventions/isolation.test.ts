@@ -2,25 +2,25 @@ import { expect, it, onTestFinished } from 'vitest';
 import { QuorateError } from '../../src/entries/core.js';
 import { memoryJobs } from '../../src/entries/jobs/embedded.js';
 import { Aggregate, upcasting, type StreamEngine } from '../../src/entries/stream.js';
-import { away, never } from '../services/jobs/world.js';
+import { unavailable, never } from '../services/jobs/world.js';
 import { World } from '../services/stream/world.js';
 import { LARGE, MemoryCalls } from '../traffic/rpc/grpc/memory-calls.js';
 
 /** Opens a service in which `bad` fails or hangs. Returns a function that does some work for `bad` or for `good`. */
-type Trouble = (world: World, done: (name: string) => unknown) => (name: string) => Promise<unknown>;
+type FaultScenario = (world: World, done: (name: string) => unknown) => (name: string) => Promise<unknown>;
 
 const partitionOf = (key: string): number => Number(key === 'bad');
-const fail = (): Promise<never> => Promise.reject(away('failed'));
+const fail = (): Promise<never> => Promise.reject(unavailable('failed'));
 
 /**
  * Runs aggregate commands, and routes appends for the partition of `bad` to `faultyAppend`. Plain appends would not do,
  * because they keep their order.
  */
-const commands =
-  (trouble: StreamEngine['append']): Trouble =>
+const aggregateCommands =
+  (faultyAppend: StreamEngine['append']): FaultScenario =>
   (world, done) => {
     const append: StreamEngine['append'] = (info, all) =>
-      all.some(({ partition }) => partition === 1) ? trouble(info, all) : world.engine.append(info, all);
+      all.some(({ partition }) => partition === 1) ? faultyAppend(info, all) : world.engine.append(info, all);
     const stream = world.open({ append, partitionOf }).stream('s', { partitions: 2, versioned: true });
     const aggregate = new Aggregate(stream, { initial: () => 0, decide: () => 1, evolve: () => 1 });
     return (key) => aggregate.execute(key, {}).then(() => done(key));
@@ -28,7 +28,7 @@ const commands =
 
 /** The connection `bad` opens more stalled calls than the server has capacity for. */
 const grpcCalls =
-  (stall: (calls: MemoryCalls) => unknown): Trouble =>
+  (stall: (calls: MemoryCalls) => unknown): FaultScenario =>
   (world, done) => {
     const calls = new MemoryCalls(world.clock);
     return async (name) => {
@@ -39,10 +39,10 @@ const grpcCalls =
     };
   };
 
-const troubles: Record<string, Trouble> = {
-  'aggregates: a partition that fails': commands(fail),
-  'aggregates: a partition that does not answer': commands(never),
-  'aggregates: a key that a transaction holds': commands(async (_, all) => {
+const scenarios: Record<string, FaultScenario> = {
+  'aggregates: a partition that fails': aggregateCommands(fail),
+  'aggregates: a partition that does not answer': aggregateCommands(never),
+  'aggregates: a key that a transaction holds': aggregateCommands(async (_, all) => {
     const held = { refused: new QuorateError('conflict', 'held'), untilFree: never };
     return all.map(({ partition }) => (partition === 1 ? held : { added: 1, next: 1, version: 1 }));
   }),
@@ -100,10 +100,10 @@ const troubles: Record<string, Trouble> = {
   },
 };
 
-it.each(Object.keys(troubles))('keeps serving healthy work next to a fault (%s)', async (name) => {
+it.each(Object.keys(scenarios))('keeps serving healthy work next to a fault (%s)', async (name) => {
   const world = new World();
   const done: string[] = [];
-  const work = troubles[name]!(world, (one) => done.push(one));
+  const work = scenarios[name]!(world, (one) => done.push(one));
   for (let round = 0; round < 3; round++) {
     void Promise.allSettled(['bad', 'good'].map(work));
     await world.end(world.sleep(5000), 250);

@@ -10,7 +10,7 @@ import { checkUdpOptions } from '../../src/io/transport/udp/options.js';
 import { checkWebSocketOptions } from '../../src/io/transport/websocket/node/options.js';
 import { World } from '../services/stream/world.js';
 
-async function warningsOf(act: () => unknown): Promise<number> {
+async function countWarnings(act: () => unknown): Promise<number> {
   forgetWarnings();
   using spy = vi.spyOn(process, 'emitWarning').mockReturnValue();
   await act();
@@ -30,12 +30,12 @@ it.each([
       await handle(1, { metadata: { 'idempotency-key': `k${at}` } } as never);
     }
   };
-  expect(await warningsOf(call)).toBe(count);
+  expect(await countWarnings(call)).toBe(count);
 });
 
 it('a rate limiter warns once when it exceeds `maxKeys`', async () => {
   const limiter = new RateLimiter({ limit: 1, windowMs: 1000, maxKeys: 2 });
-  const use = (...keys: string[]) => warningsOf(() => keys.map((key) => limiter.allow(key, 1, 0)));
+  const use = (...keys: string[]) => countWarnings(() => keys.map((key) => limiter.allow(key, 1, 0)));
   expect([await use('a', 'b'), await use('c', 'd', 'e')]).toEqual([0, 1]);
 });
 
@@ -43,7 +43,7 @@ it.each([checkTcpOptions, checkUdpOptions, checkGossipOptions, checkWebSocketOpt
   '%o warns if `secret` is explicitly undefined on a non-loopback address',
   async (check) => {
     const on = (host: string, more: object) =>
-      warningsOf(() => check({ id: 'a', cluster: 'c', listen: { host, port: 0 }, ...more }));
+      countWarnings(() => check({ id: 'a', cluster: 'c', listen: { host, port: 0 }, ...more }));
     expect(await on('0.0.0.0', { secret: undefined })).toBe(1);
     expect(await on('127.0.0.1', { secret: undefined })).toBe(0);
     expect(await on('0.0.0.0', { secret: 's'.repeat(32) })).toBe(0);

@@ -1,24 +1,24 @@
 import { describe, expect, it } from 'vitest';
 import { catchWarnings } from '../support/warnings.js';
-import type { Wait } from './table.js';
-import { newScene, type Make, made, listen, allRows } from './rules-setup.js';
+import type { WaitCheck } from './table.js';
+import { createFixture, type ExportFactory, createWith, collectErrorSinks, allRows } from './rules-setup.js';
 
 /** Each warning is printed once per process, so each test uses a different option name. */
 let unknownOptions = 0;
 const unknownOption = (): string => `zzz${++unknownOptions}`;
 
-function testUnknownOption(make: Make): void {
+function testUnknownOption(make: ExportFactory): void {
   it('warns once about an unknown option, and not about valid options', async () => {
     const [warnings, option] = [catchWarnings(), unknownOption()];
-    await made(make, { [option]: 1 });
+    await createWith(make, { [option]: 1 });
     const unknown = warnings.filter(({ code }) => code === 'unknown-option');
     expect(unknown.map(({ message }) => message.split(' ')[0])).toEqual([option]);
   });
 }
 
-function testUnknownWaitOption({ prepare }: Wait): void {
+function testUnknownWaitOption({ prepare }: WaitCheck): void {
   it('warns about an unknown option', async () => {
-    const { call } = await prepare(newScene());
+    const { call } = await prepare(createFixture());
     const [warnings, option, controller] = [catchWarnings(), unknownOption(), new AbortController()];
     const ended = call({ signal: controller.signal, [option]: 1 }).catch(() => {});
     controller.abort(new Error('given up'));
@@ -32,9 +32,9 @@ for (const { title, make, waits = {}, fails } of allRows) {
   if (typeof fails === 'function')
     describe(title, () => {
       it('sends a background error to `log` when `onError` is not set', async () =>
-        expect(await listen(fails, ['log'])).toEqual(['log']));
+        expect(await collectErrorSinks(fails, ['log'])).toEqual(['log']));
       it('emits a background error as a process warning when neither `onError` nor `log` is set', async () =>
-        expect(await listen(fails, [])).toEqual(['warning']));
+        expect(await collectErrorSinks(fails, [])).toEqual(['warning']));
     });
   for (const [method, wait] of Object.entries(waits)) {
     if (typeof wait === 'object') describe(`${title}: ${method}`, () => testUnknownWaitOption(wait));

@@ -6,28 +6,28 @@ import { systemClock, type Clock } from '../../src/entries/core.js';
 import { VirtualClock } from '../../src/tools/testing/virtual-clock.js';
 import { nextTurn } from '../support/next-turn.js';
 import { catchWarnings } from '../support/warnings.js';
-import type { Wait } from './table.js';
-import { isHandle, newScene, type Make, made, listen, allRows } from './rules-setup.js';
+import type { WaitCheck } from './table.js';
+import { isHandle, createFixture, type ExportFactory, createWith, collectErrorSinks, allRows } from './rules-setup.js';
 
 /** The functions that have thrown on a misspelt security option in every release. All others only warn. */
-const REFUSING =
+const THROWS_ON_TYPO =
   /^(connect|openMember(On)?|(open|connect)(Store|Jobs|Streams)|open(App|Inspection|GrpcServer|EtcdServer))$/;
 
-function testMaking(make: Make, protects: readonly string[], refuses: boolean): void {
-  for (const name of protects) {
+function testFactory(make: ExportFactory, securityOptions: readonly string[], refuses: boolean): void {
+  for (const name of securityOptions) {
     it(`${refuses ? 'refuses' : 'warns of'} a misspelling of the ${name} option without revealing its value`, async () => {
       forgetWarnings(); // two entry points may export functions with the same name
       const warnings = catchWarnings();
-      const error = await made(make, { [`${name}x`]: 'swordfish' }).catch((thrown: unknown) => thrown);
-      const told = refuses ? (error as Error) : warnings.find(({ code }) => code === 'unknown-option');
-      expect(told).toMatchObject({ code: 'unknown-option', message: expect.stringContaining(`mean ${name}?`) });
-      expect(told!.message).not.toContain('swordfish');
+      const error = await createWith(make, { [`${name}x`]: 'swordfish' }).catch((thrown: unknown) => thrown);
+      const report = refuses ? (error as Error) : warnings.find(({ code }) => code === 'unknown-option');
+      expect(report).toMatchObject({ code: 'unknown-option', message: expect.stringContaining(`mean ${name}?`) });
+      expect(report!.message).not.toContain('swordfish');
     });
   }
 
   it('tolerates disposal and repeated `close`, and then lets the process exit', async () => {
     const holds = processHolds();
-    const handle = await made(make, {});
+    const handle = await createWith(make, {});
     if (isHandle(handle)) {
       const dispose: (() => unknown) | undefined = handle[Symbol.asyncDispose] ?? handle[Symbol.dispose];
       await dispose!.call(handle);
@@ -37,11 +37,11 @@ function testMaking(make: Make, protects: readonly string[], refuses: boolean): 
   });
 }
 
-function testWaiting({ prepare, timesOut }: Wait): void {
+function testBlockingCall({ prepare, timesOut }: WaitCheck): void {
   const reason = new Error('given up');
 
   it('keeps the process alive until its signal aborts, then removes its abort listener', async () => {
-    const { call } = await prepare(newScene());
+    const { call } = await prepare(createFixture());
     const [holds, controller] = [processHolds(), new AbortController()];
     const ended = call({ signal: controller.signal }).catch((error: unknown) => error);
     await nextTurn();
@@ -54,22 +54,22 @@ function testWaiting({ prepare, timesOut }: Wait): void {
   });
 
   it('rejects with the abort reason if the signal is already aborted', async () => {
-    const { call } = await prepare(newScene());
+    const { call } = await prepare(createFixture());
     await expect(call({ signal: AbortSignal.abort(reason) })).rejects.toBe(reason);
   });
 
   if (timesOut === undefined) return;
 
   it('rejects after `timeoutMs`', async () => {
-    const { call } = await prepare(newScene());
+    const { call } = await prepare(createFixture());
     await expect(call({ timeoutMs: 5 })).rejects.toMatchObject({ code: timesOut });
   });
 
   it('does not time out if the response arrived while the event loop was blocked', async () => {
     const { clock, fireTimers } = blockingClock();
-    const { call, answer } = await prepare(newScene(clock));
+    const { call, answer } = await prepare(createFixture(clock));
     if (answer === undefined) return;
-    const ended = call({ timeoutMs: ODD_MS }).then(
+    const ended = call({ timeoutMs: MARKER_TIMEOUT_MS }).then(
       () => 'answered',
       (error: unknown) => error,
     );
@@ -81,30 +81,31 @@ function testWaiting({ prepare, timesOut }: Wait): void {
 }
 
 /** A timeout that no other timer uses, and that is shorter than the library's defaults. */
-const ODD_MS = 777.25;
+const MARKER_TIMEOUT_MS = 777.25;
 
 /**
  * The real clock, except that the test fires timers of {@link MARKER_TIMEOUT_MS} itself, to simulate a blocked event
  * loop.
  */
 function blockingClock(): { clock: Clock; fireTimers: () => void } {
-  const held = new VirtualClock();
+  const virtual = new VirtualClock();
   const clock: Clock = {
     ...systemClock,
-    now: () => systemClock.now() + held.now(),
-    after: (ms, callback) => (ms <= ODD_MS && ms > ODD_MS - 200 ? held : systemClock).after(ms, callback),
+    now: () => systemClock.now() + virtual.now(),
+    after: (ms, callback) =>
+      (ms <= MARKER_TIMEOUT_MS && ms > MARKER_TIMEOUT_MS - 200 ? virtual : systemClock).after(ms, callback),
   };
-  return { clock, fireTimers: () => held.advance(ODD_MS) };
+  return { clock, fireTimers: () => virtual.advance(MARKER_TIMEOUT_MS) };
 }
 
-for (const { name, title, make, protects = [], waits = {}, fails } of allRows) {
-  if (typeof make === 'function') describe(title, () => testMaking(make, protects, REFUSING.test(name)));
+for (const { name, title, make, protects: securityOptions = [], waits = {}, fails } of allRows) {
+  if (typeof make === 'function') describe(title, () => testFactory(make, securityOptions, THROWS_ON_TYPO.test(name)));
   if (typeof fails === 'function')
     describe(title, () => {
       it('sends a background error only to `onError` when `log` is also set', async () =>
-        expect(await listen(fails, ['onError', 'log'])).toEqual(['onError']));
+        expect(await collectErrorSinks(fails, ['onError', 'log'])).toEqual(['onError']));
     });
   for (const [method, wait] of Object.entries(waits)) {
-    if (typeof wait === 'object') describe(`${title}: ${method}`, () => testWaiting(wait));
+    if (typeof wait === 'object') describe(`${title}: ${method}`, () => testBlockingCall(wait));
   }
 }

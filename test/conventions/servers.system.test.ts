@@ -20,86 +20,86 @@ import { catchWarnings } from '../support/warnings.js';
 type Call = (signal?: AbortSignal) => Promise<unknown>;
 type Open = (options: { database: Database; prefix: string }) => Call | Promise<Call>;
 
-function ofJobs(jobs: Jobs): Call {
+function jobsCall(jobs: Jobs): Call {
   onTestFinished(() => jobs.close());
   return (signal) => jobs.engine.setPaused('mails', true, { signal });
 }
 
-function ofStreams(streams: Streams): Call {
+function streamsCall(streams: Streams): Call {
   onTestFinished(() => streams.close());
   return (signal) => streams.engine.list({ signal });
 }
 
-function ofStore(store: CoordinationStore): Call {
+function storeCall(store: CoordinationStore): Call {
   onTestFinished(() => store.close());
   return (signal) => store.put('key', 'value', { signal });
 }
 
 /** Each SQL service, with the suffix of a table that its call uses. */
-const PARTS: readonly (readonly [string, table: string, Open])[] = [
-  ['sqlJobs', '_queues', (options) => ofJobs(sqlJobs(options))],
-  ['sqlStreams', '_streams', (options) => ofStreams(sqlStreams(options))],
-  ['sqlStore', '_head', (options) => ofStore(sqlStore(options))],
+const SERVICES: readonly (readonly [string, table: string, Open])[] = [
+  ['sqlJobs', '_queues', (options) => jobsCall(sqlJobs(options))],
+  ['sqlStreams', '_streams', (options) => streamsCall(sqlStreams(options))],
+  ['sqlStore', '_head', (options) => storeCall(sqlStore(options))],
 ];
 
-onEachServer('SQL server conventions', (here) => {
-  const isPostgres = here.dialect === 'postgres';
-  const run = (text: string) => here.database.connection((query) => query(text));
+onEachServer('SQL server conventions', (server) => {
+  const isPostgres = server.dialect === 'postgres';
+  const run = (text: string) => server.database.connection((query) => query(text));
   let prefixes = 0;
-  const ending = <Pool extends { end(): Promise<void> }>(pool: Pool): Pool => {
+  const endAfterTest = <Pool extends { end(): Promise<void> }>(pool: Pool): Pool => {
     onTestFinished(() => pool.end());
     return pool;
   };
   const poolOfOne = (): Database =>
     isPostgres
-      ? postgresDatabase(ending(new pg.Pool({ connectionString: here.address, max: 1 })))
-      : mysqlDatabase(ending(createPool({ uri: here.address, connectionLimit: 1 })));
-  const byUrl = (prefix: string) => ({ url: `${here.address}?schema=public&connection_limit=3`, prefix });
-  const onlyPostgres: typeof PARTS = [
-    ['connectPostgresJobs', '_queues', async ({ prefix }) => ofJobs(await connectPostgresJobs(byUrl(prefix)))],
+      ? postgresDatabase(endAfterTest(new pg.Pool({ connectionString: server.address, max: 1 })))
+      : mysqlDatabase(endAfterTest(createPool({ uri: server.address, connectionLimit: 1 })));
+  const byUrl = (prefix: string) => ({ url: `${server.address}?schema=public&connection_limit=3`, prefix });
+  const onlyPostgres: typeof SERVICES = [
+    ['connectPostgresJobs', '_queues', async ({ prefix }) => jobsCall(await connectPostgresJobs(byUrl(prefix)))],
     [
       'connectPostgresStreams',
       '_streams',
-      async ({ prefix }) => ofStreams(await connectPostgresStreams(byUrl(prefix))),
+      async ({ prefix }) => streamsCall(await connectPostgresStreams(byUrl(prefix))),
     ],
     [
       'connectPostgres',
       '.store',
       async ({ database, prefix }) =>
-        ofStore(await connectPostgres({ database, schema: prefix, callTimeoutMs: 600_000, log() {} })),
+        storeCall(await connectPostgres({ database, schema: prefix, callTimeoutMs: 600_000, log() {} })),
     ],
     [
       'the package postgres',
       '_queues',
       ({ prefix }) =>
-        ofJobs(sqlJobs({ database: postgresDatabase(ending(postgres(here.address, { max: 1 }))), prefix })),
+        jobsCall(sqlJobs({ database: postgresDatabase(endAfterTest(postgres(server.address, { max: 1 }))), prefix })),
     ],
   ];
-  const waiting = isPostgres
+  const lockWaitsQuery = isPostgres
     ? "SELECT 1 FROM pg_stat_activity WHERE wait_event_type = 'Lock'"
     : "SELECT 1 FROM information_schema.processlist WHERE state LIKE 'Waiting for table%'";
 
-  it.each([...PARTS, ...(isPostgres ? onlyPostgres : [])])(
+  it.each([...SERVICES, ...(isPostgres ? onlyPostgres : [])])(
     '%s cancels its blocked query on the server when the caller aborts',
     async (_, table, open) => {
       const prefix = `p${prefixes++}`;
       const call = await open({ database: poolOfOne(), prefix });
       await call();
-      await here.database.connection(async (query, discard) => {
+      await server.database.connection(async (query, discard) => {
         discard();
         await query(isPostgres ? `BEGIN; LOCK ${prefix}${table}` : `LOCK TABLES ${prefix}${table} WRITE`);
         const caller = new AbortController();
         const result = call(caller.signal).catch((error: unknown) => error);
-        await until(async () => (await run(waiting)).length === 1);
+        await until(async () => (await run(lockWaitsQuery)).length === 1);
         caller.abort();
         expect(await result).toBe(caller.signal.reason);
-        await until(async () => (await run(waiting)).length === 0);
+        await until(async () => (await run(lockWaitsQuery)).length === 0);
       });
       await call();
     },
   );
 
-  describe.each(PARTS)('%s', (_, table, open) => {
+  describe.each(SERVICES)('%s', (_, table, open) => {
     it('runs a maintenance call while the application holds every pooled connection', async () => {
       const database = poolOfOne();
       const call = await open({ database, prefix: `p${prefixes++}` });
@@ -133,8 +133,8 @@ onEachServer('SQL server conventions', (here) => {
       await call();
       if (isPostgres) {
         await database.connection((query) => query(`SET search_path = ${prefix}, public`));
-        const callAnew = await open(options);
-        await callAnew();
+        const reopenedCall = await open(options);
+        await reopenedCall();
       }
       expect(await run(`SELECT 1 FROM information_schema.tables WHERE table_schema = '${prefix}'`)).toEqual([]);
     });
@@ -144,7 +144,7 @@ onEachServer('SQL server conventions', (here) => {
     const [database, errors] = [poolOfOne(), [] as unknown[]];
     for (const tenant of ['older', 'newer']) {
       await run(`CREATE SCHEMA ${tenant}`);
-      await ofStore(sqlStore({ database, prefix: `${tenant}.own`, log() {} }))();
+      await storeCall(sqlStore({ database, prefix: `${tenant}.own`, log() {} }))();
     }
     await using store = sqlStore({ database, prefix: 'own', log() {}, onError: (error) => errors.push(error) });
     for (const tenant of ['newer', 'older']) {
@@ -157,7 +157,7 @@ onEachServer('SQL server conventions', (here) => {
   it.runIf(isPostgres)('`connectPostgresJobs` creates its tables in the schema named in the URL', async () => {
     await run('CREATE SCHEMA "Shop"');
     for (let starts = 0; starts < 2; starts++)
-      await ofJobs(await connectPostgresJobs({ url: `${here.address}?schema=Shop` }))();
+      await jobsCall(await connectPostgresJobs({ url: `${server.address}?schema=Shop` }))();
     expect(await run('SELECT queue FROM "Shop".quorate_jobs_queues')).toEqual([{ queue: 'mails' }]);
   });
 });

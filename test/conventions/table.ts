@@ -1,7 +1,7 @@
 import type { Clock, ReportOptions } from '../../src/entries/core.js';
 
 /** The per-test resources that a row uses for its setup. */
-export interface Scene {
+export interface RowFixture {
   /** Pass this to everything that accepts a clock. It runs in real time, except in the blocked event loop test. */
   readonly clock: Clock;
   /** Closes a handle after the test, and returns it. */
@@ -11,34 +11,34 @@ export interface Scene {
 }
 
 /** A call that blocks until the test aborts or answers it. */
-export interface Waiting {
+export interface BlockedCall {
   readonly call: (options: { signal?: AbortSignal; timeoutMs?: number }) => Promise<unknown>;
   /** Makes the call succeed within the next turn of the event loop. */
   readonly answer?: () => unknown;
 }
 
 /** Describes how to make a call block. */
-export interface Wait {
-  readonly prepare: (scene: Scene) => Waiting | Promise<Waiting>;
+export interface WaitCheck {
+  readonly prepare: (fixture: RowFixture) => BlockedCall | Promise<BlockedCall>;
   /** The error code after `timeoutMs`. Omit it if the call has no such option. */
   readonly timesOut?: string;
 }
 
 /** A check, or a string that explains why the rule does not apply. */
-type Unless<Test> = Test | string;
+type OrSkipReason<Test> = Test | string;
 
 /** The convention checks for one export. */
 export interface Row {
   /**
    * Calls the export with valid options plus `extra`. If the result has `close`, the shutdown rules are checked too.
    */
-  readonly make?: Unless<(more: object, scene: Scene) => unknown>;
+  readonly make?: OrSkipReason<(extra: object, fixture: RowFixture) => unknown>;
   /** The export's security options, which `make` must not set. */
   readonly protects?: readonly string[];
   /** The methods that accept a signal, by name. Use `call` for the exported function itself. */
-  readonly waits?: Readonly<Record<string, Unless<Wait>>>;
+  readonly waits?: Readonly<Record<string, OrSkipReason<WaitCheck>>>;
   /** Creates the export with these options, and triggers a background failure. */
-  readonly fails?: Unless<(options: ReportOptions, scene: Scene) => unknown>;
+  readonly fails?: OrSkipReason<(options: ReportOptions, fixture: RowFixture) => unknown>;
 }
 
 /** The exports of one subpath. An export shared by several subpaths is listed only once. */

@@ -11,9 +11,9 @@ import { examineQueues } from '../../src/services/jobs/problems.js';
 import { SLOW_MS } from '../../src/services/stream/append-queue.js';
 import { drive } from '../services/jobs/drive.js';
 
-describe.each(['first', 'last'])('two simultaneous failures, with the worse one %s', (place) => {
+describe.each(['first', 'last'])('two simultaneous failures, with the worse one %s', (position) => {
   const inOrder = <const Value>(worse: Value, milder: Value): [Value, Value] =>
-    place === 'first' ? [worse, milder] : [milder, worse];
+    position === 'first' ? [worse, milder] : [milder, worse];
 
   it('an append keeps its `unknown` outcome when another partition fails definitively', async () => {
     const clock = new VirtualClock();

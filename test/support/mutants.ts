@@ -23,7 +23,7 @@ const root = new URL('../../', import.meta.url);
 export function plant(mutant: Mutant): string {
   const real = new URL('src/', root);
   const copy = new URL('src/', folderOf(mutant));
-  uproot(mutant);
+  removeMutant(mutant);
   const shared = new URL('base/core', real);
   const isShared = !mutant.file.startsWith('base/core/');
   cpSync(real, copy, { recursive: true, filter: (path) => !isShared || path !== fileURLToPath(shared) });
@@ -52,9 +52,9 @@ export function copyProject(name: string): string {
 export function plantIn(folder: string, mutant: Mutant): () => void {
   const file = join(folder, 'src', mutant.file);
   const source = readFileSync(file, 'utf8');
-  const places = source.split(mutant.find).length - 1;
-  if (places !== 1) {
-    throw new Error(`mutant "${mutant.name}": its passage is ${places} times in ${mutant.file}, not once`);
+  const occurrences = source.split(mutant.find).length - 1;
+  if (occurrences !== 1) {
+    throw new Error(`mutant "${mutant.name}": its passage is ${occurrences} times in ${mutant.file}, not once`);
   }
   writeFileSync(
     file,
@@ -64,7 +64,7 @@ export function plantIn(folder: string, mutant: Mutant): () => void {
 }
 
 /** Removes the copy that {@link plant} created. */
-export function uproot(mutant: Mutant): void {
+export function removeMutant(mutant: Mutant): void {
   rmSync(folderOf(mutant), { recursive: true, force: true });
 }
 

@@ -35,7 +35,7 @@ export class Relay implements AsyncDisposable {
   readonly #options: RelayOptions;
   readonly #sockets = new Set<Socket>();
   readonly #frozen = new WeakSet<Socket>();
-  #goOn: Promise<void> | null = null;
+  #resumed: Promise<void> | null = null;
   #release: () => void = () => {};
 
   private constructor(server: Server, target: string, options: RelayOptions) {
@@ -67,11 +67,11 @@ export class Relay implements AsyncDisposable {
 
   /** Pauses forwarding until {@link Relay.resume}. Connections stay open. */
   stall(): void {
-    this.#goOn ??= new Promise((resolve) => (this.#release = resolve));
+    this.#resumed ??= new Promise((resolve) => (this.#release = resolve));
   }
 
   resume(): void {
-    this.#goOn = null;
+    this.#resumed = null;
     this.#release();
   }
 
@@ -94,11 +94,11 @@ export class Relay implements AsyncDisposable {
     this.connections++;
     const other = connect(this.#target);
     const accepts = this.#options.filter?.() ?? (() => true);
-    this.#pass('up', socket, other, accepts);
-    this.#pass('down', other, socket, accepts);
+    this.#pipe('up', socket, other, accepts);
+    this.#pipe('down', other, socket, accepts);
   }
 
-  #pass(direction: Direction, from: Socket, to: Socket, accepts: (chunk: Buffer) => boolean): void {
+  #pipe(direction: Direction, from: Socket, to: Socket, accepts: (chunk: Buffer) => boolean): void {
     this.#sockets.add(from);
     from.setNoDelay(true);
     from.on('error', () => {});
@@ -111,7 +111,7 @@ export class Relay implements AsyncDisposable {
     });
     const afterData = async (close: () => void): Promise<void> => {
       await last;
-      await this.#goOn;
+      await this.#resumed;
       if (!this.#frozen.has(from)) close();
     };
     from.on('end', () => void afterData(() => to.end()));
@@ -125,13 +125,13 @@ export class Relay implements AsyncDisposable {
     for (let at = 0; at < chunk.length && !to.destroyed;) {
       const ms = this.delayMs();
       if (ms > 0) await new Promise<void>((resolve) => void systemClock.after(ms, resolve));
-      if (this.#goOn !== null) await this.#goOn;
+      if (this.#resumed !== null) await this.#resumed;
       const left = direction === 'up' ? this.cutAfterBytes : Infinity;
-      const piece = chunk.subarray(at, at + Math.min(this.pieceBytes(), left));
-      at += piece.length;
-      if (this.#options.record) this.passed[direction].push(piece);
-      await new Promise<void>((resolve) => to.write(piece, () => resolve()));
-      if (direction === 'up') this.cutAfterBytes -= piece.length;
+      const slice = chunk.subarray(at, at + Math.min(this.pieceBytes(), left));
+      at += slice.length;
+      if (this.#options.record) this.passed[direction].push(slice);
+      await new Promise<void>((resolve) => to.write(slice, () => resolve()));
+      if (direction === 'up') this.cutAfterBytes -= slice.length;
       if (this.cutAfterBytes > 0) continue;
       this.cutAfterBytes = Infinity;
       to.destroy();

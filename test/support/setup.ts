@@ -3,7 +3,7 @@ import { beforeAll, beforeEach, expect } from 'vitest';
 import { seededRandom, streamOf } from '../../src/base/core/random.js';
 import { forgetWarnings } from '../../src/base/core/report.js';
 import { budget, FIRST_SEED } from './budget.js';
-import { isOfGuide } from './suites.js';
+import { isGuideTest } from './suites.js';
 import { catchWarningsOfChildren } from './warnings.js';
 
 // Property tests run a fixed number of cases, determined by the seed.
@@ -18,22 +18,22 @@ beforeEach(({ task }) => {
 beforeAll(forgetWarnings);
 
 // The warning codes that fail every test, since they would mean that the library complains about valid options.
-const BLAMES_OPTIONS = ['unknown-option', 'invalid-option'];
+const OPTION_WARNING_CODES = ['unknown-option', 'invalid-option'];
 // An expected warning: tests kill processes at random, and the other workers correctly report an interrupted job.
-const OF_KILLED_WORKER = /\[lease-lost\].*its worker died/;
+const KILLED_WORKER_WARNING = /\[lease-lost\].*its worker died/;
 
 beforeEach(({ task }) => {
-  const teaches = isOfGuide(task.file.name);
+  const isGuide = isGuideTest(task.file.name);
   const warnings: string[] = [];
-  const note = ({ name, code = '', message }: NodeJS.ErrnoException): void => {
-    if (teaches ? name === 'QuorateWarning' : BLAMES_OPTIONS.includes(code)) warnings.push(message);
+  const onWarning = ({ name, code = '', message }: NodeJS.ErrnoException): void => {
+    if (isGuide ? name === 'QuorateWarning' : OPTION_WARNING_CODES.includes(code)) warnings.push(message);
   };
-  process.on('warning', note);
-  const ofChildren = teaches ? catchWarningsOfChildren() : () => [];
+  process.on('warning', onWarning);
+  const childWarnings = isGuide ? catchWarningsOfChildren() : () => [];
   return async () => {
     await new Promise((resolve) => process.nextTick(resolve)); // Node.js emits warnings in the next tick
-    process.off('warning', note);
-    warnings.push(...ofChildren().filter((text) => !OF_KILLED_WORKER.test(text)));
+    process.off('warning', onWarning);
+    warnings.push(...childWarnings().filter((text) => !KILLED_WORKER_WARNING.test(text)));
     expect(warnings, `a test that expects a warning calls catchWarnings: ${warnings.join(' | ')}`).toEqual([]);
   };
 });

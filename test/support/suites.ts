@@ -32,7 +32,7 @@ export function testFiles(folder = 'test'): string[] {
  * Whether a file tests a guide or an example. These are correct programs, so any warning from the test or its child
  * processes is a failure.
  */
-export function isOfGuide(file: string): boolean {
+export function isGuideTest(file: string): boolean {
   return /^test\/e2e\/examples\/|guide|getting-started|tutorial|-recipe|custom-transports\/recipes/.test(file);
 }
 
@@ -45,5 +45,5 @@ export function groupOf(file: string): string {
   // takes a minute.
   if (file.startsWith('test/tools/testing/app/')) return ', test apps';
   // Guide tests fail on any warning, even from another file's client that is still retrying a stopped server.
-  return isOfGuide(file) ? ', guides' : '';
+  return isGuideTest(file) ? ', guides' : '';
 }

@@ -3,8 +3,8 @@ import { systemClock } from '../../src/entries/core.js';
 import { nextTurn } from './next-turn.js';
 
 /** Polls the condition every 20 ms until it holds. A rejection counts as false. */
-export async function until(isSo: () => Promise<boolean>): Promise<void> {
-  while (!(await isSo().catch(() => false))) await pauseInBackground(systemClock, 20);
+export async function until(condition: () => Promise<boolean>): Promise<void> {
+  while (!(await condition().catch(() => false))) await pauseInBackground(systemClock, 20);
 }
 
 /**

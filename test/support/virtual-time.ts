@@ -9,8 +9,8 @@ export class VirtualTime {
   }
 
   /** Advances the clock until the condition holds. */
-  async until(isSo: () => boolean): Promise<void> {
-    for (let ms = 0; !isSo(); ms += 10) {
+  async until(condition: () => boolean): Promise<void> {
+    for (let ms = 0; !condition(); ms += 10) {
       if (ms > 600_000) throw new Error('it never was so');
       await this.clock.run(10);
     }

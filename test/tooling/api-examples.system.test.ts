@@ -5,7 +5,7 @@ import { readExamples } from '../../scripts/api-examples.js';
 import { guides } from '../../scripts/manual.js';
 import { budget } from '../support/budget.js';
 import { calledNames, type CalledName } from './called-names.js';
-import { printedLines, promisedLines } from './example-output.js';
+import { printedLines, expectedLines } from './example-output.js';
 import { canRun, needsServer, withServers } from './example-servers.js';
 import { UserProject } from './user-project.js';
 
@@ -59,7 +59,7 @@ describe('the API examples', () => {
     '$title prints what its comments say',
     async ({ code }) => {
       const { stdout, stderr } = await withServers(code, (text, env) => project.run(text, env));
-      const promised = promisedLines(code);
+      const promised = expectedLines(code);
       expect({ lines: printedLines(stdout, promised), stderr }).toEqual({ lines: promised, stderr: '' });
     },
   );

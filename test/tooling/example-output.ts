@@ -8,13 +8,13 @@ import type { UserProject } from './user-project.js';
  */
 export async function expectOutput(project: UserProject, code: string): Promise<void> {
   const { stdout, stderr } = await withServers(code, (text, env) => project.run(text, env));
-  const promised = promisedLines(code);
-  if (promised.length > 0)
-    expect({ lines: printedLines(stdout, promised), stderr }).toEqual({ lines: promised, stderr: '' });
+  const expected = expectedLines(code);
+  if (expected.length > 0)
+    expect({ lines: printedLines(stdout, expected), stderr }).toEqual({ lines: expected, stderr: '' });
 }
 
 /** Returns an example's expected output: the text of its `// =>` comments. */
-export function promisedLines(code: string): string[] {
+export function expectedLines(code: string): string[] {
   return Array.from(code.matchAll(/\/\/ => (.*)$/gm), ([, line]) => line!);
 }
 
@@ -22,13 +22,13 @@ export function promisedLines(code: string): string[] {
  * Splits the output into lines. A line that matches its expected line (where `…` is a wildcard) is replaced by that
  * expected line, so that they compare equal.
  */
-export function printedLines(stdout: string, promised: readonly string[]): string[] {
+export function printedLines(stdout: string, expected: readonly string[]): string[] {
   return stdout
     .trimEnd()
     .split('\n')
-    .map((line, at) => (at < promised.length && patternOf(promised[at]!).test(line) ? promised[at]! : line));
+    .map((line, at) => (at < expected.length && patternOf(expected[at]!).test(line) ? expected[at]! : line));
 }
 
-function patternOf(promise: string): RegExp {
-  return new RegExp(`^${promise.replace(/[^\w\s…]/g, '\\$&').replaceAll('…', '.*')}$`);
+function patternOf(line: string): RegExp {
+  return new RegExp(`^${line.replace(/[^\w\s…]/g, '\\$&').replaceAll('…', '.*')}$`);
 }

@@ -18,7 +18,7 @@ case "$(basename "$0") $*" in *"$FAILING"*) exit 1; esac
 `;
 
 /** Runs a copy of the CI script, with npm and the other scripts in .ci replaced by mocks. */
-function gate(steps: readonly string[], failing = 'nothing') {
+function runCi(steps: readonly string[], failing = 'nothing') {
   const folder = mkdtempSync(join(tmpdir(), 'quorate-gate-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   for (const path of ['.ci/run', 'package.json', 'scripts']) cpSync(path, join(folder, path), { recursive: true });
@@ -31,26 +31,26 @@ function gate(steps: readonly string[], failing = 'nothing') {
 
 describe('the CI script', () => {
   it('counts the tests of both suites', () => {
-    expect(gate([])).toMatchObject({ status: 0, lastLine: '6 passed, 0 failed' });
+    expect(runCi([])).toMatchObject({ status: 0, lastLine: '6 passed, 0 failed' });
   });
 
   it.each(['check', 'npm test', 'test:system', 'test:previous', 'test:released', 'demo'])(
     'fails when %s fails',
     (script) => {
-      expect(gate([], script)).toMatchObject({ status: 1, lastLine: '6 passed, 1 failed' });
+      expect(runCi([], script)).toMatchObject({ status: 1, lastLine: '6 passed, 1 failed' });
     },
   );
 
   it('stops when a server cannot be installed', () => {
-    expect(gate([], 'install-servers')).toMatchObject({ status: 1, calls: ['npm ci', 'install-servers '] });
+    expect(runCi([], 'install-servers')).toMatchObject({ status: 1, calls: ['npm ci', 'install-servers '] });
   });
 
   it('runs only the named step', () => {
-    expect(gate(['checks'])).toMatchObject({ status: 0, calls: ['npm run --silent check'] });
+    expect(runCi(['checks'])).toMatchObject({ status: 0, calls: ['npm run --silent check'] });
   });
 
   it('rejects an unknown step name before running any step', () => {
-    expect(gate(['checks', 'sytem'])).toMatchObject({ status: 2, calls: [] });
+    expect(runCi(['checks', 'sytem'])).toMatchObject({ status: 2, calls: [] });
   });
 });
 

@@ -24,16 +24,16 @@ export function packCheckout(folder: string): string {
 /**
  * Unpacks a tarball into a project's node_modules (creating the project if needed), and links its runtime dependencies.
  *
- * @param besides - additional packages to link from this checkout
+ * @param extraPackages - additional packages to link from this checkout
  * @returns the folder of the installed package
  */
-export function install(project: string, packed: string, besides: readonly string[] = []): string {
+export function install(project: string, tarball: string, extraPackages: readonly string[] = []): string {
   const modules = join(project, 'node_modules');
   const folder = join(modules, 'quorate');
   mkdirSync(folder, { recursive: true });
-  run(root, 'tar', ['-xzf', packed, '-C', folder, '--strip-components=1']);
+  run(root, 'tar', ['-xzf', tarball, '-C', folder, '--strip-components=1']);
   const manifest = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8')) as { dependencies: object };
-  for (const name of [...Object.keys(manifest.dependencies), ...besides]) {
+  for (const name of [...Object.keys(manifest.dependencies), ...extraPackages]) {
     mkdirSync(join(modules, name, '..'), { recursive: true });
     symlinkSync(join(root, 'node_modules', name), join(modules, name), 'dir');
   }

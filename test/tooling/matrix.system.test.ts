@@ -5,9 +5,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { Children } from '../../scripts/matrix/children.js';
+import { ProcessRunner } from '../../scripts/matrix/children.js';
 import { runEntry, type Outcome } from '../../scripts/matrix/entry.js';
-import { complaints, isGood, table } from '../../scripts/matrix/report.js';
+import { formatProblems, hasPassed, table } from '../../scripts/matrix/report.js';
 import { runtimes } from '../../scripts/matrix/runtimes.js';
 import { isThorough } from '../support/budget.js';
 
@@ -25,7 +25,7 @@ afterEach(() => {
 });
 
 /** The fake runtime's output for each script that it is asked to run. */
-interface Answers {
+interface RuntimeOutputs {
   readonly version?: string;
   readonly loads?: Readonly<Record<string, unknown>>;
   readonly smoke?: Readonly<Record<string, string | null>>;
@@ -33,7 +33,12 @@ interface Answers {
 }
 
 /** Writes a shell script that acts as a JavaScript runtime with the given outputs, and returns its path. */
-function runtimeThat({ version = 'v22.1.2', loads = { quorate: 9 }, smoke = { hash: null }, report }: Answers): string {
+function fakeRuntime({
+  version = 'v22.1.2',
+  loads = { quorate: 9 },
+  smoke = { hash: null },
+  report,
+}: RuntimeOutputs): string {
   const path = join(folder, 'runtime');
   const lines = [
     '#!/bin/sh',
@@ -54,7 +59,7 @@ async function outcomeOf(name: string, path: string, quick = false): Promise<Out
   vi.stubEnv(runtime.variable, path);
   const [checkout, project, temporary] = ['c', 'p', 't'].map((each) => join(folder, each)) as [string, string, string];
   for (const each of [checkout, project, temporary]) mkdirSync(each);
-  const children = new Children(new AbortController().signal, folder);
+  const children = new ProcessRunner(new AbortController().signal, folder);
   return runEntry(runtime, { checkout, project, temporary, children, quick, say: () => {}, tested: () => {} });
 }
 
@@ -63,32 +68,32 @@ const all = { import: true, require: true, smoke: true };
 
 describe('runEntry', () => {
   it('reports the version, the test counts and no problems for a passing runtime', async () => {
-    const outcome = await outcomeOf('node22', runtimeThat({ report: passed }));
+    const outcome = await outcomeOf('node22', fakeRuntime({ report: passed }));
     const row = { runtime: 'node22', version: '22.1.2', tests: { passed: 7, failed: 0 }, ...all };
     expect(outcome).toEqual({ row, problems: [], missing: null });
-    expect(isGood([outcome], false)).toBe(true);
+    expect(hasPassed([outcome], false)).toBe(true);
   });
 
   it('does not run the test suite on bun', async () => {
-    const outcome = await outcomeOf('bun', runtimeThat({ version: '1.4.5', report: null }));
+    const outcome = await outcomeOf('bun', fakeRuntime({ version: '1.4.5', report: null }));
     expect(outcome.row).toEqual({ runtime: 'bun', version: '1.4.5', tests: null, ...all });
   });
 
   it('reports an entry point that fails to load', async () => {
     const loads = { quorate: 9, 'quorate/raft': 'SyntaxError: no such thing\n    at a place' };
-    const outcome = await outcomeOf('node22', runtimeThat({ loads }), true);
+    const outcome = await outcomeOf('node22', fakeRuntime({ loads }), true);
     expect(outcome.row).toMatchObject({ tests: null, import: false, require: false, smoke: true });
     expect(outcome.problems[0]).toMatch(/^node22 22\.1\.2: import of quorate\/raft: SyntaxError: no such thing/);
-    expect(isGood([outcome], true)).toBe(false);
+    expect(hasPassed([outcome], true)).toBe(false);
   });
 
   it('reports a failing smoke check', async () => {
     const outcome = await outcomeOf(
       'deno',
-      runtimeThat({ version: 'deno 2.9.6 (x)', smoke: { hash: null, tcp: 'late' } }),
+      fakeRuntime({ version: 'deno 2.9.6 (x)', smoke: { hash: null, tcp: 'late' } }),
     );
     expect(outcome.row).toEqual({ runtime: 'deno', version: '2.9.6', tests: null, ...all, smoke: false });
-    expect(complaints(outcome)).toBe('deno 2.9.6: smoke of tcp: late\n');
+    expect(formatProblems(outcome)).toBe('deno 2.9.6: smoke of tcp: late\n');
   });
 
   it('reports failing tests and failing test files', async () => {
@@ -98,15 +103,15 @@ describe('runEntry', () => {
       { status: 'failed', name: 'y.test.ts', message: '', assertionResults: [assertion] },
     ];
     const report = { numPassedTests: 5, numFailedTests: 1, testResults };
-    const outcome = await outcomeOf('node22', runtimeThat({ report }));
+    const outcome = await outcomeOf('node22', fakeRuntime({ report }));
     expect(outcome.row.tests).toEqual({ passed: 5, failed: 2 });
-    expect(complaints(outcome)).toBe(
+    expect(formatProblems(outcome)).toBe(
       'node22 22.1.2: test x.test.ts: no such file\nnode22 22.1.2: test a b: Error: c\n',
     );
   });
 
   it('counts one failed test when the test run writes no report', async () => {
-    const outcome = await outcomeOf('node22', runtimeThat({ report: null }));
+    const outcome = await outcomeOf('node22', fakeRuntime({ report: null }));
     expect(outcome.row.tests).toEqual({ passed: 0, failed: 1 });
     expect(outcome.problems).toEqual(['node22 22.1.2: tests: no report; it ended with 1']);
   });
@@ -117,25 +122,25 @@ describe('an unavailable runtime', () => {
     const outcome = await outcomeOf('deno', join(folder, 'nowhere'));
     const none = { tests: null, import: null, require: null, smoke: null };
     expect(outcome.row).toEqual({ runtime: 'deno', version: null, ...none });
-    expect(complaints(outcome)).toMatch(/^deno: not run: .*nowhere cannot be run: .*; set DENO to the path .*\n$/);
+    expect(formatProblems(outcome)).toMatch(/^deno: not run: .*nowhere cannot be run: .*; set DENO to the path .*\n$/);
     expect(table([outcome])).toMatch(/deno +│ +│ not run/);
   });
 
   it('treats a runtime with the wrong major version as missing', async () => {
-    const { missing } = await outcomeOf('node24', runtimeThat({ version: 'v22.1.2' }));
+    const { missing } = await outcomeOf('node24', fakeRuntime({ version: 'v22.1.2' }));
     expect(missing).toMatch(/runtime is version 22\.1\.2; set NODE24 to/);
   });
 
   it('a missing runtime fails the matrix, unless that is allowed and another runtime ran', async () => {
-    const [good, missing] = [await outcomeOf('bun', runtimeThat({ version: '1.0.0' })), gone()];
-    expect([isGood([good, missing], false), isGood([good, missing], true), isGood([missing], true)]).toEqual([
+    const [good, missing] = [await outcomeOf('bun', fakeRuntime({ version: '1.0.0' })), missingOutcome()];
+    expect([hasPassed([good, missing], false), hasPassed([good, missing], true), hasPassed([missing], true)]).toEqual([
       false,
       true,
       false,
     ]);
   });
 
-  function gone(): Outcome {
+  function missingOutcome(): Outcome {
     const row = { runtime: 'deno', version: null, tests: null, import: null, require: null, smoke: null };
     return { row, problems: [], missing: 'why' };
   }
@@ -143,7 +148,7 @@ describe('an unavailable runtime', () => {
 
 describe("the matrix's child processes", () => {
   it('kills a process and its children on timeout', { timeout: TIMEOUT_MS }, async () => {
-    const children = new Children(new AbortController().signal, folder);
+    const children = new ProcessRunner(new AbortController().signal, folder);
     const ended = await children.run('sh', ['-c', 'sleep 1000 & wait'], { cwd: folder, timeoutMs: 100 });
     expect(ended).toMatchObject({ code: null, how: 'it did not end within 0.1 s' }); // both processes had stdout open, so both must have exited
   });

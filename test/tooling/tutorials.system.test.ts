@@ -2,7 +2,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { expectOutput, promisedLines } from './example-output.js';
+import { expectOutput, expectedLines } from './example-output.js';
 import { install, packCheckout } from './installed-package.js';
 import { UserProject } from './user-project.js';
 
@@ -34,7 +34,7 @@ describe.each(readdirSync(TUTORIALS))('the tutorial %s, copied from the packed p
   });
 
   it('prints what its comments say', async () => {
-    expect(promisedLines(program())).not.toEqual([]);
+    expect(expectedLines(program())).not.toEqual([]);
     await expectOutput(project, program());
   });
 });

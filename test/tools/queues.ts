@@ -7,7 +7,7 @@ import { drive } from '../services/jobs/drive.js';
 import { ModelEngine } from '../services/jobs/model-engine.js';
 
 /** A virtual clock that lets pending promise chains settle before and after it advances. */
-export class PatientClock extends VirtualClock {
+export class FlushingClock extends VirtualClock {
   override async run(ms: number): Promise<void> {
     await new Promise(setImmediate);
     await super.run(ms);
@@ -16,8 +16,8 @@ export class PatientClock extends VirtualClock {
 }
 
 /** Job queues in virtual time, on an engine whose reads can be delayed or made to fail. */
-export class Queues {
-  readonly clock = new PatientClock(0, 1_800_000_000_000);
+export class QueuesFixture {
+  readonly clock = new FlushingClock(0, 1_800_000_000_000);
   readonly engine = new ModelEngine(this.clock);
   readonly jobs = new Jobs(this.engine, { clock: this.clock, onError: () => {} });
   /** A hook that is awaited before each call of `engine.queues` and `engine.get`. */
@@ -40,7 +40,7 @@ export class Queues {
   }
 
   /** Creates a dead job for each input, in order, with the ids `0`, `1` and so on. */
-  async kill(name: string, inputs: readonly unknown[], error = new Error('no such address')): Promise<Queue> {
+  async addDeadJobs(name: string, inputs: readonly unknown[], error = new Error('no such address')): Promise<Queue> {
     const queue = this.jobs.queue(name, { maxAttempts: 1 });
     await this.within(1, queue.addMany(inputs.map((input, at) => ({ input, id: String(at) }))));
     const worker = queue.work(() => Promise.reject(error), { concurrency: inputs.length });
@@ -55,7 +55,7 @@ export class Queues {
  * In `hooks`, the job `failing` blocks its key, `slow` is running, and `quick` is done.
  */
 export async function stalledQueues() {
-  const clock = new PatientClock(0, 1_800_000_000_000);
+  const clock = new FlushingClock(0, 1_800_000_000_000);
   const jobs = memoryJobs({ clock, onError() {}, log() {} });
   onTestFinished(() => drive(clock, jobs.close(), 5000));
   await jobs.queue('mail').addMany([...'abc'].map((id) => ({ id, input: 'private' })));

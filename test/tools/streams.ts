@@ -1,10 +1,10 @@
 import { onTestFinished } from 'vitest';
 import { memoryStreams, type Group } from '../../src/entries/stream.js';
-import { PatientClock } from './queues.js';
+import { FlushingClock } from './queues.js';
 
 /** Streams in virtual time, on an engine whose `list` can be delayed. */
-export class Logs {
-  readonly clock = new PatientClock(0, 1_800_000_000_000);
+export class StreamsFixture {
+  readonly clock = new FlushingClock(0, 1_800_000_000_000);
   readonly streams = memoryStreams({ clock: this.clock, onError: () => {} });
   /** A hook that is awaited before each call of `engine.list`. */
   before = async (): Promise<unknown> => undefined;
@@ -31,7 +31,7 @@ export class Logs {
   }
 
   /** Appends records, then has `group` dead-letter every record in the stream. */
-  async kill(
+  async addDeadLetters(
     name: string,
     group: string,
     values: readonly unknown[],

@@ -2,7 +2,7 @@ import { execFile, spawn, type ChildProcess } from 'node:child_process';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import type { Load } from '../../cluster/client.js';
+import type { LoadResult } from '../../cluster/client.js';
 import type { LoadOptions } from '../../cluster/cluster.js';
 import { Scratch } from '../../cluster/scratch.js';
 import { freePorts } from '../../ports.js';
@@ -35,12 +35,12 @@ export class Etcd {
     const name = await Etcd.prepare();
     if (name === null) return null;
     const etcd = new Etcd(name);
-    etcd.#leader = await leaderOf((await startEtcdMembers(etcd.#scratch)).addresses);
+    etcd.#leader = await findLeader((await startEtcdMembers(etcd.#scratch)).addresses);
     return etcd;
   }
 
   /** Puts the leader under load. */
-  async load({ does, clients, connections, valueBytes, seconds, puts }: LoadOptions): Promise<Load> {
+  async load({ does, clients, connections, valueBytes, seconds, puts }: LoadOptions): Promise<LoadResult> {
     const common = { endpoints: this.#leader, clients, conns: connections, duration: `${seconds}s` };
     const flags = { ...common, size: valueBytes, locks: does === 'lock', ...(puts !== undefined && { count: puts }) };
     const { stdout } = await run(
@@ -49,7 +49,7 @@ export class Etcd {
     );
     const [, rate, p50, p99] = /ops\/s=(\d+) p50=(\S+) p99=(\S+)/.exec(stdout) ?? [];
     if (rate === undefined) throw new Error(`the peer printed no rate: ${stdout}`);
-    return { opsPerSecond: Number(rate), p50Ms: milliseconds(p50!), p99Ms: milliseconds(p99!) };
+    return { opsPerSecond: Number(rate), p50Ms: parseDurationMs(p50!), p99Ms: parseDurationMs(p99!) };
   }
 
   /** Kills all processes and deletes their data. */
@@ -65,11 +65,11 @@ export async function startEtcdMembers(scratch: Scratch): Promise<{ members: Chi
     peer: `http://127.0.0.1:${ports[2 * i]}`,
     client: `127.0.0.1:${ports[2 * i + 1]}`,
   }));
-  const all = urls.map(({ peer }, i) => `m${i}=${peer}`).join();
+  const initialCluster = urls.map(({ peer }, i) => `m${i}=${peer}`).join();
   const members = urls.map(({ peer, client }, i) => {
     const flags = [
       ...['--name', `m${i}`, '--data-dir', join(scratch.directory, `m${i}`), '--log-level', 'error'],
-      ...['--listen-peer-urls', peer, '--initial-advertise-peer-urls', peer, '--initial-cluster', all],
+      ...['--listen-peer-urls', peer, '--initial-advertise-peer-urls', peer, '--initial-cluster', initialCluster],
       ...['--listen-client-urls', `http://${client}`, '--advertise-client-urls', `http://${client}`],
     ];
     return spawn('etcd', flags, { stdio: 'ignore' });
@@ -102,10 +102,10 @@ export async function build(cwd: string, output: string): Promise<void> {
 }
 
 /** Returns the leader's client address. Connecting to a follower would add a hop. */
-export async function leaderOf(addresses: readonly string[]): Promise<string> {
+export async function findLeader(addresses: readonly string[]): Promise<string> {
   for (const deadline = performance.now() + START_MS; performance.now() < deadline;) {
     for (const address of addresses) {
-      const status = await statusOf(address);
+      const status = await fetchStatus(address);
       if (status?.leader !== undefined && status.leader === status.header?.member_id) return address;
     }
     await new Promise((resolve) => setTimeout(resolve, 100));
@@ -114,7 +114,9 @@ export async function leaderOf(addresses: readonly string[]): Promise<string> {
 }
 
 /** Fetches a member's status; `null` if the member is not up. */
-export async function statusOf(address: string): Promise<{ leader?: string; header?: { member_id?: string } } | null> {
+export async function fetchStatus(
+  address: string,
+): Promise<{ leader?: string; header?: { member_id?: string } } | null> {
   try {
     const answer = await fetch(`http://${address}/v3/maintenance/status`, { method: 'POST', body: '{}' });
     return (await answer.json()) as { leader?: string; header?: { member_id?: string } };
@@ -124,7 +126,7 @@ export async function statusOf(address: string): Promise<{ leader?: string; head
 }
 
 /** Parses a Go duration, such as `1.25ms`, into milliseconds. */
-function milliseconds(duration: string): number {
+function parseDurationMs(duration: string): number {
   const [, value, unit] = /^([\d.]+)(µs|ms|s)$/.exec(duration) ?? [];
   if (value === undefined) throw new Error(`the peer printed no duration but ${duration}`);
   return Number(value) * { µs: 0.001, ms: 1, s: 1000 }[unit as 'µs' | 'ms' | 's'];

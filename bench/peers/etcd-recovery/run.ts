@@ -4,28 +4,28 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { freePorts } from '../../ports.js';
-import { ELECTION_MS, type Ground, type Subject } from '../../recovery/trial.js';
-import { build, etcdName, statusOf, warnWithoutEtcd } from '../etcd-load/run.js';
+import { ELECTION_MS, type TrialEnvironment, type Subject } from '../../recovery/trial.js';
+import { build, etcdName, fetchStatus, warnWithoutEtcd } from '../etcd-load/run.js';
 
 /** The etcd client does not retry a put, so the Go program in this folder retries after this timeout. */
 const ATTEMPT_MS = ELECTION_MS / 5;
 
 /** Starts a three-member etcd cluster. Warns and returns `null` if etcd, Go or the client's sources are missing. */
-export async function startEtcd({ network, scratch }: Ground): Promise<Subject | null> {
+export async function startEtcd({ network, scratch }: TrialEnvironment): Promise<Subject | null> {
   const binary = join(scratch.directory, 'etcd-recovery');
   const peer = await build(fileURLToPath(new URL('.', import.meta.url)), binary)
     .then(etcdName)
     .catch(warnWithoutEtcd);
   if (peer === null) return null;
   const ports = await freePorts(6);
-  const own = ports.map((port) => `127.0.0.1:${port}`);
+  const direct = ports.map((port) => `127.0.0.1:${port}`);
   const relayed = await Promise.all(ports.map((port) => network.relay(port)));
-  const all = [0, 1, 2].map((i) => `m${i}=http://${relayed[i]}`).join();
+  const initialCluster = [0, 1, 2].map((i) => `m${i}=http://${relayed[i]}`).join();
   const start = (i: number): ChildProcess => {
     const flags = [
-      ...['--name', `m${i}`, '--data-dir', join(scratch.directory, `m${i}`), '--initial-cluster', all],
-      ...['--listen-peer-urls', `http://${own[i]}`, '--initial-advertise-peer-urls', `http://${relayed[i]}`],
-      ...['--listen-client-urls', `http://${own[3 + i]}`, '--advertise-client-urls', `http://${relayed[3 + i]}`],
+      ...['--name', `m${i}`, '--data-dir', join(scratch.directory, `m${i}`), '--initial-cluster', initialCluster],
+      ...['--listen-peer-urls', `http://${direct[i]}`, '--initial-advertise-peer-urls', `http://${relayed[i]}`],
+      ...['--listen-client-urls', `http://${direct[3 + i]}`, '--advertise-client-urls', `http://${relayed[3 + i]}`],
       ...['--election-timeout', `${ELECTION_MS}`, '--heartbeat-interval', `${ELECTION_MS / 10}`, '--pre-vote'],
     ];
     const child = spawn('etcd', flags, { stdio: 'ignore' });
@@ -38,7 +38,7 @@ export async function startEtcd({ network, scratch }: Ground): Promise<Subject |
   const lines = new EventEmitter();
   createInterface(client.stdout).on('line', (line) => lines.emit(line));
   const leader = async (): Promise<number | null> => {
-    const statuses = await Promise.all(own.slice(3).map(statusOf));
+    const statuses = await Promise.all(direct.slice(3).map(fetchStatus));
     const id = statuses[0]?.leader;
     if (id === undefined || statuses.some((status) => status?.leader !== id)) return null;
     return statuses.findIndex((status) => status?.header?.member_id === id);

@@ -43,7 +43,7 @@ export async function connectZooKeeper(address: string): Promise<Connection> {
 }
 
 /** The offset of the error code in a response, after the length, xid and zxid. */
-const CODE_AT = 16;
+const CODE_OFFSET = 16;
 
 /** Matches responses to requests by order: a server answers a session's requests in sequence. */
 class Pipeline {
@@ -66,20 +66,20 @@ class Pipeline {
       socket.cork();
       process.nextTick(() => socket.uncork());
     }
-    socket.write(frameOf(fields));
+    socket.write(encodeFrame(fields));
     return new Promise((resolve, reject) => this.#waiting.push({ resolve, reject }));
   }
 
-  #read(more: Buffer): void {
-    const bytes = this.#unread.length === 0 ? more : Buffer.concat([this.#unread, more]);
-    let at = 0;
-    while (at + 4 <= bytes.length) {
-      const end = at + 4 + bytes.readInt32BE(at);
+  #read(chunk: Buffer): void {
+    const bytes = this.#unread.length === 0 ? chunk : Buffer.concat([this.#unread, chunk]);
+    let offset = 0;
+    while (offset + 4 <= bytes.length) {
+      const end = offset + 4 + bytes.readInt32BE(offset);
       if (end > bytes.length) break;
-      this.#waiting.shift()!.resolve(bytes.readInt32BE(at + CODE_AT));
-      at = end;
+      this.#waiting.shift()!.resolve(bytes.readInt32BE(offset + CODE_OFFSET));
+      offset = end;
     }
-    this.#unread = bytes.subarray(at);
+    this.#unread = bytes.subarray(offset);
   }
 }
 
@@ -87,16 +87,16 @@ function closedError(): Error {
   return new Error('ZooKeeper has closed the connection');
 }
 
-function frameOf(fields: readonly Field[]): Buffer {
+function encodeFrame(fields: readonly Field[]): Buffer {
   const length = fields.reduce<number>((sum, field) => sum + 4 + (typeof field === 'number' ? 0 : field.length), 0);
   const frame = Buffer.allocUnsafe(4 + length);
-  let at = frame.writeInt32BE(length);
+  let offset = frame.writeInt32BE(length);
   for (const field of fields) {
-    at = frame.writeInt32BE(typeof field === 'number' ? field : field.length, at);
+    offset = frame.writeInt32BE(typeof field === 'number' ? field : field.length, offset);
     if (typeof field === 'number') continue;
-    if (typeof field === 'string') frame.write(field, at, 'latin1');
-    else frame.set(field, at);
-    at += field.length;
+    if (typeof field === 'string') frame.write(field, offset, 'latin1');
+    else frame.set(field, offset);
+    offset += field.length;
   }
   return frame;
 }

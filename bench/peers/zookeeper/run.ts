@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { setTimeout } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { loadBy } from '../../cluster/cases.js';
-import type { ClientLoad } from '../../cluster/client.js';
+import { loadOptionsFor } from '../../cluster/cases.js';
+import type { ClientLoadResult } from '../../cluster/client.js';
 import { Clients } from '../../cluster/clients.js';
 import type { LoadOptions } from '../../cluster/cluster.js';
 import { Scratch } from '../../cluster/scratch.js';
@@ -56,11 +56,11 @@ export class ZooKeeper {
   /** A JVM takes much longer than Node.js to reach its full speed. */
   async warmUp(): Promise<void> {
     process.stderr.write(`warming ZooKeeper up with ${WARM_UP_PUTS} puts\n`);
-    await this.load({ ...loadBy(64), puts: WARM_UP_PUTS, seconds: 600 });
+    await this.load({ ...loadOptionsFor(64), puts: WARM_UP_PUTS, seconds: 600 });
   }
 
   /** Puts the leader under load. Connecting to a follower would add a hop. */
-  async load(options: LoadOptions): Promise<ClientLoad> {
+  async load(options: LoadOptions): Promise<ClientLoadResult> {
     const load = await this.#clients.run({ ...options, leader: 'leader', address: this.#leader, engine: 'zookeeper' });
     if ('error' in load) throw new Error(load.error);
     this.clientShare = ((load.cpuUs / load.puts) * load.opsPerSecond) / 1e6;
@@ -89,7 +89,7 @@ export class ZooKeeper {
       const main = ['org.apache.zookeeper.server.quorum.QuorumPeerMain', join(folder, 'zoo.cfg')];
       this.#scratch.watch(spawn('java', ['-Xms1g', '-Xmx1g', ...CLASS_PATH, ...main], { stdio: 'ignore' }));
     }
-    this.#leader = `127.0.0.1:${await leaderOf(clientPorts)}`;
+    this.#leader = `127.0.0.1:${await findLeader(clientPorts)}`;
   }
 }
 
@@ -99,16 +99,16 @@ async function zooKeeperName(): Promise<string> {
 }
 
 /** The port of the leader, once all others follow it. */
-async function leaderOf(ports: readonly number[]): Promise<number> {
+async function findLeader(ports: readonly number[]): Promise<number> {
   for (const deadline = performance.now() + START_MS; performance.now() < deadline; await setTimeout(100)) {
-    const modes = await Promise.all(ports.map(modeOf));
+    const modes = await Promise.all(ports.map(fetchMode));
     if (modes.includes('leader') && !modes.includes(undefined)) return ports[modes.indexOf('leader')]!;
   }
   throw new Error(`no leader with two followers within ${START_MS / 1000} s`);
 }
 
 /** Returns a server's mode, such as `leader`; `undefined` if it is not serving. */
-async function modeOf(port: number): Promise<string | undefined> {
+async function fetchMode(port: number): Promise<string | undefined> {
   const socket = connect(port, '127.0.0.1').setTimeout(2000, () => socket.destroy());
   socket.write('srvr');
   return /Mode: (\w+)/.exec(await text(socket).catch(() => ''))?.[1];

@@ -4,11 +4,11 @@ import type { Clock } from 'quorate/core';
 /** The mean service time of a request on a normal server. */
 const WORK_MS = 20;
 /** The slow server's service time, as a multiple of normal. */
-export const SLOWNESS = 10;
+export const SLOWDOWN = 10;
 /** A server's capacity, including the request in progress. Further requests are rejected. */
 export const MAX_REQUESTS = 20;
 /** The number of recent requests in the statistics. */
-const MEASURED = 400;
+const STATS_WINDOW = 400;
 
 /** A server that handles one request at a time. */
 interface Server {
@@ -18,7 +18,7 @@ interface Server {
 }
 
 /** Statistics of recent requests. */
-export interface Measured {
+export interface RequestStats {
   /** The median and 99th percentile latency, in milliseconds. */
   readonly medianMs: number;
   readonly p99Ms: number;
@@ -55,28 +55,28 @@ export class Service {
     const { node, done } = this.#balancer.pick();
     const server = this.#servers.get(node)!;
     if (server.requests === MAX_REQUESTS) {
-      this.#ended(Infinity);
+      this.#recordLatency(Infinity);
       return done({ failed: true });
     }
     const sentAt = this.#clock.now();
     server.requests++;
-    server.freeAt = Math.max(server.freeAt, sentAt) + size * WORK_MS * (node === slow ? SLOWNESS : 1);
+    server.freeAt = Math.max(server.freeAt, sentAt) + size * WORK_MS * (node === slow ? SLOWDOWN : 1);
     this.#clock.after(server.freeAt - sentAt, () => {
       server.requests--;
-      this.#ended(this.#clock.now() - sentAt);
+      this.#recordLatency(this.#clock.now() - sentAt);
       done();
     });
   }
 
-  #ended(latencyMs: number): void {
+  #recordLatency(latencyMs: number): void {
     this.#latencies.push(latencyMs);
-    if (this.#latencies.length > MEASURED) this.#latencies.shift();
+    if (this.#latencies.length > STATS_WINDOW) this.#latencies.shift();
   }
 
-  measure(): Measured {
+  measure(): RequestStats {
     const answered = this.#latencies.filter(Number.isFinite).sort((a, b) => a - b);
-    const at = (share: number): number => answered[Math.floor(share * answered.length)] ?? 0;
+    const quantile = (share: number): number => answered[Math.floor(share * answered.length)] ?? 0;
     const refused = this.#latencies.length - answered.length;
-    return { medianMs: at(0.5), p99Ms: at(0.99), refused: refused / Math.max(1, this.#latencies.length) };
+    return { medianMs: quantile(0.5), p99Ms: quantile(0.99), refused: refused / Math.max(1, this.#latencies.length) };
   }
 }

@@ -1,12 +1,12 @@
 import { h, set, write } from '../dom.js';
 import { guideLink, guides } from '../guides.js';
-import { MAX_REQUESTS, SLOWNESS, type Service } from './service.js';
+import { MAX_REQUESTS, SLOWDOWN, type Service } from './service.js';
 import { SERVERS, strategies, Traffic, type Strategy } from './traffic.js';
 
 /** Simulated time per real time: slow enough to see individual requests. */
 const SPEED = 1 / 4;
 /** The refresh interval of the statistics, in real milliseconds: slow enough to read them. */
-const FIGURES_EVERY_MS = 500;
+const STATS_EVERY_MS = 500;
 /** The range of the rate slider, in requests per second. Four healthy servers can handle 200. */
 const RATES = { least: 20, most: 180, step: 20 };
 
@@ -14,9 +14,9 @@ const RATES = { least: 20, most: 180, step: 20 };
 export class BalancingTab {
   readonly element: HTMLElement;
   readonly #traffic = new Traffic(1);
-  readonly #drawings: readonly Drawing[];
+  readonly #panels: readonly StrategyPanel[];
   readonly #choices: ReadonlyMap<string | null, HTMLInputElement>;
-  #figuresIn = 0;
+  #statsDueInMs = 0;
 
   constructor() {
     const choose = (name: string | null): void => void (this.#traffic.slow = name);
@@ -24,7 +24,7 @@ export class BalancingTab {
     this.#choices = new Map(
       names.map((name) => [name, h('input', { type: 'radio', name: 'slow', onchange: () => choose(name) })]),
     );
-    this.#drawings = this.#traffic.services.map((service, i) => new Drawing(strategies[i]!, service, choose));
+    this.#panels = this.#traffic.services.map((service, i) => new StrategyPanel(strategies[i]!, service, choose));
     const labels = [...this.#choices].map(([name, input]) => h('label', {}, input, h('span', {}, name ?? 'none')));
     this.element = h(
       'div',
@@ -37,28 +37,28 @@ export class BalancingTab {
         h('fieldset', { class: 'tools' }, h('legend', {}, 'Slow server:'), ...labels),
         this.#rate(),
       ),
-      ...this.#drawings.map(({ element }) => element),
+      ...this.#panels.map(({ element }) => element),
     );
   }
 
   #rate(): HTMLElement {
-    const shown = h('output', {}, `${this.#traffic.rate} a second`);
+    const output = h('output', {}, `${this.#traffic.rate} a second`);
     const change = (): void => {
       this.#traffic.rate = slider.valueAsNumber;
-      write(shown, `${this.#traffic.rate} a second`);
+      write(output, `${this.#traffic.rate} a second`);
     };
     const { least: min, most: max, step } = RATES;
     const slider = h('input', { type: 'range', min, max, step, value: this.#traffic.rate, oninput: change });
-    return h('label', { class: 'bar' }, 'Requests', slider, shown);
+    return h('label', { class: 'bar' }, 'Requests', slider, output);
   }
 
   /** Advances the simulation by `elapsedMs` of real time, and redraws. */
-  frame(passedMs: number): void {
-    this.#traffic.run(passedMs * SPEED);
-    this.#figuresIn -= passedMs;
-    const isTime = this.#figuresIn <= 0;
-    if (isTime) this.#figuresIn = FIGURES_EVERY_MS;
-    for (const drawing of this.#drawings) drawing.draw(this.#traffic.slow, isTime);
+  frame(elapsedMs: number): void {
+    this.#traffic.run(elapsedMs * SPEED);
+    this.#statsDueInMs -= elapsedMs;
+    const isStatsDue = this.#statsDueInMs <= 0;
+    if (isStatsDue) this.#statsDueInMs = STATS_EVERY_MS;
+    for (const panel of this.#panels) panel.draw(this.#traffic.slow, isStatsDue);
     this.#choices.get(this.#traffic.slow)!.checked = true;
   }
 
@@ -70,10 +70,10 @@ export class BalancingTab {
   }
 }
 
-const LEAD = `Three groups of servers get the same requests, each by another balancer of quorate. One server takes ${SLOWNESS} times as long: click another one, or press its letter (n for none). `;
+const LEAD = `Three groups of servers get the same requests, each by another balancer of quorate. One server takes ${SLOWDOWN} times as long: click another one, or press its letter (n for none). `;
 
 /** Shows the server queues and latencies of one strategy. */
-class Drawing {
+class StrategyPanel {
   readonly element: HTMLElement;
   readonly #service: Service;
   readonly #columns: ReadonlyMap<string, HTMLElement>;

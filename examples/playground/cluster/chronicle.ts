@@ -23,14 +23,14 @@ export interface TimedEvent {
 const MAX_EVENTS = 300;
 
 /** Records a cluster's notable events, omitting routine traffic. */
-export class Chronicle {
+export class EventLog {
   readonly events: TimedEvent[] = [];
   /** The total number of events, including dropped events. */
   count = 0;
   readonly #roles = new Map<NodeId, Role>();
   /** The index of the last entry written by each server. */
   readonly #lastIndexes = new Map<NodeId, number>();
-  #committed = 0;
+  #commitIndex = 0;
 
   acted(at: number, action: Action): void {
     this.#add(at, { type: 'acted', action });
@@ -48,7 +48,7 @@ export class Chronicle {
         return;
       }
       case 'apply':
-        return this.#applied(at, node, output.entries);
+        return this.#recordCommits(at, node, output.entries);
       case 'refused':
         return this.#add(at, { type: 'refused', node, reason: output.reason, leader: output.leader });
       case 'membersChanged':
@@ -58,10 +58,10 @@ export class Chronicle {
     }
   }
 
-  #applied(at: number, node: NodeId, entries: readonly Entry[]): void {
+  #recordCommits(at: number, node: NodeId, entries: readonly Entry[]): void {
     for (const entry of entries) {
-      if (entry.index <= this.#committed) continue; // already recorded for another server
-      this.#committed = entry.index;
+      if (entry.index <= this.#commitIndex) continue; // already recorded for another server
+      this.#commitIndex = entry.index;
       const value = valueOf(entry);
       if (value !== null) this.#add(at, { type: 'committed', node, value, index: entry.index });
     }

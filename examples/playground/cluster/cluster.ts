@@ -15,7 +15,7 @@ import {
 } from 'quorate/raft/core';
 import { calmConditions, Simulation, type SentMessage, type SimulatedProtocol } from 'quorate/testing';
 import type { Action } from './actions.js';
-import { Chronicle } from './chronicle.js';
+import { EventLog } from './chronicle.js';
 import { durableLog } from './durable-log.js';
 import { commandOf, valueOf, type Application, type Server } from './server.js';
 
@@ -27,7 +27,7 @@ export const TIMING = { electionTimeoutMs: 120, heartbeatIntervalMs: 60 } as con
 const CONDITIONS = { ...calmConditions, latencyMs: [14, 20], diskMs: [1, 3] } as const;
 
 /** A message in flight, which may be lost. */
-export interface Flight extends SentMessage {
+export interface InFlightMessage extends SentMessage {
   readonly message: RaftMessage;
 }
 
@@ -48,28 +48,28 @@ export class Cluster implements SimulatedProtocol<
   null
 > {
   readonly simulation;
-  readonly chronicle = new Chronicle();
+  readonly chronicle = new EventLog();
   /** The links that are cut, each in both directions. */
   readonly cut = new Set<string>();
   readonly paused = new Set<NodeId>();
   /** The message loss rate in percent. */
   loss = 0;
-  readonly #founders: readonly NodeId[];
+  readonly #initialMembers: readonly NodeId[];
   readonly #seed: number;
-  #flights: Flight[] = [];
+  #flights: InFlightMessage[] = [];
   #starts = 0;
   /** The number of times each server's disk was initialized. */
-  readonly #foundings = new Map<NodeId, number>();
+  readonly #bootstrapCounts = new Map<NodeId, number>();
   #leader: NodeId | null = null;
   /** The last value proposed to a leader. */
-  #written = 0;
+  #lastValue = 0;
   #requests = 0;
 
   constructor(seed: number, size: number) {
     this.#seed = seed;
-    this.#founders = SERVERS.slice(0, size);
+    this.#initialMembers = SERVERS.slice(0, size);
     this.simulation = new Simulation(
-      { seed, nodes: SERVERS, conditions: CONDITIONS, onSend: (sent) => this.#flights.push(sent as Flight) },
+      { seed, nodes: SERVERS, conditions: CONDITIONS, onSend: (sent) => this.#flights.push(sent as InFlightMessage) },
       this,
     );
   }
@@ -84,7 +84,7 @@ export class Cluster implements SimulatedProtocol<
   }
 
   /** Returns the messages currently in flight. */
-  flights(): readonly Flight[] {
+  flights(): readonly InFlightMessage[] {
     const { now } = this;
     this.#flights = this.#flights.filter(({ at, arrivesAt }) => (arrivesAt ?? at + LOST_MS) > now);
     return this.#flights;
@@ -100,8 +100,8 @@ export class Cluster implements SimulatedProtocol<
 
   /** The membership according to the most recent leader. */
   configuration(): Configuration {
-    const known = this.lastLeader?.state().configurations.at(-1)?.configuration;
-    return known ?? configurationOf(this.#founders.map((id) => ({ id, address: null })));
+    const latest = this.lastLeader?.state().configurations.at(-1)?.configuration;
+    return latest ?? configurationOf(this.#initialMembers.map((id) => ({ id, address: null })));
   }
 
   /** The ids of all members, including joining and leaving members. */
@@ -150,23 +150,23 @@ export class Cluster implements SimulatedProtocol<
 
   /** Proposes the next number. A non-leader will reject it, so the number is then reused. */
   #write(node: NodeId): void {
-    const value = this.#written + 1;
-    if (this.server(node).state().role === 'leader') this.#written = value;
-    this.#ask(node, { type: 'propose', payloads: [commandOf(value)] });
+    const value = this.#lastValue + 1;
+    if (this.server(node).state().role === 'leader') this.#lastValue = value;
+    this.#submit(node, { type: 'propose', payloads: [commandOf(value)] });
   }
 
   #change(change: Change['change']): void {
-    if (this.#leader !== null) this.#ask(this.#leader, { type: 'changeMembers', change });
+    if (this.#leader !== null) this.#submit(this.#leader, { type: 'changeMembers', change });
   }
 
-  #ask(node: NodeId, request: Request): void {
+  #submit(node: NodeId, request: Request): void {
     const server = this.server(node);
     if (server.up) server.command({ ...request, id: ++this.#requests });
   }
 
   start(id: NodeId, disk: Server['disk']): { machine: RaftMachine; application: Application } {
     const options: RaftOptions = { id, seed: this.#seed, incarnation: ++this.#starts, ...TIMING };
-    if (disk.records.length === 0 && this.#founders.includes(id)) disk.records.push(...this.#found(id));
+    if (disk.records.length === 0 && this.#initialMembers.includes(id)) disk.records.push(...this.#bootstrapDisk(id));
     const state = initialState(options);
     for (const record of disk.records) replay(state, record);
     return { machine: create(options, state), application: { value: 0 } };
@@ -176,12 +176,12 @@ export class Cluster implements SimulatedProtocol<
    * The records that an initial member writes to an empty disk. Peers know the first disk's identity, but not that of a
    * wiped disk.
    */
-  #found(id: NodeId): RaftRecord[] {
-    const count = (this.#foundings.get(id) ?? 0) + 1;
-    this.#foundings.set(id, count);
+  #bootstrapDisk(id: NodeId): RaftRecord[] {
+    const count = (this.#bootstrapCounts.get(id) ?? 0) + 1;
+    this.#bootstrapCounts.set(id, count);
     const first = count === 1;
-    const others = first ? this.#founders.filter((other) => other !== id) : [];
-    const voters = this.#founders.map((voter) => ({ id: voter, address: null }));
+    const others = first ? this.#initialMembers.filter((other) => other !== id) : [];
+    const voters = this.#initialMembers.map((voter) => ({ id: voter, address: null }));
     return [
       { type: 'identity', identity: `disk ${count} of ${id}`, admitted: first, introduced: first },
       ...others.map((member) => ({ type: 'introduced', member, identity: `disk 1 of ${member}` }) as const),

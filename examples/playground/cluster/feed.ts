@@ -1,33 +1,33 @@
 import { h } from '../dom.js';
 import { guideLink } from '../guides.js';
-import type { Chronicle, TimedEvent } from './chronicle.js';
-import { tell } from './words.js';
+import type { EventLog, TimedEvent } from './chronicle.js';
+import { explain } from './words.js';
 
 /** The number of recent events listed. */
-const LISTED = 40;
+const MAX_ITEMS = 40;
 
 /** A list of events, newest first. Each expands to show an explanation. */
 export class Feed {
   readonly element = h('ol', { class: 'feed' });
-  #chronicle: Chronicle | null = null;
+  #eventLog: EventLog | null = null;
   #count = 0;
 
-  draw(chronicle: Chronicle): void {
-    if (chronicle !== this.#chronicle) {
+  draw(eventLog: EventLog): void {
+    if (eventLog !== this.#eventLog) {
       this.element.replaceChildren();
       this.#count = 0;
     }
-    this.#chronicle = chronicle;
-    if (chronicle.count === this.#count) return;
-    const fresh = chronicle.events.slice(-Math.min(LISTED, chronicle.count - this.#count));
-    this.#count = chronicle.count;
+    this.#eventLog = eventLog;
+    if (eventLog.count === this.#count) return;
+    const fresh = eventLog.events.slice(-Math.min(MAX_ITEMS, eventLog.count - this.#count));
+    this.#count = eventLog.count;
     this.element.prepend(...fresh.map(item).reverse());
-    while (this.element.childElementCount > LISTED) this.element.lastElementChild!.remove();
+    while (this.element.childElementCount > MAX_ITEMS) this.element.lastElementChild!.remove();
   }
 }
 
 function item({ at, event }: TimedEvent): HTMLLIElement {
-  const { what, why, guide } = tell(event);
+  const { what, why, guide } = explain(event);
   const mine = event.type === 'acted' ? 'mine' : '';
   const summary = h('summary', {}, h('span', { class: 'at' }, `${at.toFixed(0)} ms`), what);
   return h('li', { class: mine }, h('details', {}, summary, h('p', {}, `${why} `, guideLink(guide))));

@@ -9,12 +9,12 @@ export class GuideCard {
   readonly #title = h('h1', { tabindex: -1 });
   readonly #text = h('p', { class: 'lead' });
   readonly #meaning = h('p', { class: 'meaning', 'aria-live': 'polite' });
-  readonly #back = h('button', { type: 'button', onclick: () => this.#go(this.#place - 1) }, 'Back');
-  readonly #next = h('button', { type: 'button', onclick: () => this.#go(this.#place + 1) });
+  readonly #back = h('button', { type: 'button', onclick: () => this.#go(this.#index - 1) }, 'Back');
+  readonly #next = h('button', { type: 'button', onclick: () => this.#go(this.#index + 1) });
   readonly #count = h('span', { class: 'count' });
   readonly #begin: (step: Step) => void;
   /** The index of the current tour step; -1 outside the tour. */
-  #place = -1;
+  #index = -1;
   #reached = false;
 
   /** @param begin - shows the cluster of a step */
@@ -33,7 +33,7 @@ export class GuideCard {
   }
 
   get #step(): Step {
-    return tour[this.#place] ?? opening;
+    return tour[this.#index] ?? opening;
   }
 
   draw(run: Run): void {
@@ -43,22 +43,22 @@ export class GuideCard {
     this.#next.classList.add('primary');
   }
 
-  #go(place: number): void {
-    this.#place = place < tour.length ? place : -1;
+  #go(index: number): void {
+    this.#index = index < tour.length ? index : -1;
     this.#show();
     this.#begin(this.#step);
     this.#title.focus({ preventScroll: true });
   }
 
   #show(): void {
-    const last = this.#place === tour.length - 1;
+    const last = this.#index === tour.length - 1;
     this.#reached = false;
     write(this.#title, this.#step.title);
     write(this.#text, this.#step.text);
     this.#meaning.replaceChildren();
-    this.#back.hidden = this.#place < 0;
-    this.#next.classList.toggle('primary', this.#place < 0);
-    write(this.#next, this.#place < 0 ? 'Take the tour' : last ? 'End the tour' : 'Next');
-    write(this.#count, this.#place < 0 ? '' : `${this.#place + 1} of ${tour.length}`);
+    this.#back.hidden = this.#index < 0;
+    this.#next.classList.toggle('primary', this.#index < 0);
+    write(this.#next, this.#index < 0 ? 'Take the tour' : last ? 'End the tour' : 'Next');
+    write(this.#count, this.#index < 0 ? '' : `${this.#index + 1} of ${tour.length}`);
   }
 }

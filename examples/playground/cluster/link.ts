@@ -6,7 +6,7 @@ import { MAX_RUN_MS, STEP_MS, type Recording } from './run.js';
 /** Some messaging apps truncate longer URLs. */
 const MAX_ACTIONS = 500;
 
-const BY_NODE = ['stop', 'start', 'pause', 'resume', 'wipe', 'write', 'add', 'remove'] as const;
+const NODE_ACTIONS = ['stop', 'start', 'pause', 'resume', 'wipe', 'write', 'add', 'remove'] as const;
 
 /** Encodes a run as a URL fragment: `seed=4&servers=5&end=900&do=225-stop-2,400.5-cut-1.2-1.3`. */
 export function formatLink({ seed, size, actions }: Recording, end: number): string {
@@ -33,8 +33,8 @@ export function parseLink(fragment: string): (Recording & { readonly end: number
   const texts = fields.get('do')?.split(',') ?? [];
   const actions = texts.map(parseTimedAction).filter((action) => action !== null);
   const ordered = actions.every(({ at }, i) => i === 0 || actions[i - 1]!.at <= at);
-  const good = actions.length === texts.length && actions.length <= MAX_ACTIONS && ordered;
-  return seed === null || size === null || end === null || !good ? null : { seed, size, end, actions };
+  const isValid = actions.length === texts.length && actions.length <= MAX_ACTIONS && ordered;
+  return seed === null || size === null || end === null || !isValid ? null : { seed, size, end, actions };
 }
 
 function parseTimedAction(text: string): TimedAction | null {
@@ -48,10 +48,10 @@ function parseTimedAction(text: string): TimedAction | null {
 
 function parseAction(type: string, rest: readonly string[]): Action | null {
   const [first = '', ...more] = rest;
-  const byNode = BY_NODE.find((one) => one === type);
-  if (byNode !== undefined) {
+  const nodeAction = NODE_ACTIONS.find((one) => one === type);
+  if (nodeAction !== undefined) {
     const node = serverOf(first);
-    return node === null || more.length > 0 ? null : { type: byNode, node };
+    return node === null || more.length > 0 ? null : { type: nodeAction, node };
   }
   if (type === 'lose') {
     const percent = wholeNumber(first, 0, 100);
@@ -71,7 +71,7 @@ function serverOf(text: string): NodeId | null {
   return /^[1-9]$/.test(text) ? SERVERS[Number(text) - 1]! : null;
 }
 
-function wholeNumber(text: string | null, least: number, most: number): number | null {
+function wholeNumber(text: string | null, min: number, max: number): number | null {
   const value = Number(text);
-  return text !== null && /^\d+$/.test(text) && value >= least && value <= most ? value : null;
+  return text !== null && /^\d+$/.test(text) && value >= min && value <= max ? value : null;
 }

@@ -2,19 +2,19 @@ import type { NodeId } from 'quorate/core';
 import type { Entry } from 'quorate/raft/core';
 import { h, set, write } from '../dom.js';
 import type { Cluster } from './cluster.js';
-import { logOf, lookAt, stateInWords, type Look } from './look.js';
+import { logOf, viewOf, stateLabel, type ServerView } from './look.js';
 import { valueOf } from './server.js';
 import { termColor } from './terms.js';
 import type { Tool } from './tools.js';
 
 /** The width of a log entry in pixels, including the gap. */
-const CELL = 34;
+const CELL_WIDTH = 34;
 /**
  * Below this width, the log wraps under the server's status. Otherwise it shares the row with `STATUS_WIDTH` pixels of
  * status.
  */
-const NARROW = 600;
-const BESIDE = 370;
+const NARROW_WIDTH = 600;
+const STATUS_WIDTH = 370;
 
 /** An accessible list of servers, each with its state, value, log and a button for the selected tool. */
 export class Logs {
@@ -33,12 +33,12 @@ export class Logs {
     const logs = members.map((id) => logOf(cluster, id));
     const last = Math.max(0, ...logs.map(({ entries }) => entries.at(-1)?.index ?? 0));
     const width = this.element.clientWidth;
-    const count = Math.max(4, Math.floor((width - (width < NARROW ? 0 : BESIDE)) / CELL));
+    const count = Math.max(4, Math.floor((width - (width < NARROW_WIDTH ? 0 : STATUS_WIDTH)) / CELL_WIDTH));
     members.forEach((id, i) => {
-      const look = lookAt(cluster, id);
+      const view = viewOf(cluster, id);
       this.#rows
         .get(id)!
-        .draw(look, tool.label(look), { ...logs[i]!, from: Math.max(1, last - count + 1), to: Math.max(last, count) });
+        .draw(view, tool.label(view), { ...logs[i]!, from: Math.max(1, last - count + 1), to: Math.max(last, count) });
     });
   }
 
@@ -62,35 +62,44 @@ class Row {
   readonly #button;
   readonly #state = h('span', { class: 'state' });
   readonly #value = h('span', { class: 'value' });
-  readonly #inWords = h('span', { class: 'unseen' });
+  readonly #screenReaderText = h('span', { class: 'unseen' });
   readonly #cells = h('span', { class: 'cells', 'aria-hidden': 'true' });
-  #drawn = '';
+  #lastSignature = '';
 
   constructor(id: NodeId, onclick: () => void) {
     this.#button = h('button', { type: 'button', onclick });
-    this.element = h('li', {}, h('b', {}, id), this.#button, this.#state, this.#value, this.#inWords, this.#cells);
+    this.element = h(
+      'li',
+      {},
+      h('b', {}, id),
+      this.#button,
+      this.#state,
+      this.#value,
+      this.#screenReaderText,
+      this.#cells,
+    );
   }
 
-  draw(look: Look, action: string | null, log: DrawnLog): void {
-    set(this.element, 'class', `${look.condition} ${look.role}`);
-    set(this.element, 'style', `--term: ${termColor(look.term)}`);
+  draw(view: ServerView, action: string | null, log: DrawnLog): void {
+    set(this.element, 'class', `${view.condition} ${view.role}`);
+    set(this.element, 'style', `--term: ${termColor(view.term)}`);
     write(this.#button, action ?? 'Lost');
     this.#button.disabled = action === null;
-    set(this.#button, 'aria-label', `${action ?? 'Lost'} ${look.id}`);
-    write(this.#state, `${stateInWords(look)}${look.cutOff ? ', cut off' : ''}, term ${look.term}`);
-    write(this.#value, look.value === null ? '–' : `x = ${look.value}`);
+    set(this.#button, 'aria-label', `${action ?? 'Lost'} ${view.id}`);
+    write(this.#state, `${stateLabel(view)}${view.cutOff ? ', cut off' : ''}, term ${view.term}`);
+    write(this.#value, view.value === null ? '–' : `x = ${view.value}`);
     this.#drawLog(log);
   }
 
   #drawLog({ entries, committed, from, to }: DrawnLog): void {
     const last = entries.at(-1);
     const signature = [from, to, committed, last?.index, last?.term, entries.length].join();
-    if (signature === this.#drawn) return;
-    this.#drawn = signature;
+    if (signature === this.#lastSignature) return;
+    this.#lastSignature = signature;
     const upTo = Math.min(committed, last?.index ?? 0);
-    write(this.#inWords, `${last?.index ?? 0} entries, ${upTo} committed`);
-    const known = new Map(entries.map((entry) => [entry.index, entry]));
-    const cells = Array.from({ length: to - from + 1 }, (_, i) => cellOf(from + i, known.get(from + i), committed));
+    write(this.#screenReaderText, `${last?.index ?? 0} entries, ${upTo} committed`);
+    const byIndex = new Map(entries.map((entry) => [entry.index, entry]));
+    const cells = Array.from({ length: to - from + 1 }, (_, i) => cellOf(from + i, byIndex.get(from + i), committed));
     this.#cells.replaceChildren(...cells);
   }
 }

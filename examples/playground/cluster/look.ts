@@ -4,7 +4,7 @@ import { linkOf, TIMING, type Cluster } from './cluster.js';
 import { durableLog } from './durable-log.js';
 
 /** The displayed state of a server. */
-export interface Look {
+export interface ServerView {
   readonly id: NodeId;
   readonly condition: 'up' | 'paused' | 'down' | 'lost';
   readonly role: Role;
@@ -19,12 +19,12 @@ export interface Look {
 }
 
 /** Returns the current view of a server. */
-export function lookAt(cluster: Cluster, id: NodeId): Look {
+export function viewOf(cluster: Cluster, id: NodeId): ServerView {
   const server = cluster.server(id);
   const { role, currentTerm, timers, electionTimeout } = server.state();
   const running = server.up ? 'up' : server.lost ? 'lost' : 'down';
   const condition = cluster.paused.has(id) ? 'paused' : running;
-  const waits = running === 'up' && Number.isFinite(timers.election);
+  const hasElectionTimer = running === 'up' && Number.isFinite(timers.election);
   const left = (timers.election - cluster.now) / Math.max(electionTimeout, TIMING.electionTimeoutMs);
   const others = cluster.members().filter((other) => other !== id);
   return {
@@ -33,14 +33,14 @@ export function lookAt(cluster: Cluster, id: NodeId): Look {
     role,
     term: currentTerm,
     value: server.up ? server.application.value : null,
-    patience: waits ? Math.min(1, Math.max(0, left)) : null,
+    patience: hasElectionTimer ? Math.min(1, Math.max(0, left)) : null,
     cutOff: others.length > 0 && others.every((other) => cluster.cut.has(linkOf(id, other))),
     voter: cluster.configuration().voters.some((voter) => voter.id === id),
   };
 }
 
 /** Returns a label for a server's state. */
-export function stateInWords({ condition, role, voter }: Look): string {
+export function stateLabel({ condition, role, voter }: ServerView): string {
   if (condition === 'lost') return 'disk lost';
   if (condition === 'down') return 'stopped';
   if (condition === 'paused') return 'paused';
@@ -50,13 +50,13 @@ export function stateInWords({ condition, role, voter }: Look): string {
 }
 
 /** The log of a server, and how much of it is committed as far as the server knows. */
-export interface LogLook {
+export interface LogView {
   readonly entries: readonly Entry[];
   readonly committed: number;
 }
 
 /** Returns a server's in-memory log, or its log on disk if it is down. */
-export function logOf(cluster: Cluster, id: NodeId): LogLook {
+export function logOf(cluster: Cluster, id: NodeId): LogView {
   const server = cluster.server(id);
   const committed = server.state().commitIndex;
   if (!server.up) return { entries: durableLog(server.disk.records), committed };

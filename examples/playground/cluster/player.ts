@@ -5,7 +5,7 @@ import type { Run } from './run.js';
 export const DEFAULT_SPEED = 40;
 
 /** With reduced motion, simulated time advances in steps of at least this size. */
-const STILL_STEP_MS = 10;
+const REDUCED_MOTION_STEP_MS = 10;
 
 /** Plays a run at a speed that the user selects. */
 export class Player {
@@ -42,10 +42,10 @@ export class Player {
   }
 
   /** Advances playback by `ms` of real time, in discrete steps if motion is reduced. */
-  pass(ms: number, still: boolean): void {
+  pass(ms: number, reducedMotion: boolean): void {
     if (!this.playing) return;
     this.#time += (ms / 1000) * this.speed;
-    const step = still ? Math.max(STILL_STEP_MS, this.speed / 2) : 0;
+    const step = reducedMotion ? Math.max(REDUCED_MOTION_STEP_MS, this.speed / 2) : 0;
     if (this.#time - this.run.now >= step) this.run.goTo(this.#time);
   }
 }

@@ -1,19 +1,19 @@
 import type { NodeId } from 'quorate/core';
 import type { RaftMessage } from 'quorate/raft/core';
 import { set, svg, write } from '../dom.js';
-import { linkOf, type Cluster, type Flight } from './cluster.js';
-import { lookAt, stateInWords, type Look } from './look.js';
+import { linkOf, type Cluster, type InFlightMessage } from './cluster.js';
+import { viewOf, stateLabel, type ServerView } from './look.js';
 import { valueOf } from './server.js';
 import { termColor } from './terms.js';
 
 const HEIGHT = 470;
 const RADIUS = 172;
 /** Below this width in pixels, the diagram uses a narrower layout to keep text legible. */
-const NARROW = 480;
-const BODY = 34;
-const RING = 41;
+const NARROW_WIDTH = 480;
+const BODY_RADIUS = 34;
+const RING_RADIUS = 41;
 /** A message's sideways offset from its link, so that requests and replies do not overlap. */
-const LANE = 7;
+const LANE_OFFSET = 7;
 
 interface Point {
   readonly x: number;
@@ -32,11 +32,11 @@ export class Stage {
   readonly #links = svg('g');
   readonly #flights = svg('g');
   readonly #servers = svg('g');
-  readonly #drawnServers = new Map<NodeId, DrawnServer>();
+  readonly #drawnServers = new Map<NodeId, ServerShape>();
   readonly #drawnLinks = new Map<string, SVGGElement>();
-  readonly #drawnFlights: DrawnFlight[] = [];
+  readonly #drawnFlights: MessageShape[] = [];
   readonly #actions: StageActions;
-  #arranged = '';
+  #layoutKey = '';
   #narrow = false;
 
   constructor(actions: StageActions) {
@@ -45,29 +45,29 @@ export class Stage {
   }
 
   /** @param reducedMotion - whether to draw messages as static arrows */
-  draw(cluster: Cluster, still: boolean): void {
+  draw(cluster: Cluster, reducedMotion: boolean): void {
     const members = cluster.members();
-    this.#narrow = this.element.clientWidth < NARROW;
-    if (this.#arranged !== `${members.join()} ${this.#narrow}`) this.#arrange(members);
-    for (const [id, drawn] of this.#drawnServers) drawn.draw(lookAt(cluster, id), this.#narrow);
+    this.#narrow = this.element.clientWidth < NARROW_WIDTH;
+    if (this.#layoutKey !== `${members.join()} ${this.#narrow}`) this.#arrange(members);
+    for (const [id, drawn] of this.#drawnServers) drawn.draw(viewOf(cluster, id), this.#narrow);
     for (const [link, line] of this.#drawnLinks) set(line, 'class', cluster.cut.has(link) ? 'link cut' : 'link');
-    this.#drawFlights(cluster, still);
+    this.#drawFlights(cluster, reducedMotion);
   }
 
   #arrange(members: readonly NodeId[]): void {
-    this.#arranged = `${members.join()} ${this.#narrow}`;
+    this.#layoutKey = `${members.join()} ${this.#narrow}`;
     const width = this.#narrow ? 430 : 640;
     set(this.element, 'viewBox', `0 0 ${width} ${HEIGHT}`);
-    const places = new Map(members.map((id, i) => [id, placeOf(i, members.length, width)]));
+    const positions = new Map(members.map((id, i) => [id, positionOf(i, members.length, width)]));
     this.#drawnServers.clear();
     this.#drawnLinks.clear();
-    for (const [id, place] of places) {
-      this.#drawnServers.set(id, new DrawnServer(id, place, () => this.#actions.server(id)));
-      for (const [other, end] of places) {
+    for (const [id, position] of positions) {
+      this.#drawnServers.set(id, new ServerShape(id, position, () => this.#actions.server(id)));
+      for (const [other, end] of positions) {
         if (id < other)
           this.#drawnLinks.set(
             linkOf(id, other),
-            drawLink(place, end, () => this.#actions.link(id, other)),
+            drawLink(position, end, () => this.#actions.link(id, other)),
           );
       }
     }
@@ -75,25 +75,25 @@ export class Stage {
     this.#links.replaceChildren(...this.#drawnLinks.values());
   }
 
-  #drawFlights(cluster: Cluster, still: boolean): void {
+  #drawFlights(cluster: Cluster, reducedMotion: boolean): void {
     let drawn = 0;
     for (const flight of cluster.flights()) {
       const from = this.#drawnServers.get(flight.from)?.place;
       const to = this.#drawnServers.get(flight.to)?.place;
       if (from === undefined || to === undefined) continue;
       const cut = cluster.cut.has(linkOf(flight.from, flight.to));
-      this.#flight(drawn++).draw(flight, from, to, cluster.now, cut, still);
+      this.#flight(drawn++).draw(flight, from, to, cluster.now, cut, reducedMotion);
     }
     for (const rest of this.#drawnFlights.slice(drawn)) set(rest.element, 'class', 'flight none');
   }
 
-  #flight(index: number): DrawnFlight {
-    const known = this.#drawnFlights[index];
-    if (known !== undefined) return known;
-    const made = new DrawnFlight();
-    this.#drawnFlights.push(made);
-    this.#flights.append(made.element);
-    return made;
+  #flight(index: number): MessageShape {
+    const existing = this.#drawnFlights[index];
+    if (existing !== undefined) return existing;
+    const shape = new MessageShape();
+    this.#drawnFlights.push(shape);
+    this.#flights.append(shape.element);
+    return shape;
   }
 }
 
@@ -103,7 +103,7 @@ function arrowHead(): SVGMarkerElement {
   return svg('marker', { id: 'arrow-head', ...size }, svg('path', { d: 'M0 0.5 L8 4 L0 7.5 z' }));
 }
 
-function placeOf(index: number, count: number, width: number): Point {
+function positionOf(index: number, count: number, width: number): Point {
   const center = { x: width / 2, y: HEIGHT / 2 - 8 };
   if (count === 1) return center;
   const angle = (2 * Math.PI * index) / count - Math.PI / 2 + (count === 2 ? Math.PI / 2 : 0);
@@ -115,12 +115,17 @@ function drawLink(a: Point, b: Point, onclick: () => void): SVGGElement {
   return svg('g', { onclick }, svg('line', { ...ends, class: 'reach' }), svg('line', { ...ends, class: 'wire' }));
 }
 
-class DrawnServer {
+class ServerShape {
   readonly element;
-  readonly #patience = svg('circle', { r: RING, class: 'patience', pathLength: 100, transform: 'rotate(-90)' });
-  readonly #body = svg('circle', { r: BODY, class: 'body' });
+  readonly #timeoutRing = svg('circle', {
+    r: RING_RADIUS,
+    class: 'patience',
+    pathLength: 100,
+    transform: 'rotate(-90)',
+  });
+  readonly #body = svg('circle', { r: BODY_RADIUS, class: 'body' });
   readonly #value = svg('text', { y: 15, class: 'value' });
-  readonly #state = svg('text', { y: RING + 19, class: 'state' });
+  readonly #state = svg('text', { y: RING_RADIUS + 19, class: 'state' });
 
   constructor(
     id: NodeId,
@@ -130,8 +135,8 @@ class DrawnServer {
     this.element = svg(
       'g',
       { transform: `translate(${place.x} ${place.y})`, onclick },
-      svg('circle', { r: RING, class: 'track' }),
-      this.#patience,
+      svg('circle', { r: RING_RADIUS, class: 'track' }),
+      this.#timeoutRing,
       this.#body,
       svg('text', { y: -5, class: 'id' }, id),
       this.#value,
@@ -139,17 +144,17 @@ class DrawnServer {
     );
   }
 
-  draw(look: Look, narrow: boolean): void {
-    const { condition, role, term, value, patience } = look;
+  draw(view: ServerView, narrow: boolean): void {
+    const { condition, role, term, value, patience } = view;
     set(this.element, 'class', `server ${condition} ${role}`);
     set(this.element, 'style', `--term: ${termColor(term)}`);
-    set(this.#patience, 'stroke-dasharray', `${patience === null ? 0 : (100 * patience).toFixed(1)} 100`);
+    set(this.#timeoutRing, 'stroke-dasharray', `${patience === null ? 0 : (100 * patience).toFixed(1)} 100`);
     write(this.#value, value === null ? '' : `x = ${value}`);
-    write(this.#state, `${stateInWords(look)}${condition === 'up' && !narrow ? `, term ${term}` : ''}`);
+    write(this.#state, `${stateLabel(view)}${condition === 'up' && !narrow ? `, term ${term}` : ''}`);
   }
 }
 
-class DrawnFlight {
+class MessageShape {
   readonly #arrow = svg('path', { class: 'arrow' });
   readonly #dot = svg('circle', { r: 6 });
   readonly #box = svg('rect', { x: -11, y: -9, width: 22, height: 18, rx: 4 });
@@ -157,19 +162,26 @@ class DrawnFlight {
   readonly #mark = svg('g', {}, this.#dot, this.#box, this.#text);
   readonly element = svg('g', {}, this.#arrow, this.#mark);
 
-  draw({ at, arrivesAt, message }: Flight, from: Point, to: Point, now: number, cut: boolean, still: boolean): void {
+  draw(
+    { at, arrivesAt, message }: InFlightMessage,
+    from: Point,
+    to: Point,
+    now: number,
+    cut: boolean,
+    reducedMotion: boolean,
+  ): void {
     const lost = cut || arrivesAt === null;
-    const way = still ? 0.5 : arrivesAt === null ? (now - at) / 30 : (now - at) / (arrivesAt - at);
+    const progress = reducedMotion ? 0.5 : arrivesAt === null ? (now - at) / 30 : (now - at) / (arrivesAt - at);
     const length = Math.hypot(to.x - from.x, to.y - from.y);
     const [ux, uy] = [(to.x - from.x) / length, (to.y - from.y) / length];
-    const place = (distance: number): string =>
-      `${(from.x + ux * distance - uy * LANE).toFixed(1)} ${(from.y + uy * distance + ux * LANE).toFixed(1)}`;
-    const distance = RING + (length - 2 * RING) * way;
+    const pointAt = (distance: number): string =>
+      `${(from.x + ux * distance - uy * LANE_OFFSET).toFixed(1)} ${(from.y + uy * distance + ux * LANE_OFFSET).toFixed(1)}`;
+    const distance = RING_RADIUS + (length - 2 * RING_RADIUS) * progress;
     const { kind, text } = appearance(message);
     set(this.element, 'class', `flight ${kind}${lost ? ' lost' : ''}`);
     set(this.element, 'style', `--term: ${termColor('term' in message ? message.term : 0)}`);
-    set(this.#mark, 'transform', `translate(${place(distance)})`);
-    set(this.#arrow, 'd', still ? `M${place(RING + 4)} L${place(length - RING - 4)}` : '');
+    set(this.#mark, 'transform', `translate(${pointAt(distance)})`);
+    set(this.#arrow, 'd', reducedMotion ? `M${pointAt(RING_RADIUS + 4)} L${pointAt(length - RING_RADIUS - 4)}` : '');
     write(this.#text, text);
   }
 }

@@ -10,7 +10,7 @@ export interface Step {
   readonly title: string;
   readonly text: string;
   /** Creates this step's run, given the previous run. */
-  readonly begin: (before: Run) => Run;
+  readonly begin: (previous: Run) => Run;
   /** Whether the user has reached the step's goal. */
   readonly reached: (run: Run) => boolean;
   readonly meaning: string;
@@ -21,7 +21,7 @@ export interface Step {
 export const opening = {
   title: 'Stop the leader',
   text: 'Five servers keep one value, x. They are the real Raft machines of quorate on a simulated network. Click a server to stop it, and again to start it.',
-  begin: () => fresh(5),
+  begin: () => newRun(5),
   reached: ({ cluster }) => elections(cluster) > 1,
   meaning:
     'Another server leads now: the others missed the heartbeats of the first, and a majority voted. Nothing that was committed is lost.',
@@ -33,7 +33,7 @@ export const tour: readonly Step[] = [
   {
     title: 'One server',
     text: 'One server decides alone. Write a value with “Write to the leader”, then click the server to stop it.',
-    begin: () => led(1),
+    begin: () => runWithLeader(1),
     reached: ({ cluster }) => committed(cluster) > 0 && !cluster.server('n1').up,
     meaning: 'Nobody can read or write x until the server is back. Its disk still has the value: start it, and see.',
     guide: guides.state,
@@ -41,7 +41,7 @@ export const tour: readonly Step[] = [
   {
     title: 'Three servers',
     text: 'The leader sends each write to the others. Write a value, and watch it travel.',
-    begin: () => led(3),
+    begin: () => runWithLeader(3),
     reached: ({ cluster }) => committed(cluster) > 0,
     meaning:
       'As soon as two of three have it on disk, it is committed: the dashed box becomes a full one. Whichever server stops now, one that has the value is left.',
@@ -50,8 +50,10 @@ export const tour: readonly Step[] = [
   {
     title: 'An election',
     text: 'The ring around a follower shows how long it still waits for a heartbeat. Stop the leader, and watch the rings.',
-    begin: (before) =>
-      before.size === 3 && before.cluster.members().every((id) => before.cluster.server(id).up) ? before : led(3),
+    begin: (previous) =>
+      previous.size === 3 && previous.cluster.members().every((id) => previous.cluster.server(id).up)
+        ? previous
+        : runWithLeader(3),
     reached: ({ cluster }) => elections(cluster) > 1,
     meaning:
       'The first whose ring was empty asked for votes, and two of three are a majority. Each waits for another random time, so that they rarely ask at once.',
@@ -69,7 +71,7 @@ export const tour: readonly Step[] = [
   {
     title: 'Together again',
     text: 'The links work again. Look at the logs: what happens to the dashed box?',
-    begin: mendAll,
+    begin: healPartition,
     reached: ({ cluster }) => logsAreEqual(cluster),
     meaning:
       'The two servers dropped the value that was never committed, and copied the log of the new leader. All logs are equal again.',
@@ -87,19 +89,19 @@ export const tour: readonly Step[] = [
   },
 ];
 
-function fresh(size: number): Run {
+function newRun(size: number): Run {
   return new Run({ seed: FRIENDLY_SEEDS[size] ?? 1, size, actions: [] });
 }
 
 /** Seeds whose first elections are easy to follow. */
 const FRIENDLY_SEEDS: Readonly<Record<number, number>> = { 1: 1, 3: 1, 5: 4 };
 /** An election almost always finishes within this time. */
-const PATIENCE_MS = 2000;
+const MAX_ELECTION_MS = 2000;
 
 /** Creates a run with an elected leader and up-to-date followers. */
-function led(size: number): Run {
-  const run = fresh(size);
-  while (run.now < PATIENCE_MS && !settled(run.cluster)) run.goTo(run.now + 5);
+function runWithLeader(size: number): Run {
+  const run = newRun(size);
+  while (run.now < MAX_ELECTION_MS && !settled(run.cluster)) run.goTo(run.now + 5);
   return run;
 }
 
@@ -109,7 +111,7 @@ function settled(cluster: Cluster): boolean {
 }
 
 function split(): Run {
-  const run = led(5);
+  const run = runWithLeader(5);
   const { cluster } = run;
   const leader = cluster.lastLeader!.id;
   const others = cluster.members().filter((id) => id !== leader);
@@ -124,16 +126,16 @@ function split(): Run {
 }
 
 /** Heals the partition once the logs on the two sides have diverged. */
-function mendAll(before: Run): Run {
-  const isSplit = before.cluster.cut.size > 0 && elections(before.cluster) > 1;
-  const run = isSplit ? before : split();
-  while (run.now < PATIENCE_MS && elections(run.cluster) < 2) run.goTo(run.now + 5);
+function healPartition(previous: Run): Run {
+  const isSplit = previous.cluster.cut.size > 0 && elections(previous.cluster) > 1;
+  const run = isSplit ? previous : split();
+  while (run.now < MAX_ELECTION_MS && elections(run.cluster) < 2) run.goTo(run.now + 5);
   run.act({ type: 'mend', links: [...run.cluster.cut].map((link) => link.split(' ') as [NodeId, NodeId]) });
   return run;
 }
 
 function loseDisk(): Run {
-  const run = led(3);
+  const run = runWithLeader(3);
   const follower = run.cluster.members().find((id) => id !== run.cluster.lastLeader!.id)!;
   run.act({ type: 'write', node: run.cluster.lastLeader!.id });
   run.goTo(run.now + 100);

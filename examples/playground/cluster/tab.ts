@@ -28,8 +28,8 @@ export class ClusterTab {
   readonly #links = new Links((a, b) => this.#toggleLink(a, b));
   readonly #logs = new Logs((id) => this.#useTool(id));
   readonly #feed = new Feed();
-  readonly #news = h('p', { class: 'unseen', 'aria-live': 'polite' });
-  readonly #still = matchMedia('(prefers-reduced-motion: reduce)');
+  readonly #liveRegion = h('p', { class: 'unseen', 'aria-live': 'polite' });
+  readonly #reducedMotion = matchMedia('(prefers-reduced-motion: reduce)');
 
   constructor() {
     const picture = [this.#tools, this.#stage, { element: legend() }, this.#time, this.#requests];
@@ -47,7 +47,7 @@ export class ClusterTab {
         this.#links.element,
         keyList(),
       ),
-      this.#news,
+      this.#liveRegion,
     );
   }
 
@@ -59,18 +59,18 @@ export class ClusterTab {
   }
 
   /** Advances the simulation by `elapsedMs` of real time, and redraws. */
-  frame(passedMs: number): void {
-    const still = this.#still.matches;
-    this.#player.pass(passedMs, still);
+  frame(elapsedMs: number): void {
+    const reducedMotion = this.#reducedMotion.matches;
+    this.#player.pass(elapsedMs, reducedMotion);
     const { run } = this.#player;
-    this.#stage.draw(run.cluster, still);
+    this.#stage.draw(run.cluster, reducedMotion);
     this.#logs.draw(run.cluster, this.#tools.tool);
     this.#feed.draw(run.cluster.chronicle);
     this.#links.draw(run.cluster);
     this.#guide.draw(run);
     this.#time.draw();
     this.#requests.draw();
-    this.#tellLeader(run.cluster);
+    this.#announceLeader(run.cluster);
   }
 
   /** Handles a keyboard shortcut. Returns whether the key was recognized. */
@@ -96,8 +96,8 @@ export class ClusterTab {
   }
 
   /** Announces the leader to screen readers. */
-  #tellLeader({ lastLeader }: Cluster): void {
+  #announceLeader({ lastLeader }: Cluster): void {
     if (lastLeader?.state().role !== 'leader') return;
-    write(this.#news, `${lastLeader.id} leads in term ${lastLeader.state().currentTerm}`);
+    write(this.#liveRegion, `${lastLeader.id} leads in term ${lastLeader.state().currentTerm}`);
   }
 }

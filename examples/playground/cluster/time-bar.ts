@@ -31,8 +31,8 @@ export class TimeBar {
       oninput: () => player.goTo(this.#slider.valueAsNumber),
     });
     const back = h('button', { type: 'button', title: 'Key: ←', onclick: () => this.step(-1) }, 'Back');
-    const on = h('button', { type: 'button', title: 'Key: →', onclick: () => this.step(1) }, 'Step');
-    this.element = h('div', { class: 'bar' }, this.#play, back, on, this.#slider, this.#time, speedChoice(player));
+    const forward = h('button', { type: 'button', title: 'Key: →', onclick: () => this.step(1) }, 'Step');
+    this.element = h('div', { class: 'bar' }, this.#play, back, forward, this.#slider, this.#time, speedChoice(player));
   }
 
   toggle(): void {

@@ -1,7 +1,7 @@
 import type { NodeId } from 'quorate/core';
 import type { Action, Pair } from './actions.js';
 import { linkOf, type Cluster } from './cluster.js';
-import { lookAt, type Look } from './look.js';
+import { viewOf, type ServerView } from './look.js';
 
 /** An action that the user applies by clicking a server. */
 export interface Tool {
@@ -9,9 +9,9 @@ export interface Tool {
   /** The keyboard shortcut that selects the tool. */
   readonly key: string;
   /** The button label for a server; `null` if the tool does not apply to it. */
-  label(look: Look): string | null;
+  label(view: ServerView): string | null;
   /** Creates the action for a server. */
-  action(look: Look, cluster: Cluster): Action;
+  action(view: ServerView, cluster: Cluster): Action;
 }
 
 const stop: Tool = {
@@ -68,6 +68,6 @@ function linksOf(cluster: Cluster, id: NodeId, cut: boolean): Pair[] {
 /** Returns a tool's action for a server; `null` if the tool does not apply. */
 export function use(tool: Tool, cluster: Cluster, id: NodeId): Action | null {
   if (!cluster.members().includes(id)) return null;
-  const look = lookAt(cluster, id);
-  return tool.label(look) === null ? null : tool.action(look, cluster);
+  const view = viewOf(cluster, id);
+  return tool.label(view) === null ? null : tool.action(view, cluster);
 }

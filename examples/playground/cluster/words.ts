@@ -5,19 +5,19 @@ import type { Action } from './actions.js';
 import type { Event } from './chronicle.js';
 
 /** The explanation of an event: what happened, why, and where to read more. */
-export interface Account {
+export interface Explanation {
   readonly what: string;
   readonly why: string;
   readonly guide: Guide;
 }
 
 /** Explains an event for the feed. */
-export function tell(event: Event): Account {
+export function explain(event: Event): Explanation {
   switch (event.type) {
     case 'acted':
-      return tellAction(event.action);
+      return explainAction(event.action);
     case 'role':
-      return tellRole(event);
+      return explainRole(event);
     case 'committed':
       return {
         what: `x = ${event.value} is committed`,
@@ -31,7 +31,7 @@ export function tell(event: Event): Account {
         guide: guides.outcomes,
       };
     case 'refused':
-      return tellRefusal(event.node, event.reason, event.leader);
+      return explainRefusal(event.node, event.reason, event.leader);
     case 'membersChanged':
       return {
         what: 'The members have changed',
@@ -47,7 +47,7 @@ export function tell(event: Event): Account {
   }
 }
 
-function tellRole({ node, role, term }: Extract<Event, { type: 'role' }>): Account {
+function explainRole({ node, role, term }: Extract<Event, { type: 'role' }>): Explanation {
   switch (role) {
     case 'preCandidate':
       return {
@@ -86,13 +86,13 @@ const refusals: Readonly<Record<Refusal, string>> = {
   timeout: 'Nobody took over in time.',
 };
 
-function tellRefusal(node: NodeId, reason: Refusal, leader: NodeId | null): Account {
+function explainRefusal(node: NodeId, reason: Refusal, leader: NodeId | null): Explanation {
   const hint = leader === null ? 'It knows no leader now' : `It says that ${leader} leads`;
   const more = reason === 'notLeader' ? ` ${hint}, and the client asks there.` : '';
   return { what: `${node} refuses the request`, why: `${refusals[reason]}${more}`, guide: guides.outcomes };
 }
 
-function tellAction(action: Action): Account {
+function explainAction(action: Action): Explanation {
   switch (action.type) {
     case 'stop':
       return {
@@ -144,13 +144,13 @@ function tellAction(action: Action): Account {
       };
     case 'cut':
       return {
-        what: `Cut ${links(action.links)}`,
+        what: `Cut ${describeLinks(action.links)}`,
         why: 'No message passes, in either direction. The servers notice only that nobody answers.',
         guide: guides.guarantees,
       };
     case 'mend':
       return {
-        what: `Mended ${links(action.links)}`,
+        what: `Mended ${describeLinks(action.links)}`,
         why: 'Messages pass again. Who missed entries gets them from the leader.',
         guide: guides.guarantees,
       };
@@ -163,7 +163,7 @@ function tellAction(action: Action): Account {
   }
 }
 
-function links(list: (Action & { type: 'cut' })['links']): string {
+function describeLinks(list: (Action & { type: 'cut' })['links']): string {
   const [first] = list;
   return list.length === 1 && first !== undefined ? `the link ${first.join('–')}` : `${list.length} links`;
 }

@@ -23,15 +23,15 @@ export class PausingClock implements Clock {
   }
 
   after(ms: number, callback: () => void): Cancel {
-    let isOver = false;
+    let isCancelled = false;
     const fire = (): void => {
-      if (isOver) return;
+      if (isCancelled) return;
       if (this.#missed === null) callback();
       else this.#missed.push(fire);
     };
     const cancel = this.#clock.after(ms, fire);
     return () => {
-      isOver = true;
+      isCancelled = true;
       cancel();
     };
   }

@@ -77,8 +77,13 @@ export class Sale {
     });
     await replica.ready();
     for (const seller of sellers) {
-      const own = this.#clocks.get(seller)!;
-      const store = openStoreClient({ transport: network.transport(seller), members: ['store'], clock: own, random });
+      const sellerClock = this.#clocks.get(seller)!;
+      const store = openStoreClient({
+        transport: network.transport(seller),
+        members: ['store'],
+        clock: sellerClock,
+        random,
+      });
       void this.#sell(seller, store);
     }
   }
@@ -101,7 +106,7 @@ export class Sale {
     const clock = this.#clocks.get(seller);
     if (clock === undefined) return;
     if (clock.isPaused) {
-      this.#end(seller, 'pause');
+      this.#endSpan(seller, 'pause');
       clock.resume();
     } else {
       this.spans.push({ seller, type: 'pause', from: this.now, until: null });
@@ -128,7 +133,7 @@ export class Sale {
       const sold = this.#sold;
       await pause(store.clock, SALE_MS);
       this.#write(seller, grant, left - 1, sold !== this.#sold);
-      this.#end(seller, 'lock');
+      this.#endSpan(seller, 'lock');
       await grant.release().catch(() => {}); // the lock may have expired
       await pause(store.clock, REST_MS);
     }
@@ -153,7 +158,7 @@ export class Sale {
     }
   }
 
-  #end(seller: string, type: Span['type']): void {
+  #endSpan(seller: string, type: Span['type']): void {
     const span = this.spans.findLast((one) => one.seller === seller && one.type === type);
     if (span !== undefined) span.until = this.now;
   }

@@ -47,9 +47,9 @@ export class LockTab {
   }
 
   /** Advances the simulation by `elapsedMs` of real time, and redraws. */
-  frame(passedMs: number): void {
+  frame(elapsedMs: number): void {
     const sale = this.#sale;
-    void sale.run(passedMs);
+    void sale.run(elapsedMs);
     this.#timeline.draw(sale);
     this.#buttons.forEach((button, i) =>
       write(button, `${sale.isPaused(SELLERS[i]!) ? 'Resume' : 'Pause'} ${SELLERS[i]}`),
@@ -59,8 +59,8 @@ export class LockTab {
       this.#count,
       `${sale.left} tickets left, by the last write${missing === 0 ? '' : `; in truth ${sale.shouldBeLeft}`}`,
     );
-    const remarkable = sale.writes.findLast(({ left, overwrote }) => left === null || overwrote);
-    if (remarkable !== undefined) write(this.#verdict, judge(remarkable));
+    const lastConflict = sale.writes.findLast(({ left, overwrote }) => left === null || overwrote);
+    if (lastConflict !== undefined) write(this.#verdict, judge(lastConflict));
   }
 
   /** A seller's initial toggles that seller's pause, and `t` toggles fencing. */

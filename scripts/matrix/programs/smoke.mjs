@@ -72,8 +72,8 @@ async function codec() {
 async function id() {
   const { formatGpid, parseGpid } = await import('quorate/id');
   const { localGpid } = await import('quorate/id/node');
-  const own = localGpid({ ip: '127.0.0.1', port: 4100 });
-  assert.deepEqual(parseGpid(formatGpid(own)), own);
+  const gpid = localGpid({ ip: '127.0.0.1', port: 4100 });
+  assert.deepEqual(parseGpid(formatGpid(gpid)), gpid);
 }
 
 async function tcp() {
@@ -97,10 +97,10 @@ async function tls() {
 /** Uses the browser client if the platform has a global `WebSocket`, as Node 22 and later do. */
 async function websocket() {
   const forNode = await import('quorate/transport/websocket/node');
-  const dials = 'WebSocket' in globalThis ? await import('quorate/transport/websocket') : forNode;
+  const clientModule = 'WebSocket' in globalThis ? await import('quorate/transport/websocket') : forNode;
   const b = await forNode.openWebSocketTransport({ id: 'b', cluster: CLUSTER, listen: LOOPBACK, secret: SECRET });
   const options = { id: 'a', cluster: CLUSTER, listen: null, addresses: { b: `${b.address}` }, secret: SECRET };
-  await exchange(await dials.openWebSocketTransport(options), b);
+  await exchange(await clientModule.openWebSocketTransport(options), b);
 }
 
 async function udp() {
@@ -124,7 +124,7 @@ async function journal() {
   const first = await openFileJournal(options);
   await first.append([1, 2, 3].map((index) => ({ group: 'g', index, data: encoder.encode(`entry ${index}`) })));
   await assert.rejects(openFileJournal(options), { code: 'journal-locked' });
-  await first.checkpoint('g', pieces('one', 'two'), { keepFrom: 3, carry: [] });
+  await first.checkpoint('g', encodeChunks('one', 'two'), { keepFrom: 3, carry: [] });
   await first.close();
   const second = await openFileJournal(options);
   const found = [];
@@ -137,7 +137,7 @@ async function journal() {
 }
 
 /** @param {string[]} texts */
-async function* pieces(...texts) {
+async function* encodeChunks(...texts) {
   for (const text of texts) yield encoder.encode(text);
 }
 
@@ -153,7 +153,7 @@ async function exchange(a, b) {
   const answered = new Promise((resolve) => fromA.listen({ message: (_, message) => resolve(message) }));
   const repeat = setInterval(() => fromA.send('b', 'question'), REPEAT_MS);
   try {
-    assert.deepEqual(await within(answered), { answer: 'question' });
+    assert.deepEqual(await withTimeout(answered), { answer: 'question' });
   } finally {
     clearInterval(repeat);
     await Promise.all([a.close(), b.close()]);
@@ -165,14 +165,14 @@ async function exchange(a, b) {
  * @param {Promise<T>} promise
  * @returns {Promise<T>}
  */
-async function within(promise) {
+async function withTimeout(promise) {
   /** @type {ReturnType<typeof setTimeout> | undefined} */
   let timer;
-  const late = new Promise((_, reject) => {
+  const timeout = new Promise((_, reject) => {
     timer = setTimeout(() => reject(new Error(`nothing happened within ${CHECK_MS / 1000} s`)), CHECK_MS);
   });
   try {
-    return /** @type {T} */ (await Promise.race([promise, late]));
+    return /** @type {T} */ (await Promise.race([promise, timeout]));
   } finally {
     clearTimeout(timer);
   }
@@ -181,6 +181,6 @@ async function within(promise) {
 /** @type {Record<string, string | null>} */
 const results = {};
 for (const [name, check] of Object.entries({ election, hash, codec, id, tcp, tls, websocket, udp, worker, journal })) {
-  results[name] = await within(check()).then(() => null, String);
+  results[name] = await withTimeout(check()).then(() => null, String);
 }
 process.stdout.write(`${JSON.stringify(results)}\n`, () => process.exit(0));

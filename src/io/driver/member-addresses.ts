@@ -61,8 +61,9 @@ export class MemberAddresses {
         if (!isQuorateError(error, 'invalid-option')) throw error;
       }
     }
-    const { managedAddresses: given } = this.#shared;
-    for (const [id, address] of this.#peerAddresses()) if (address !== before.get(id)) given.set(id, address);
+    const { managedAddresses } = this.#shared;
+    for (const [id, address] of this.#peerAddresses())
+      if (address !== before.get(id)) managedAddresses.set(id, address);
   }
 
   /**
@@ -72,13 +73,13 @@ export class MemberAddresses {
   keep(ids: readonly NodeId[]): void {
     const former = this.#members;
     this.#members = new Set(ids);
-    const { groups, managedAddresses: given } = this.#shared;
+    const { groups, managedAddresses } = this.#shared;
     const dialed = this.#peerAddresses();
     for (const id of former) {
       if ([...groups].some((group) => group.#members.has(id))) continue;
-      const address = given.get(id);
+      const address = managedAddresses.get(id);
       if (address !== undefined && address === dialed.get(id)) this.#transport.setAddress(id, null);
-      given.delete(id);
+      managedAddresses.delete(id);
     }
   }
 

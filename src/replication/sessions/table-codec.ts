@@ -41,9 +41,9 @@ function* tableChunks(head: Uint8Array, sessions: readonly SessionState[], rules
 }
 
 function encodeSession(session: SessionState, rules: number): Uint8Array {
-  const { number, id, usedAtMs, lowest, results, isEvictable: isSpare } = session;
+  const { number, id, usedAtMs, lowest, results, isEvictable } = session;
   const chunks = [packCounts([number, usedAtMs, lowest, results.size, id.length], encodeSessionId(id))];
-  if (rules > FIRST_RULES) chunks.push(packCounts([...clockCounts(session), Number(isSpare)]));
+  if (rules > FIRST_RULES) chunks.push(packCounts([...clockCounts(session), Number(isEvictable)]));
   const inOrder = results.values().sort((a, b) => a.order - b.order);
   for (const { sequence, bytes } of inOrder) chunks.push(encodeResult(sequence - lowest, bytes));
   return joinBytes(chunks);

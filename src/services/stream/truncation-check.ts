@@ -70,8 +70,8 @@ export class TruncationCheck {
 
   /** Returns an offset below which the partition is unchanged since it was read; `undefined` if none is known. */
   async intactUntil(partition: number, start: number, read: ReadPage): Promise<number | undefined> {
-    const { first, checkpoints: marks } = this.#histories.get(partition) ?? { first: Infinity, checkpoints: [] };
-    for (const seen of [...marks].reverse()) {
+    const { first, checkpoints } = this.#histories.get(partition) ?? { first: Infinity, checkpoints: [] };
+    for (const seen of [...checkpoints].reverse()) {
       if (seen.offset < start) return start;
       const [record] = (await read(seen.offset)).records;
       if (record !== undefined && fingerprintOf(record).print === seen.print) return seen.offset + 1;

@@ -156,14 +156,12 @@ export class Attempts implements Waiter {
   async #hedge(delayMs: number): Promise<unknown> {
     const tracker = this.#createTracker(Math.max(2, this.#options.maxAttempts));
     const send: Send<unknown> = (node, { signal }) => this.#attempt(node, signal);
-    const mayRepeat = (lastError: unknown): boolean =>
+    const mayRetry = (lastError: unknown): boolean =>
       !wasNotTaken(lastError) && !isCallersMistake(lastError) && !isQuorateError(lastError, 'closed');
     const mayRepeatThere = (lastError: unknown): boolean => retryAfterOf(lastError) === undefined;
     for (let lease: Lease | undefined; ;) {
       try {
-        return await new Hedge(tracker, { send, delayMs, maxAttempts: 2, mayRetry: mayRepeat, mayRepeatThere }).run(
-          lease,
-        );
+        return await new Hedge(tracker, { send, delayMs, maxAttempts: 2, mayRetry, mayRepeatThere }).run(lease);
       } catch (error) {
         if (!wasNotTaken(error)) return tracker.run(this.#retryPlan(), { error });
         // An attempt that reached no server does not use up the hedge.
@@ -177,9 +175,9 @@ export class Attempts implements Waiter {
     const { clock, random, onNoServer: onNoneLeft } = this.#options;
     const call = this.#call;
     const send = ({ node }: Lease): Promise<unknown> => this.#attempt(node, call.signal);
-    const mayRepeat = (lastError: unknown): boolean => this.#mayRepeat(lastError);
+    const mayRetry = (lastError: unknown): boolean => this.#mayRepeat(lastError);
     const leastPauseMs = (): number => Math.max(0, this.#notBefore - clock.now());
-    return { ...BACKOFF, send, mayRetry: mayRepeat, random, onNoneLeft, leastPauseMs };
+    return { ...BACKOFF, send, mayRetry, random, onNoneLeft, leastPauseMs };
   }
 
   /** Rethrows the last error, with an outcome that reflects all attempts. */

@@ -33,20 +33,20 @@ describe('dotted versions', () => {
     fc.assert(
       fc.property(fc.array(step, { maxLength: 30 }), (steps) => {
         const servers: Versions[] = [{}, {}, {}];
-        const twins = servers.map(() => new Twin());
+        const models = servers.map(() => new ReferenceModel());
         for (const [i, { server, reads, from }] of steps.entries()) {
           if (from === undefined) {
             const read = reads ? dottedVector(servers[server]!) : {};
             servers[server] = writeDotted(servers[server]!, 'abc'[server]!, `v${i}`, read);
-            twins[server]!.write(`v${i}`, reads);
+            models[server]!.write(`v${i}`, reads);
           } else {
             const merged = mergeDotted(servers[server]!, servers[from]!);
             expect(mergeDotted(servers[from]!, servers[server]!)).toEqual(merged);
             servers[server] = merged;
-            twins[server]!.merge(twins[from]!);
+            models[server]!.merge(models[from]!);
           }
           expect(isDottedVersions(servers[server])).toBe(true);
-          expect(dottedValues(servers[server]).sort()).toEqual(twins[server]!.values());
+          expect(dottedValues(servers[server]).sort()).toEqual(models[server]!.values());
         }
       }),
       { numRuns: budget(150, 500) },
@@ -71,7 +71,7 @@ describe('dotted versions', () => {
 });
 
 /** The reference model: tracks every value ever seen, and which values were replaced. */
-class Twin {
+class ReferenceModel {
   readonly #seen = new Set<string>();
   readonly #replaced = new Set<string>();
 
@@ -80,7 +80,7 @@ class Twin {
     this.#seen.add(value);
   }
 
-  merge(other: Twin): void {
+  merge(other: ReferenceModel): void {
     for (const value of other.#seen) this.#seen.add(value);
     for (const value of other.#replaced) this.#replaced.add(value);
   }

@@ -12,17 +12,17 @@ import { InvalidOptionError, isQuorateError, MalformedError, systemClock, type C
 
 /** Creates a hybrid clock whose wall time the test sets through `wall`. */
 function setup(options: HybridClockOptions = {}): { wall: number; readonly hybrid: HybridClock } {
-  const clock: Clock = { ...systemClock, wall: () => bench.wall };
-  const bench = { wall: 0, hybrid: new HybridClock({ clock, ...options }) };
-  return bench;
+  const clock: Clock = { ...systemClock, wall: () => fixture.wall };
+  const fixture = { wall: 0, hybrid: new HybridClock({ clock, ...options }) };
+  return fixture;
 }
 
-const text = ({ ms, counter }: HybridTimestamp): string => `${ms}.${counter}`;
+const format = ({ ms, counter }: HybridTimestamp): string => `${ms}.${counter}`;
 const timestamps = fc.record({ ms: fc.nat(2 ** 48 - 1), counter: fc.nat(0xffff) });
 
 describe('HybridClock', () => {
   it('produces the same timestamps as other implementations', () => {
-    const bench = setup();
+    const fixture = setup();
     const steps: readonly (readonly [number, HybridTimestamp?])[] = [
       [5],
       [6],
@@ -34,58 +34,58 @@ describe('HybridClock', () => {
       [11],
     ];
     const made = steps.map(([wall, received]) => {
-      bench.wall = wall;
-      return text(received === undefined ? bench.hybrid.now() : bench.hybrid.receive(received));
+      fixture.wall = wall;
+      return format(received === undefined ? fixture.hybrid.now() : fixture.hybrid.receive(received));
     });
     expect(made).toEqual(['5.0', '6.0', '10.6', '10.7', '10.8', '10.100', '11.0', '11.1']);
   });
 
   it('carries a counter overflow into the milliseconds', () => {
     const { hybrid } = setup({ after: { ms: 7, counter: 0xfffe } });
-    expect([hybrid.now(), hybrid.now(), hybrid.now()].map(text)).toEqual(['7.65535', '8.0', '8.1']);
+    expect([hybrid.now(), hybrid.now(), hybrid.now()].map(format)).toEqual(['7.65535', '8.0', '8.1']);
   });
 
   it('carries into the milliseconds when a received counter is at its maximum', () => {
     const { hybrid } = setup();
-    expect(text(hybrid.receive({ ms: 7, counter: 0xffff }))).toBe('8.0');
+    expect(format(hybrid.receive({ ms: 7, counter: 0xffff }))).toBe('8.0');
   });
 
   it('keeps advancing when the wall clock is set back, and reports the gap in `aheadMs`', () => {
-    const bench = setup();
-    bench.wall = 10_000;
-    bench.hybrid.now();
-    bench.wall = 4000;
-    expect(text(bench.hybrid.now())).toBe('10000.1');
-    expect(bench.hybrid.aheadMs).toBe(6000);
+    const fixture = setup();
+    fixture.wall = 10_000;
+    fixture.hybrid.now();
+    fixture.wall = 4000;
+    expect(format(fixture.hybrid.now())).toBe('10000.1');
+    expect(fixture.hybrid.aheadMs).toBe(6000);
   });
 
   it('rejects a timestamp more than `maxOffsetMs` ahead of the wall clock, and keeps its state', () => {
-    const bench = setup({ maxOffsetMs: 500 });
-    bench.wall = 1000;
-    expect(text(bench.hybrid.receive({ ms: 1500, counter: 0 }))).toBe('1500.1');
+    const fixture = setup({ maxOffsetMs: 500 });
+    fixture.wall = 1000;
+    expect(format(fixture.hybrid.receive({ ms: 1500, counter: 0 }))).toBe('1500.1');
     const refused = expect.toSatisfy((error) => isQuorateError(error, 'clock-offset'));
-    expect(() => bench.hybrid.receive({ ms: 1501, counter: 0 })).toThrow(refused); // although only 1 ms ahead of the hybrid time
-    expect(text(bench.hybrid.last)).toBe('1500.1');
+    expect(() => fixture.hybrid.receive({ ms: 1501, counter: 0 })).toThrow(refused); // although only 1 ms ahead of the hybrid time
+    expect(format(fixture.hybrid.last)).toBe('1500.1');
   });
 
   it('accepts an arbitrarily old timestamp', () => {
-    const bench = setup();
-    bench.wall = 1e12;
-    expect(text(bench.hybrid.receive({ ms: 0, counter: 3 }))).toBe('1000000000000.0');
+    const fixture = setup();
+    fixture.wall = 1e12;
+    expect(format(fixture.hybrid.receive({ ms: 0, counter: 3 }))).toBe('1000000000000.0');
   });
 
   it('resumes from the `after` timestamp even if the wall clock is behind it', () => {
-    const bench = setup({ after: { ms: 5000, counter: 7 } });
-    bench.wall = 10;
-    expect(text(bench.hybrid.now())).toBe('5000.8');
+    const fixture = setup({ after: { ms: 5000, counter: 7 } });
+    fixture.wall = 10;
+    expect(format(fixture.hybrid.now())).toBe('5000.8');
   });
 
   it('calls `storeBound` only when a timestamp is about to reach the stored bound', () => {
     const bounds: HybridTimestamp[] = [];
-    const bench = setup({ maxOffsetMs: 500, storeBound: (bound) => void bounds.push(bound) });
+    const fixture = setup({ maxOffsetMs: 500, storeBound: (bound) => void bounds.push(bound) });
     const made: HybridTimestamp[] = [];
-    for (bench.wall = 1000; bench.wall < 2000; bench.wall += 10) {
-      made.push(bench.hybrid.now());
+    for (fixture.wall = 1000; fixture.wall < 2000; fixture.wall += 10) {
+      made.push(fixture.hybrid.now());
       expect(compareHybridTimestamps(made.at(-1)!, bounds.at(-1)!)).toBeLessThan(0);
     }
     expect(bounds.map(({ ms }) => ms)).toEqual([1250, 1500, 1750, 2000]);

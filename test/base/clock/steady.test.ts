@@ -9,7 +9,7 @@ const steadyWall = (clock: Clock) => {
 };
 
 /** Given the wall clock's error at each monotonic time, returns the error of each reading. */
-function offsetsRead(offsets: Record<number, number>, make = steadyWall): number[] {
+function readingErrors(offsets: Record<number, number>, make = steadyWall): number[] {
   const start = 1_700_000_000_123;
   let now = 0;
   const read = make({ now: () => 77 + now, wall: () => start + now + (offsets[now] ?? 0), after: () => () => {} });
@@ -22,22 +22,22 @@ function offsetsRead(offsets: Record<number, number>, make = steadyWall): number
 
 describe('a steady wall clock', () => {
   it('follows steps of up to one second, however large their sum', () => {
-    expect(offsetsRead({ 1: 1000, 2: 2000, 3: 3000 })).toEqual([1000, 2000, 3000]);
+    expect(readingErrors({ 1: 1000, 2: 2000, 3: 3000 })).toEqual([1000, 2000, 3000]);
   });
 
   it.each([1001, -1001])('accepts a jump of %i ms once it has lasted 5 s', (ms) => {
-    expect(offsetsRead({ 10: ms, 5009: ms, 5010: ms, 5011: ms })).toEqual([0, 0, ms, ms]);
+    expect(readingErrors({ 10: ms, 5009: ms, 5010: ms, 5011: ms })).toEqual([0, 0, ms, ms]);
   });
 
   it('restarts the 5 s wait after a second jump', () => {
-    expect(offsetsRead({ 10: 9000, 4000: 3000, 8999: 3000, 9000: 3000 })).toEqual([0, 0, 0, 3000]);
+    expect(readingErrors({ 10: 9000, 4000: 3000, 8999: 3000, 9000: 3000 })).toEqual([0, 0, 0, 3000]);
   });
 
   it('restarts the 5 s wait when the same wrong reading recurs', () => {
-    expect(offsetsRead({ 10: 9000, 20: 0, 8000: 9000 })).toEqual([0, 0, 0]);
+    expect(readingErrors({ 10: 9000, 20: 0, 8000: 9000 })).toEqual([0, 0, 0]);
   });
 });
 
 it('the clock for due times follows a backward jump immediately, but not a forward jump', () => {
-  expect(offsetsRead({ 10: 9000, 20: -9000 }, wallForDueTimes)).toEqual([0, -9000]);
+  expect(readingErrors({ 10: 9000, 20: -9000 }, wallForDueTimes)).toEqual([0, -9000]);
 });

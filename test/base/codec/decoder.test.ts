@@ -5,7 +5,7 @@ import { messagePackCodec } from '../../../src/entries/codec.js';
 
 const codec = messagePackCodec();
 
-function refuses(hex: string, reason: string): void {
+function expectRejected(hex: string, reason: string): void {
   const bytes = Uint8Array.from(Buffer.from(hex.replaceAll(' ', ''), 'hex'));
   expect(() => codec.decode(bytes), hex).toThrow(reason);
 }
@@ -20,14 +20,14 @@ const anyForm = fc.oneof(
 
 describe('decoding untrusted bytes', () => {
   it('rejects a declared length that exceeds the remaining input', () => {
-    refuses('', 'the bytes end too early');
-    refuses('dd ff ff ff ff', 'more is promised');
-    refuses('df ff ff ff ff', 'more is promised');
-    refuses('c6 ff ff ff ff', 'more is promised');
-    refuses('db ff ff ff ff 61', 'more is promised');
-    refuses('da 00', 'more is promised');
-    refuses('92 93 01 02 03', 'more is promised'); // the inner array would consume bytes that the outer array needs
-    refuses('81 a1 61', 'the bytes end too early');
+    expectRejected('', 'the bytes end too early');
+    expectRejected('dd ff ff ff ff', 'more is promised');
+    expectRejected('df ff ff ff ff', 'more is promised');
+    expectRejected('c6 ff ff ff ff', 'more is promised');
+    expectRejected('db ff ff ff ff 61', 'more is promised');
+    expectRejected('da 00', 'more is promised');
+    expectRejected('92 93 01 02 03', 'more is promised'); // the inner array would consume bytes that the outer array needs
+    expectRejected('81 a1 61', 'the bytes end too early');
   });
 
   it('rejects tiny inputs that declare huge sizes, without a large allocation', () => {
@@ -38,27 +38,27 @@ describe('decoding untrusted bytes', () => {
       `${'91'.repeat(63)}dd00ffffff`,
     ];
     const before = process.memoryUsage().heapUsed + process.memoryUsage().arrayBuffers;
-    for (let i = 0; i < 100; i++) for (const bomb of bombs) refuses(bomb, 'more is promised');
+    for (let i = 0; i < 100; i++) for (const bomb of bombs) expectRejected(bomb, 'more is promised');
     const grown = process.memoryUsage().heapUsed + process.memoryUsage().arrayBuffers - before;
     expect(grown).toBeLessThan(64 << 20);
   });
 
   it('rejects unsupported types, unsafe numbers, non-string keys and trailing bytes', () => {
-    refuses('c1', 'type byte c1 is not used');
-    for (const ext of ['d400', 'd50000', 'd8', 'c70100', 'c800', 'c9']) refuses(`${ext}00`, 'extension types');
-    refuses('cf 00 20 00 00 00 00 00 00', 'beyond the safe range');
-    refuses('d3 ff e0 00 00 00 00 00 00', 'beyond the safe range');
-    refuses('cb 7f f0 00 00 00 00 00 00', 'not finite');
-    refuses('cb ff f8 00 00 00 00 00 00', 'not finite');
-    refuses('ca 7f 80 00 00', 'not finite');
-    refuses('81 01 02', 'a map key is not a string');
-    refuses('81 c0 02', 'a map key is not a string');
-    refuses('82 a1 61 01 90 02', 'a map key is not a string');
-    refuses('c0 c0', 'bytes follow the value');
+    expectRejected('c1', 'type byte c1 is not used');
+    for (const ext of ['d400', 'd50000', 'd8', 'c70100', 'c800', 'c9']) expectRejected(`${ext}00`, 'extension types');
+    expectRejected('cf 00 20 00 00 00 00 00 00', 'beyond the safe range');
+    expectRejected('d3 ff e0 00 00 00 00 00 00', 'beyond the safe range');
+    expectRejected('cb 7f f0 00 00 00 00 00 00', 'not finite');
+    expectRejected('cb ff f8 00 00 00 00 00 00', 'not finite');
+    expectRejected('ca 7f 80 00 00', 'not finite');
+    expectRejected('81 01 02', 'a map key is not a string');
+    expectRejected('81 c0 02', 'a map key is not a string');
+    expectRejected('82 a1 61 01 90 02', 'a map key is not a string');
+    expectRejected('c0 c0', 'bytes follow the value');
   });
 
   it('refuses the key __proto__', () => {
-    refuses(`81 a9 ${Buffer.from('__proto__').toString('hex')} 80`, '__proto__');
+    expectRejected(`81 a9 ${Buffer.from('__proto__').toString('hex')} 80`, '__proto__');
   });
 
   it('rejects invalid UTF-8 in values and in keys', () => {
@@ -73,8 +73,8 @@ describe('decoding untrusted bytes', () => {
       'a surrogate in a long text': `d9 c8 ${'61'.repeat(197)} ed a0 80`,
     };
     for (const [what, hex] of Object.entries(wrong)) {
-      expect(() => refuses(hex, 'not UTF-8'), what).not.toThrow();
-      if (!hex.startsWith('92')) refuses(`81 ${hex} c0`, 'not UTF-8');
+      expect(() => expectRejected(hex, 'not UTF-8'), what).not.toThrow();
+      if (!hex.startsWith('92')) expectRejected(`81 ${hex} c0`, 'not UTF-8');
     }
   });
 

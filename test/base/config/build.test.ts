@@ -11,12 +11,12 @@ async function read<Value>(schema: StandardSchema<unknown, Value>, ...layers: re
 }
 
 /** A schema that accepts any value unchanged. */
-const anything: StandardSchema<unknown, ConfigValues> = {
+const anySchema: StandardSchema<unknown, ConfigValues> = {
   '~standard': { version: 1, vendor: 'test', validate: (value) => ({ value: value as ConfigValues }) },
 };
 
 /** Creates a schema that rejects every value with a custom message. */
-function refusing(message: (value: unknown) => string, path: readonly string[] = []): StandardSchema {
+function rejectingSchema(message: (value: unknown) => string, path: readonly string[] = []): StandardSchema {
   const validate = (value: unknown) => ({ issues: [{ path, message: message(value) }] });
   return { '~standard': { version: 1, vendor: 'test', validate } };
 }
@@ -33,7 +33,7 @@ describe('settings with changed sources, special names and unusual schemas', () 
   it('a reloaded source keeps its precedence, drops deleted settings and updates references', async () => {
     const low = new ChangingSource({ host: 'a', port: 1, old: true });
     const sources = [low, defaults({ port: 2, url: 'http://${host}' })];
-    const config = await openConfig({ schema: anything, sources });
+    const config = await openConfig({ schema: anySchema, sources });
     expect(config.value).toEqual({ host: 'a', port: 2, old: true, url: 'http://a' });
     low.said = { host: 'b', port: 3 };
     expect(await config.reload()).toEqual({ host: 'b', port: 2, url: 'http://b' });
@@ -41,10 +41,10 @@ describe('settings with changed sources, special names and unusual schemas', () 
 
   it('rejects `__proto__`, and treats `constructor` as an ordinary name', async () => {
     const evil = JSON.parse('{ "a": { "__proto__": { "polluted": true } } }') as ConfigValues;
-    await expect(read(anything, {}, evil)).rejects.toMatchObject({
+    await expect(read(anySchema, {}, evil)).rejects.toMatchObject({
       problems: [{ setting: 'a.__proto__', place: 'layer 1' }],
     });
-    const value = await read(anything, { a: 1 }, { constructor: { prototype: { polluted: true } } });
+    const value = await read(anySchema, { a: 1 }, { constructor: { prototype: { polluted: true } } });
     expect(Object.keys(value)).toEqual(['a', 'constructor']);
     expect({}).not.toHaveProperty('polluted');
   });
@@ -65,7 +65,7 @@ describe('references', () => {
       copy: '${a}',
       twice: '${url}!',
     };
-    expect(await read(anything, values)).toEqual({
+    expect(await read(anySchema, values)).toEqual({
       a: { port: 80, tags: ['x'] },
       url: 'http://h:80/x',
       copy: { port: 80, tags: ['x'] },
@@ -82,7 +82,7 @@ describe('references', () => {
       e: '${empty:3}',
       empty: null,
     };
-    expect(await read(anything, values)).toEqual({ a: '1', b: '', c: '12', d: '{"x":1}', e: '3', empty: null });
+    expect(await read(anySchema, values)).toEqual({ a: '1', b: '', c: '12', d: '{"x":1}', e: '3', empty: null });
   });
 
   it('the default of a reference may be a negative number', async () => {
@@ -90,7 +90,7 @@ describe('references', () => {
   });
 
   it('a doubled dollar sign escapes a reference', async () => {
-    expect(await read(anything, { a: 'pa$${ss}', b: '$x $$ {y}', c: '$$${a}' })).toMatchObject({
+    expect(await read(anySchema, { a: 'pa$${ss}', b: '$x $$ {y}', c: '$$${a}' })).toMatchObject({
       a: 'pa${ss}',
       b: '$x $$ {y}',
     });
@@ -103,24 +103,24 @@ describe('references', () => {
     ['a name with no closing brace', { a: 'x${b' }, 'without a closing }'],
     ['a group from inside a string', { a: 'x${b}', b: { c: 1 } }, 'inserts an object or a list into a string'],
   ])('a reference to %s is rejected', async (_, values, message) => {
-    const refused = read(anything, values);
+    const refused = read(anySchema, values);
     await expect(refused).rejects.toThrow(message);
     await expect(refused).rejects.not.toThrow('passw0rd');
   });
 
   it('exponential expansion is rejected as too large', async () => {
     const doubled = Object.fromEntries(Array.from({ length: 60 }, (_, i) => [`a${i + 1}`, `\${a${i}}\${a${i}}`]));
-    await expect(read(anything, { a0: 'xx', ...doubled })).rejects.toThrow('is too large after expansion');
+    await expect(read(anySchema, { a0: 'xx', ...doubled })).rejects.toThrow('is too large after expansion');
     const lists = Object.fromEntries(Array.from({ length: 60 }, (_, i) => [`a${i + 1}`, [`\${a${i}}`, `\${a${i}}`]]));
-    await expect(read(anything, { a0: 'xx', ...lists })).rejects.toThrow('is too large after expansion');
+    await expect(read(anySchema, { a0: 'xx', ...lists })).rejects.toThrow('is too large after expansion');
   });
 
   it('a chain of more than 100 references is rejected', async () => {
     const chain = (length: number): ConfigValues =>
       Object.fromEntries(Array.from({ length }, (_, i) => [`a${length - i}`, `\${a${length - i - 1}}`]));
-    expect(await read(anything, { ...chain(100), a0: 1 })).toMatchObject({ a100: 1 });
-    await expect(read(anything, { ...chain(101), a0: 1 })).rejects.toThrow('over 100 references');
-    await expect(read(anything, { a: `${'${x:'.repeat(10_000)}${'}'.repeat(10_000)}` })).rejects.toThrow(
+    expect(await read(anySchema, { ...chain(100), a0: 1 })).toMatchObject({ a100: 1 });
+    await expect(read(anySchema, { ...chain(101), a0: 1 })).rejects.toThrow('over 100 references');
+    await expect(read(anySchema, { a: `${'${x:'.repeat(10_000)}${'}'.repeat(10_000)}` })).rejects.toThrow(
       'over 100 references',
     );
   });
@@ -185,7 +185,7 @@ describe('name matching and type coercion', () => {
   it('rejects settings nested more than 100 levels deep', async () => {
     let deep: ConfigValues = {};
     for (let i = 0; i < 20_000; i++) deep = { a: deep };
-    await expect(read(anything, deep)).rejects.toThrow('more than 100 levels');
+    await expect(read(anySchema, deep)).rejects.toThrow('more than 100 levels');
   });
 });
 
@@ -205,7 +205,7 @@ describe('a validation error', () => {
   ])("redacts the value %j if the schema's message quotes it", async (value, message, shown) => {
     await expect(
       read(
-        refusing(() => message, ['key']),
+        rejectingSchema(() => message, ['key']),
         { key: value },
       ),
     ).rejects.toMatchObject({
@@ -214,7 +214,7 @@ describe('a validation error', () => {
   });
 
   it('redacts all values of a group that is rejected as a whole', async () => {
-    const schema = refusing((value) => JSON.stringify(value));
+    const schema = rejectingSchema((value) => JSON.stringify(value));
     await expect(read(schema, { a: { b: 'hunter2', pin: 4711 } })).rejects.toMatchObject({
       problems: [{ message: '{"a":{"b":"…","pin":…}}' }],
     });
@@ -293,7 +293,7 @@ it('keeps `maxSize` and `max_size` separate when the schema declares both', asyn
 });
 
 it('redacts every item of a rejected list from the error message', async () => {
-  const schema = refusing(() => 'got hunter2, 1234', ['keys']);
+  const schema = rejectingSchema(() => 'got hunter2, 1234', ['keys']);
   await expect(read(schema, { keys: ['', 'hunter2', 1234n] })).rejects.toThrow(/: got …, …$/);
 });
 

@@ -18,7 +18,7 @@ const schema = z.object({
 });
 type Shop = z.infer<typeof schema>;
 
-interface Opened {
+interface Fixture {
   readonly config: Config<Shop>;
   readonly clock: CountingClock;
   readonly errors: unknown[];
@@ -28,7 +28,7 @@ interface Opened {
 async function open(
   sources: readonly ConfigSource[],
   options: Partial<ConfigOptions<typeof schema>> = {},
-): Promise<Opened> {
+): Promise<Fixture> {
   const clock = new CountingClock(0, 1_700_000_000_000);
   const errors: unknown[] = [];
   const config = await openConfig({ schema, sources, clock, onError: (error) => errors.push(error), ...options });
@@ -287,7 +287,7 @@ it.each([
 const anyRecord = z.record(z.string(), z.unknown());
 
 /** Opens a config with `before`, changes its source to `after`, and returns the reloaded settings. */
-async function changed(before: ConfigValues, after: ConfigValues): Promise<unknown> {
+async function reloadWith(before: ConfigValues, after: ConfigValues): Promise<unknown> {
   const source = new ChangingSource(before);
   await using config = await openConfig({ schema: anyRecord, sources: [source] });
   source.said = after;
@@ -295,9 +295,9 @@ async function changed(before: ConfigValues, after: ConfigValues): Promise<unkno
 }
 
 it('a reload detects an item appended to a list', async () => {
-  expect(await changed({ hosts: ['a'] }, { hosts: ['a', 'b'] })).toEqual({ hosts: ['a', 'b'] });
+  expect(await reloadWith({ hosts: ['a'] }, { hosts: ['a', 'b'] })).toEqual({ hosts: ['a', 'b'] });
 });
 
 it('a reload detects an added setting', async () => {
-  expect(await changed({ a: 1 }, { a: 1, b: 2 })).toEqual({ a: 1, b: 2 });
+  expect(await reloadWith({ a: 1 }, { a: 1, b: 2 })).toEqual({ a: 1, b: 2 });
 });

@@ -8,7 +8,7 @@ const group = <Value>(count: number, nameOf: (at: number) => string, value: Valu
   Object.fromEntries(Array.from({ length: count }, (_, at) => [nameOf(at), value]));
 
 /** Counts the object keys that are enumerated while loading `count` settings, as a measure of work. */
-async function namesListed(count: number, sourceOf: (count: number) => ConfigSource): Promise<number> {
+async function countEnumeratedKeys(count: number, sourceOf: (count: number) => ConfigSource): Promise<number> {
   const schema = z.object(group(count, (at) => `maxSize${at}`, z.number().default(1)));
   const spies = [vi.spyOn(Object, 'keys'), vi.spyOn(Object, 'entries'), vi.spyOn(Array, 'from')];
   onTestFinished(() => void vi.restoreAllMocks());
@@ -24,7 +24,7 @@ describe('scaling with the number of settings', () => {
     ['that refer to missing settings', (count) => defaults(group(count, (at) => `maxSize${at}`, '${other:5}'))],
     ['given as flags', (count) => flags(Object.keys(group(count, (at) => `--maxSize${at}=5`, null)))],
   ])('loads settings %s in linear time', async (_, sourceOf) => {
-    expect(await namesListed(200, sourceOf)).toBeLessThan(12 * (await namesListed(20, sourceOf)));
+    expect(await countEnumeratedKeys(200, sourceOf)).toBeLessThan(12 * (await countEnumeratedKeys(20, sourceOf)));
   });
 
   it('does not validate more often for more settings whose preprocessing throws on non-strings', async () => {

@@ -36,17 +36,17 @@ describe('shared settings', () => {
   it('the last values are kept while the store is down, and other sources still reload', async () => {
     const owners = new Owners();
     let port = 1;
-    let isAway = false;
+    let isDown = false;
     const settings = settingsOf(owners.open());
     const store = {
       get: (options: { readonly signal: AbortSignal }) =>
-        isAway ? Promise.reject(new Error('away')) : settings.get(options),
+        isDown ? Promise.reject(new Error('away')) : settings.get(options),
       watch: (options: { readonly signal: AbortSignal }) => settings.watch(options),
     };
     const sources = [{ name: 'port', read: () => ({ values: { port } }) }, sharedSettings(store)];
     const config = await openConfig({ schema, sources, clock: owners.clock });
     await owners.clock.run(1000);
-    isAway = true;
+    isDown = true;
     port = 2;
     expect(await config.reload()).toEqual({ discount: 0, port: 2 });
     await config.close();

@@ -5,10 +5,10 @@ interface State {
   timers?: Record<string, number>;
 }
 
-type Does = (machine: Scripted) => void;
+type Script = (machine: ScriptedMachine) => void;
 
 /** A machine whose commands are functions that it runs on itself. */
-class Scripted extends BaseMachine<string, Does, string, string, State> {
+class ScriptedMachine extends BaseMachine<string, Script, string, string, State> {
   readonly inputs: unknown[] = [];
   declare write: (record: string) => void;
   declare send: (to: string, message: string) => void;
@@ -16,8 +16,8 @@ class Scripted extends BaseMachine<string, Does, string, string, State> {
   declare output: (output: string) => void;
   declare outputAtOnce: (output: string) => void;
 
-  protected override onCommand(does: Does): void {
-    does(this);
+  protected override onCommand(script: Script): void {
+    script(this);
   }
 
   protected override onMessage(from: string, message: string, now: number): void {
@@ -34,7 +34,7 @@ class Scripted extends BaseMachine<string, Does, string, string, State> {
 }
 
 /** Runs the commands, calling `take` after each, and returns the effects of the last command. */
-function effectsOf(machine: Scripted, ...commands: readonly Does[]): Effects<string, string, string> {
+function effectsOf(machine: ScriptedMachine, ...commands: readonly Script[]): Effects<string, string, string> {
   let effects = NOTHING as Effects<string, string, string>;
   for (const command of commands) {
     machine.step({ type: 'command', command }, 0);
@@ -45,18 +45,18 @@ function effectsOf(machine: Scripted, ...commands: readonly Does[]): Effects<str
 
 describe('BaseMachine', () => {
   it('returns the shared NOTHING object when there are no effects', () => {
-    expect(effectsOf(new Scripted({}), () => {})).toBe(NOTHING);
+    expect(effectsOf(new ScriptedMachine({}), () => {})).toBe(NOTHING);
   });
 
   it('returns each effect once, in order', () => {
-    const machine = new Scripted({});
+    const machine = new ScriptedMachine({});
     const { outputs } = effectsOf(machine, () => ['a', 'b', 'c'].forEach((name) => machine.output(name)));
     expect(outputs.map(({ output }) => output)).toEqual(['a', 'b', 'c']);
     expect(machine.take()).toBe(NOTHING);
   });
 
   it('holds messages and outputs for all writes of the same step, including later writes', () => {
-    const { messages, outputs } = effectsOf(new Scripted({}), (machine) => {
+    const { messages, outputs } = effectsOf(new ScriptedMachine({}), (machine) => {
       machine.send('b', 'hello');
       machine.output('done');
       machine.write('one');
@@ -68,7 +68,7 @@ describe('BaseMachine', () => {
 
   it('holds effects for the writes of earlier steps', () => {
     const { messages } = effectsOf(
-      new Scripted({}),
+      new ScriptedMachine({}),
       (machine) => machine.write('one'),
       (machine) => machine.send('b', 'hello'),
     );
@@ -76,7 +76,7 @@ describe('BaseMachine', () => {
   });
 
   it('`sendAtOnce` does not wait for pending writes', () => {
-    const { messages } = effectsOf(new Scripted({}), (machine) => {
+    const { messages } = effectsOf(new ScriptedMachine({}), (machine) => {
       machine.write('one');
       machine.sendAtOnce('b', 'hello');
     });
@@ -84,7 +84,7 @@ describe('BaseMachine', () => {
   });
 
   it('`outputAtOnce` does not wait for pending writes', () => {
-    const { outputs } = effectsOf(new Scripted({}), (machine) => {
+    const { outputs } = effectsOf(new ScriptedMachine({}), (machine) => {
       machine.write('one');
       machine.outputAtOnce('begin');
       machine.output('done');
@@ -96,19 +96,21 @@ describe('BaseMachine', () => {
   });
 
   it('preserves write sequence numbers when restored from a copy of its state', () => {
-    const machine = new Scripted({});
+    const machine = new ScriptedMachine({});
     effectsOf(machine, () => machine.write('one'));
-    const { outputs } = effectsOf(new Scripted(structuredClone(machine.state())), (other) => other.output('done'));
+    const { outputs } = effectsOf(new ScriptedMachine(structuredClone(machine.state())), (other) =>
+      other.output('done'),
+    );
     expect(outputs).toEqual([{ output: 'done', after: 1 }]);
   });
 
   it('sets `wakeAt` to the earliest timer, or to Infinity without timers', () => {
-    expect(new Scripted({ timers: { beat: 30, election: 20, idle: Infinity } }).wakeAt).toBe(20);
-    expect(new Scripted({}).wakeAt).toBe(Infinity);
+    expect(new ScriptedMachine({ timers: { beat: 30, election: 20, idle: Infinity } }).wakeAt).toBe(20);
+    expect(new ScriptedMachine({}).wakeAt).toBe(Infinity);
   });
 
   it('dispatches each kind of input to its handler', () => {
-    const machine = new Scripted({});
+    const machine = new ScriptedMachine({});
     machine.step({ type: 'message', from: 'b', message: 'hello' }, 1);
     machine.step({ type: 'peer', id: 'b', up: true }, 2);
     machine.step({ type: 'stored', upTo: 1 }, 3);

@@ -20,15 +20,15 @@ import {
 import { RefusedError } from '../../../src/traffic/resilience/policy.js';
 import { Authority } from '../../io/transport/certificates.js';
 
-const coded = (code: string, outcome: Outcome = 'failed', cause?: unknown) =>
+const quorateError = (code: string, outcome: Outcome = 'failed', cause?: unknown) =>
   new QuorateError(code, code, { outcome, cause });
-const system = (code: string, more: object = {}) => Object.assign(new Error(code), { code, ...more });
+const systemError = (code: string, more: object = {}) => Object.assign(new Error(code), { code, ...more });
 const wrapped = (cause: unknown) => new TypeError('fetch failed', { cause });
 const words = (text: string) => text.trim().split(/\s+/);
-const refused = system('ECONNREFUSED', { syscall: 'connect', address: '127.0.0.1', port: 81 });
-const endless = new AggregateError([]);
-endless.cause = endless;
-endless.errors.push(endless);
+const refused = systemError('ECONNREFUSED', { syscall: 'connect', address: '127.0.0.1', port: 81 });
+const cyclicError = new AggregateError([]);
+cyclicError.cause = cyclicError;
+cyclicError.errors.push(cyclicError);
 
 describe('error classification', () => {
   it.each([
@@ -49,41 +49,47 @@ describe('error classification', () => {
       database-unavailable commit-unknown sold-out constructor`,
     ],
   ])('classifies the listed codes as %s, even when the error is wrapped', (duration, codes) => {
-    for (const error of words(codes).flatMap((code) => [coded(code), wrapped(wrapped(coded(code)))])) {
+    for (const error of words(codes).flatMap((code) => [quorateError(code), wrapped(wrapped(quorateError(code)))])) {
       const expected = [duration === 'temporary', duration === 'final'];
       expect([isTemporary(error), isFinal(error)], causesOf(error).at(-1)!.message).toEqual(expected);
     }
   });
 
-  it.each([new TypeError('x is not a function'), system('ENOENT'), 'timeout', { code: 'timeout' }, null, endless])(
-    'treats an unrecognized error as neither temporary nor final, with unknown outcome: %#',
-    (error) => expect(meaningOf(error)).toMatchObject({ kind: 'other', duration: 'unsure', outcome: 'unknown' }),
+  it.each([
+    new TypeError('x is not a function'),
+    systemError('ENOENT'),
+    'timeout',
+    { code: 'timeout' },
+    null,
+    cyclicError,
+  ])('treats an unrecognized error as neither temporary nor final, with unknown outcome: %#', (error) =>
+    expect(meaningOf(error)).toMatchObject({ kind: 'other', duration: 'unsure', outcome: 'unknown' }),
   );
 
   it('uses the code and outcome of the outermost coded error', () => {
-    expect(isTemporary(coded('dependency-failed', 'unknown', coded('overloaded')))).toBe(false);
-    expect(isTemporary(coded('sold-out', 'failed', refused))).toBe(false);
-    expect(meaningOf(coded('overloaded', 'unknown')).outcome).toBe('unknown');
-    expect(meaningOf(coded('timeout', 'failed')).outcome).toBe('failed');
+    expect(isTemporary(quorateError('dependency-failed', 'unknown', quorateError('overloaded')))).toBe(false);
+    expect(isTemporary(quorateError('sold-out', 'failed', refused))).toBe(false);
+    expect(meaningOf(quorateError('overloaded', 'unknown')).outcome).toBe('unknown');
+    expect(meaningOf(quorateError('timeout', 'failed')).outcome).toBe('failed');
   });
 
   it.each([
-    ['an overloaded server', coded('overloaded'), 'server'],
+    ['an overloaded server', quorateError('overloaded'), 'server'],
     ['a full local queue', new OverloadedError('the queue', 1), 'caller'],
     ['a local rate limit', new RefusedError('rate-limited', 'too many'), 'caller'],
-    ['a server rate limit', coded('rate-limited'), 'neither'],
-    ['running out of local file descriptors', wrapped(system('EMFILE', { syscall: 'connect' })), 'caller'],
+    ['a server rate limit', quorateError('rate-limited'), 'neither'],
+    ['running out of local file descriptors', wrapped(systemError('EMFILE', { syscall: 'connect' })), 'caller'],
     ['an unreadable response', new MalformedError('no JSON'), 'server'],
-    ['a call that the server cannot read', coded('malformed'), 'caller'],
-    ['calling a follower', coded('not-leader'), 'neither'],
-    ['a failed dependency of the server', coded('dependency-failed'), 'neither'],
-    ['a custom handler error', coded('sold-out'), 'neither'],
+    ['a call that the server cannot read', quorateError('malformed'), 'caller'],
+    ['calling a follower', quorateError('not-leader'), 'neither'],
+    ['a failed dependency of the server', quorateError('dependency-failed'), 'neither'],
+    ['a custom handler error', quorateError('sold-out'), 'neither'],
   ])('attributes the fault for %s to the right side', (_, error, fault) => expect(meaningOf(error).fault).toBe(fault));
 
   it.each([
     [wrapped(refused), 'not-taken', 'failed'],
-    [wrapped(system('UND_ERR_SOCKET')), 'no-answer', 'unknown'],
-    [system('EHOSTUNREACH', { syscall: 'read' }), 'no-answer', 'unknown'],
+    [wrapped(systemError('UND_ERR_SOCKET')), 'no-answer', 'unknown'],
+    [systemError('EHOSTUNREACH', { syscall: 'read' }), 'no-answer', 'unknown'],
     [new DOMException('late', 'TimeoutError'), 'no-answer', 'unknown'],
     [AbortSignal.abort().reason, 'stopped', 'unknown'],
   ])('determines the kind and outcome of platform errors: %#', (error, kind, outcome) => {
@@ -100,7 +106,12 @@ describe('status codes of earlier releases', () => {
       not-found=404 method-not-allowed=405 too-large=413 unsupported-type=415 rate-limited=429 internal=500
       not-supported=501 dependency-failed=502 overloaded=503 unavailable=503 draining=503 timeout=504`;
     expect(statuses('http').sort()).toEqual(words(released).sort());
-    const errors = [coded('too-large'), coded('sold-out'), coded('sold-out', 'unknown'), wrapped(coded('not-found'))];
+    const errors = [
+      quorateError('too-large'),
+      quorateError('sold-out'),
+      quorateError('sold-out', 'unknown'),
+      wrapped(quorateError('not-found')),
+    ];
     expect(errors.map(httpStatusOf)).toEqual([413, 422, 500, 500]);
   });
 
@@ -113,7 +124,7 @@ describe('status codes of earlier releases', () => {
   it('the gRPC codes for etcd clients are unchanged', () => {
     const codes =
       'malformed too-large duplicate-key no-such-key session-lost lease-exists store-full compacted future-revision';
-    expect(words(codes).map((code) => meaningOf(coded(code)).grpc)).toEqual([3, 3, 3, 3, 5, 9, 8, 11, 11]);
+    expect(words(codes).map((code) => meaningOf(quorateError(code)).grpc)).toEqual([3, 3, 3, 3, 5, 9, 8, 11, 11]);
   });
 });
 
@@ -124,30 +135,32 @@ describe('wasNotSent', () => {
     UNABLE_TO_VERIFY_LEAF_SIGNATURE UNABLE_TO_GET_ISSUER_CERT_LOCALLY ERR_TLS_CERT_ALTNAME_INVALID
     ERR_TLS_HANDSHAKE_TIMEOUT ERR_SSL_WRONG_VERSION_NUMBER ERR_SSL_TLSV1_ALERT_PROTOCOL_VERSION
     ERR_SSL_SSLV3_ALERT_HANDSHAKE_FAILURE ERR_SSL_TLSV13_ALERT_CERTIFICATE_REQUIRED ERR_SSL_TLSV1_ALERT_UNKNOWN_CA`),
-  )('returns true for %s', (code) => expect(wasNotSent(wrapped(system(code)))).toBe(true));
+  )('returns true for %s', (code) => expect(wasNotSent(wrapped(systemError(code)))).toBe(true));
 
   it.each([
-    ['a connection reset', system('ECONNRESET')],
-    ['a response timeout', system('UND_ERR_HEADERS_TIMEOUT')],
-    ['a route that was lost on an open connection', system('EHOSTUNREACH', { syscall: 'read' })],
-    ['a corrupt TLS record', system('ERR_SSL_DECRYPTION_FAILED_OR_BAD_RECORD_MAC')],
+    ['a connection reset', systemError('ECONNRESET')],
+    ['a response timeout', systemError('UND_ERR_HEADERS_TIMEOUT')],
+    ['a route that was lost on an open connection', systemError('EHOSTUNREACH', { syscall: 'read' })],
+    ['a corrupt TLS record', systemError('ERR_SSL_DECRYPTION_FAILED_OR_BAD_RECORD_MAC')],
     ['a timeout whose last attempt was refused', new TimeoutError('the call', 1, { cause: refused })],
-    ['an AggregateError that includes a connection reset', new AggregateError([refused, system('ECONNRESET')])],
+    ['an AggregateError that includes a connection reset', new AggregateError([refused, systemError('ECONNRESET')])],
     ['an empty AggregateError', new AggregateError([])],
-    ['an error that contains itself', endless],
+    ['an error that contains itself', cyclicError],
   ])('returns false for %s', (_, error) => expect(wasNotSent(wrapped(error))).toBe(false));
 
   it('returns true when every address failed to connect or no server accepted the call', () => {
-    const all = new AggregateError([refused, system('ETIMEDOUT', { syscall: 'connect' })]);
+    const all = new AggregateError([refused, systemError('ETIMEDOUT', { syscall: 'connect' })]);
     expect(
-      [wrapped(all), coded('unreachable'), coded('unavailable', 'failed', refused)].map((e) => wasNotSent(e)),
+      [wrapped(all), quorateError('unreachable'), quorateError('unavailable', 'failed', refused)].map((e) =>
+        wasNotSent(e),
+      ),
     ).toEqual([true, true, true]);
   });
 
   it('returns false when the error concerns the target of a redirect', () => {
     const urls = ['http://127.0.0.1:81/', 'http://localhost:81', 'http://127.0.0.1/', 'http://127.0.0.2:81/'];
     expect(urls.map((url) => wasNotSent(wrapped(refused), url))).toEqual([true, true, false, false]);
-    const unknownHost = system('ENOTFOUND', { hostname: 'b.test' });
+    const unknownHost = systemError('ENOTFOUND', { hostname: 'b.test' });
     expect(['http://a.test', 'http://b.test'].map((url) => wasNotSent(unknownHost, url))).toEqual([false, true]);
   });
 
@@ -173,7 +186,7 @@ describe('wasNotSent', () => {
 });
 
 it('a dropped answer is temporary only if the send queue was full', () => {
-  const dropped = (details: unknown) => Object.assign(coded('reply-dropped', 'unknown'), { details });
+  const dropped = (details: unknown) => Object.assign(quorateError('reply-dropped', 'unknown'), { details });
   const errors = [{ reason: 'queue-full' }, { reason: 'too-large' }, undefined].map(dropped);
   expect(errors.map(isTemporary)).toEqual([true, false, false]);
 });

@@ -13,7 +13,7 @@ const sources = readdirSync(src, { recursive: true, encoding: 'utf8' })
  * Patterns that find error codes in the source. A computed code must appear in a union type, a `code` variable or a doc
  * comment.
  */
-const PLACES = [
+const CODE_PATTERNS = [
   /\bnew (?:Quorate|Request|Journal|Refused)Error\(\s*((?:[^,'`]*'[a-z-]+')+)/g,
   /\bsuper\(\s*('[a-z-]+')/g,
   /\bisQuorateError\([\w.]+, ('[a-z-]+')/g,
@@ -29,17 +29,17 @@ const PLACES = [
  * Codes with no literal in the source: `invalid-output` is built from two words, and only user handlers throw
  * `permission-denied`.
  */
-const UNNAMED = ['invalid-input', 'invalid-output', 'permission-denied'];
+const IMPLICIT_CODES = ['invalid-input', 'invalid-output', 'permission-denied'];
 
 it('the error table has a row for every code that the source can throw', () => {
-  const places = PLACES.flatMap((place) => [...sources.matchAll(place)].map(([, text]) => text!));
-  const codes = new Set(places.flatMap((text) => text.match(/(?<!== ['`])(?<=['`])[a-z-]+(?=['`])/g) ?? []));
+  const matches = CODE_PATTERNS.flatMap((pattern) => [...sources.matchAll(pattern)].map(([, text]) => text!));
+  const codes = new Set(matches.flatMap((text) => text.match(/(?<!== ['`])(?<=['`])[a-z-]+(?=['`])/g) ?? []));
   expect(codes.size).toBeGreaterThan(200);
   expect([...codes].filter((code) => !Object.hasOwn(ERRORS, code))).toEqual([]);
 });
 
 it('the error table has no unused rows', () => {
-  const named = new Set([...UNNAMED, ...sources.match(/(?<=')[a-z-]+(?=')/g)!]);
+  const named = new Set([...IMPLICIT_CODES, ...sources.match(/(?<=')[a-z-]+(?=')/g)!]);
   const unused = Object.keys(ERRORS).filter((code) => !named.has(code));
   expect(unused).toEqual([]);
 });

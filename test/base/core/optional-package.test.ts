@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest';
 import { exportsOf, missingPackageError } from '../../../src/base/core/optional-package.js';
 
-const after = (message: string) => missingPackageError('yaml', 'a file in YAML', new Error(message));
+const errorFor = (message: string) => missingPackageError('yaml', 'a file in YAML', new Error(message));
 
 it.each(["Cannot find package 'yaml' imported from /app/main.js", "Cannot find module 'yaml'"])(
   'suggests `npm install` when loading a package fails with: %s',
   (message) =>
-    expect(after(message)).toMatchObject({
+    expect(errorFor(message)).toMatchObject({
       code: 'missing-package',
       message: 'a file in YAML needs the package yaml; install it beside quorate: npm install yaml',
     }),
@@ -16,7 +16,7 @@ it.each([
   'Dynamic require of "process" is not supported',
   "Cannot find module 'other' imported from /app/yaml/main.js",
 ])('reports the underlying error when loading a package fails with: %s', (message) =>
-  expect(after(message).message).toContain(`loading it failed: ${message}`),
+  expect(errorFor(message).message).toContain(`loading it failed: ${message}`),
 );
 
 it('unwraps a module that a bundler exposes only as a default export', () => {

@@ -29,15 +29,19 @@ test.each([
   expect(reasonOf(error)).toBe(reason);
 });
 
-const full = Object.assign(new Error('too many open files'), { code: 'EMFILE' });
-const endless = new Error('fetch failed');
-endless.cause = endless;
+const emfileError = Object.assign(new Error('too many open files'), { code: 'EMFILE' });
+const cyclicError = new Error('fetch failed');
+cyclicError.cause = cyclicError;
 
 test.each([
-  ['an EMFILE error', full, true],
-  ['an error caused by EMFILE', new TypeError('fetch failed', { cause: new Error('connect', { cause: full }) }), true],
+  ['an EMFILE error', emfileError, true],
+  [
+    'an error caused by EMFILE',
+    new TypeError('fetch failed', { cause: new Error('connect', { cause: emfileError }) }),
+    true,
+  ],
   ['a refused connection', Object.assign(new Error('refused'), { code: 'ECONNREFUSED' }), false],
-  ['an error that is its own cause', endless, false],
+  ['an error that is its own cause', cyclicError, false],
   ['a plain string', 'EMFILE', false],
   ['nothing', null, false],
 ])('isShortage determines whether %s indicates local resource exhaustion', (_, error, expected) => {

@@ -13,7 +13,7 @@ import {
   RendezvousHash,
 } from 'quorate/hashing';
 import { budget } from '../../support/budget.js';
-import { names } from './moved.js';
+import { names } from './moved-keys.js';
 
 const placements = [
   { name: 'HashRing', placement: (nodes: Nodes) => new HashRing(nodes) },

@@ -6,7 +6,7 @@ import { jumpOfHash } from '../../../src/base/hashing/jump.js';
 import { derive32, mix32 } from '../../../src/base/hashing/mix.js';
 import { budget } from '../../support/budget.js';
 import { consistentHashSuite } from './consistent-hash-suite.js';
-import { moved, names } from './moved.js';
+import { movedKeys, names } from './moved-keys.js';
 import { checkBucketState } from '../../../src/base/hashing/bucket-hash.js';
 
 consistentHashSuite('AnchorHash', {
@@ -39,7 +39,7 @@ consistentHashSuite('MementoHash', {
  * The reference model that both algorithms optimize. On removal, the last bucket in use takes the position of the
  * removed bucket, which stores a full copy of the resulting list. Its keys are rehashed into that list.
  */
-class Naive {
+class ReferenceModel {
   readonly #algorithm: 'anchor' | 'memento';
   #inUse: number[];
   #total: number;
@@ -117,7 +117,7 @@ describe.each(algorithms)('$name hashing', ({ name, make, from }) => {
     fc.assert(
       fc.property(fc.integer({ min: 0, max: 24 }), history, (count, changes) => {
         const hash = make(all.slice(0, count));
-        const naive = new Naive(name, all.slice(0, count), 24);
+        const naive = new ReferenceModel(name, all.slice(0, count), 24);
         for (const change of changes) {
           const node = all[change]!;
           if (hash.remove(node)) naive.remove(node);
@@ -160,7 +160,7 @@ describe.each(algorithms)('$name hashing', ({ name, make, from }) => {
     for (const node of all.slice(3, 20)) hash.remove(node);
     for (const node of all.slice(3, 20).reverse()) hash.add(node);
     expect(JSON.stringify(hash)).toBe(before);
-    expect(moved(hash, make(all.slice(0, 20)))).toEqual({ needed: 0, extra: 0 });
+    expect(movedKeys(hash, make(all.slice(0, 20)))).toEqual({ needed: 0, extra: 0 });
   });
 
   it('assigns the most recently removed bucket to the next node added', () => {
@@ -253,10 +253,10 @@ describe('AnchorHash', () => {
 describe('MementoHash', () => {
   it('matches JumpHash as long as nodes are removed only from the end', () => {
     const memento = new MementoHash(names(30));
-    expect(moved(memento, new JumpHash(names(30)))).toEqual({ needed: 0, extra: 0 });
+    expect(movedKeys(memento, new JumpHash(names(30)))).toEqual({ needed: 0, extra: 0 });
     memento.remove('node-0029');
     memento.remove('node-0028');
-    expect(moved(memento, new JumpHash(names(28)))).toEqual({ needed: 0, extra: 0 });
+    expect(movedKeys(memento, new JumpHash(names(28)))).toEqual({ needed: 0, extra: 0 });
     expect(memento.toJSON()).toMatchObject({ buckets: 28, removed: [] });
   });
 

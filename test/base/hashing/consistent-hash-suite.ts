@@ -4,7 +4,7 @@ import { hashKey32, type ConsistentHash, type Key, type KeyHash, type Nodes } fr
 import { budget } from '../../support/budget.js';
 
 /** The guarantees of an algorithm, which {@link consistentHashSuite} verifies. */
-export interface Promises {
+export interface HashGuarantees {
   /** Creates an instance with these nodes. */
   make(nodes: Nodes): ConsistentHash;
   /** Creates an instance with a custom hash function, if the algorithm supports that. */
@@ -21,11 +21,11 @@ export interface Promises {
 
 const names = (count: number): string[] => Array.from({ length: count }, (_, i) => `10.0.0.${i}:7000`);
 const keys = Array.from({ length: budget(250, 2000) }, (_, i) => `user:${i}`);
-const placed = (hash: ConsistentHash): (string | undefined)[] => keys.map((key) => hash.get(key));
+const placementsOf = (hash: ConsistentHash): (string | undefined)[] => keys.map((key) => hash.get(key));
 
 /** The tests that every consistent hash must pass. */
-export function consistentHashSuite(name: string, promises: Promises): void {
-  const { make } = promises;
+export function consistentHashSuite(name: string, guarantees: HashGuarantees): void {
+  const { make } = guarantees;
 
   describe(name, () => {
     it('returns no node for a key when it is empty', () => {
@@ -33,7 +33,7 @@ export function consistentHashSuite(name: string, promises: Promises): void {
     });
 
     it('places every key on its only node', () => {
-      expect(new Set(placed(make(['a'])))).toEqual(new Set(['a']));
+      expect(new Set(placementsOf(make(['a'])))).toEqual(new Set(['a']));
     });
 
     it('accepts any Unicode string or a byte array as a key', () => {
@@ -48,14 +48,14 @@ export function consistentHashSuite(name: string, promises: Promises): void {
     });
 
     it('places keys identically regardless of node order', () => {
-      const expected = placed(make(names(8)));
+      const expected = placementsOf(make(names(8)));
       fc.assert(
         fc.property(fc.shuffledSubarray(names(8), { minLength: 8 }), (nodes) => {
-          expect(placed(make(nodes))).toEqual(expected);
-          if (!promises.historyFree) return;
+          expect(placementsOf(make(nodes))).toEqual(expected);
+          if (!guarantees.historyFree) return;
           const grown = make([]);
           for (const node of nodes) grown.add(node);
-          expect(placed(grown)).toEqual(expected);
+          expect(placementsOf(grown)).toEqual(expected);
         }),
         { numRuns: budget(3, 20) },
       );
@@ -63,17 +63,17 @@ export function consistentHashSuite(name: string, promises: Promises): void {
 
     it('restores the previous placement when an added node is removed', () => {
       const hash = make(names(10));
-      const before = placed(hash);
+      const before = placementsOf(hash);
       hash.add('10.0.0.99:7000');
-      expect(placed(hash)).not.toEqual(before);
+      expect(placementsOf(hash)).not.toEqual(before);
       expect(hash.remove('10.0.0.99:7000')).toBe(true);
-      expect(placed(hash)).toEqual(before);
+      expect(placementsOf(hash)).toEqual(before);
     });
 
     it('returns false and changes nothing when an unknown node is removed', () => {
       const hash = make(names(3));
       expect(hash.remove('nobody')).toBe(false);
-      expect(placed(hash)).toEqual(placed(make(names(3))));
+      expect(placementsOf(hash)).toEqual(placementsOf(make(names(3))));
     });
 
     it('`getN` returns distinct nodes, starting with the node that `get` returns', () => {
@@ -89,7 +89,7 @@ export function consistentHashSuite(name: string, promises: Promises): void {
       expect(() => hash.getN('key', -1)).toThrow('count is -1');
     });
 
-    it(`gives the busiest of ten nodes at most ${promises.peakOfTen} times the average load`, () => {
+    it(`gives the busiest of ten nodes at most ${guarantees.peakOfTen} times the average load`, () => {
       const hash = make(names(10));
       const counts = new Map<string, number>();
       const keys = budget(40_000, 100_000);
@@ -97,7 +97,7 @@ export function consistentHashSuite(name: string, promises: Promises): void {
         const node = hash.get(`key-${i}`)!;
         counts.set(node, (counts.get(node) ?? 0) + 1);
       }
-      expect(Math.max(...counts.values()) / (keys / 10)).toBeLessThanOrEqual(promises.peakOfTen + budget(0.02, 0));
+      expect(Math.max(...counts.values()) / (keys / 10)).toBeLessThanOrEqual(guarantees.peakOfTen + budget(0.02, 0));
     });
 
     it('rejects invalid node names and weights', () => {
@@ -116,43 +116,43 @@ export function consistentHashSuite(name: string, promises: Promises): void {
       expect(make(new Map([['b', 1]]).set('a', 1)).nodes).toEqual(['a', 'b']);
     });
 
-    const { withHash } = promises;
+    const { withHash } = guarantees;
     if (withHash !== undefined)
       it('treats negative node and key hashes as unsigned', () => {
         const [unsigned, signed] = [hashKey32, (key: Key, seed?: number) => hashKey32(key, seed) | 0].map((hash) =>
           withHash(names(8), hash),
         ) as [ConsistentHash, ConsistentHash];
-        expect(placed(signed)).toEqual(placed(unsigned));
+        expect(placementsOf(signed)).toEqual(placementsOf(unsigned));
         for (const key of keys.slice(0, budget(40, 200))) expect(signed.getN(key, 8)).toEqual(unsigned.getN(key, 8));
         for (const hash of [unsigned, signed]) hash.remove(names(8)[2]!);
-        expect(placed(signed)).toEqual(placed(unsigned));
+        expect(placementsOf(signed)).toEqual(placementsOf(unsigned));
       });
 
-    if (promises.minimal) minimalSuite(promises);
-    if (promises.weights) weightSuite(promises);
+    if (guarantees.minimal) minimalSuite(guarantees);
+    if (guarantees.weights) weightSuite(guarantees);
   });
 }
 
-function minimalSuite({ make }: Promises): void {
+function minimalSuite({ make }: HashGuarantees): void {
   it('moves keys only to an added node or from a removed node', () => {
     const size = fc.integer({ min: 1, max: 20 });
     fc.assert(
       fc.property(size, fc.nat(), (count, which) => {
         const hash = make(names(count));
-        const before = placed(hash);
+        const before = placementsOf(hash);
         hash.add('10.0.0.99:7000');
-        expect(placed(hash).filter((node, i) => node !== before[i] && node !== '10.0.0.99:7000')).toEqual([]);
+        expect(placementsOf(hash).filter((node, i) => node !== before[i] && node !== '10.0.0.99:7000')).toEqual([]);
         hash.remove('10.0.0.99:7000');
         const gone = names(count)[which % count]!;
         hash.remove(gone);
-        expect(placed(hash).filter((node, i) => node !== before[i] && before[i] !== gone)).toEqual([]);
+        expect(placementsOf(hash).filter((node, i) => node !== before[i] && before[i] !== gone)).toEqual([]);
       }),
       { numRuns: budget(5, 30) },
     );
   });
 }
 
-function weightSuite({ make, peakOfTen }: Promises): void {
+function weightSuite({ make, peakOfTen }: HashGuarantees): void {
   it('gives a node of weight 3 about three times the keys, and a node of weight 0 none', () => {
     const hash = make([...names(10).slice(0, 9), ['heavy', 3], ['idle', 0]]);
     const count = budget(15_000, 60_000);
@@ -169,8 +169,8 @@ function weightSuite({ make, peakOfTen }: Promises): void {
       ['b', 1],
     ]);
     hash.add('a', 0);
-    expect(new Set(placed(hash))).toEqual(new Set(['b']));
+    expect(new Set(placementsOf(hash))).toEqual(new Set(['b']));
     hash.add('a', 1);
-    expect(placed(hash)).toEqual(placed(make(['a', 'b'])));
+    expect(placementsOf(hash)).toEqual(placementsOf(make(['a', 'b'])));
   });
 }

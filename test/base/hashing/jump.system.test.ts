@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import { JumpHash } from 'quorate/hashing';
-import { moved, names } from './moved.js';
+import { movedKeys, names } from './moved-keys.js';
 
 describe('JumpHash', () => {
   it('moves the minimum of keys if the last node is removed, but most keys if the first is', () => {
     const ten = new JumpHash(names(10));
-    expect(moved(ten, new JumpHash(names(9)))).toMatchObject({ extra: 0 });
-    const withoutFirst = moved(ten, new JumpHash(names(10).slice(1)));
+    expect(movedKeys(ten, new JumpHash(names(9)))).toMatchObject({ extra: 0 });
+    const withoutFirst = movedKeys(ten, new JumpHash(names(10).slice(1)));
     expect(withoutFirst.needed + withoutFirst.extra).toBeGreaterThan(0.8);
   });
 

@@ -102,14 +102,14 @@ describe('JumpHash', () => {
     expect(hash.nodes).toEqual(['a']);
     expect(
       isQuorateError(
-        catching(() => hash.add('b', 3)),
+        thrownBy(() => hash.add('b', 3)),
         'invalid-option',
       ),
     ).toBe(true);
   });
 });
 
-function catching(act: () => void): unknown {
+function thrownBy(act: () => void): unknown {
   try {
     act();
   } catch (error) {

@@ -24,7 +24,7 @@ const equal = (count: number): WeightedNode[] =>
  * the nodes for key-0 to key-7, and the MD5 of the addresses for key-0 to key-1999, one per line. hashring 3.2.0 agrees
  * except with 49 nodes, where it gives each node 39 digests because it computes with doubles.
  */
-const facts = [
+const referenceResults = [
   {
     name: 'five equal nodes',
     nodes: five,
@@ -56,7 +56,7 @@ const facts = [
 ];
 
 describe('KetamaRing', () => {
-  it.each(facts)('agrees with libketama on $name', ({ nodes, points, first, all }) => {
+  it.each(referenceResults)('agrees with libketama on $name', ({ nodes, points, first, all }) => {
     const ring = ketamaRing(nodes);
     const placed = Array.from({ length: 2000 }, (_, i) => ring.get(`key-${i}`)!);
     expect(ring.points).toBe(points);

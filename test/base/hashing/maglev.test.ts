@@ -6,7 +6,7 @@ import { isPrime } from '../../../src/base/hashing/maglev.js';
 import { mix32 } from '../../../src/base/hashing/mix.js';
 import { budget } from '../../support/budget.js';
 import { consistentHashSuite } from './consistent-hash-suite.js';
-import { moved, names } from './moved.js';
+import { movedKeys, names } from './moved-keys.js';
 
 consistentHashSuite('Maglev', {
   make: (nodes) => new Maglev(nodes),
@@ -105,7 +105,7 @@ describe('Maglev', async () => {
     ...budget<[number, number, number][]>([], [[100, 655_373, 0.003]]),
   ])('moves few keys between remaining nodes when one of %i nodes is removed (%i slots)', (count, tableSize, limit) => {
     const all = new Maglev(names(count), { tableSize });
-    const { needed, extra } = moved(all, new Maglev(names(count).slice(1), { tableSize }));
+    const { needed, extra } = movedKeys(all, new Maglev(names(count).slice(1), { tableSize }));
     expect(needed).toBeGreaterThan(0.8 / count);
     expect(needed).toBeLessThan(1.2 / count);
     expect(extra).toBeLessThan(limit);

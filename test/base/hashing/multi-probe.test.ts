@@ -4,7 +4,7 @@ import { hashKey32, MultiProbe } from 'quorate/hashing';
 import { derive32 } from '../../../src/base/hashing/mix.js';
 import { budget } from '../../support/budget.js';
 import { consistentHashSuite } from './consistent-hash-suite.js';
-import { moved, names } from './moved.js';
+import { movedKeys, names } from './moved-keys.js';
 
 consistentHashSuite('MultiProbe', {
   make: (nodes) => new MultiProbe(nodes),
@@ -41,7 +41,7 @@ describe('multi-probe hashing', () => {
       const [first, ...others] = hash.getN(`key-${i}`, 20);
       expect(new MultiProbe(names(20).filter((node) => node !== first)).getN(`key-${i}`, 20)).toEqual(others);
     }
-    expect(moved(hash, new MultiProbe(names(19))).extra).toBe(0);
+    expect(movedKeys(hash, new MultiProbe(names(19))).extra).toBe(0);
   });
 
   it('breaks distance ties by node name', () => {

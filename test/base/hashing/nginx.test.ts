@@ -19,7 +19,7 @@ const [noPort, socket, host] = ['127.0.0.3', 'unix:/tmp/a.sock', 'localhost:1900
  * Results from nginx 1.22.1 on Debian 12 with `hash $arg_k consistent`, for key-0 to key-1999. Each upstream was a
  * loopback server that returns its name. `first` is the first ten responses; `all` is the MD5 of all, one per line.
  */
-const facts: { name: string; nodes: Nodes; down?: string; first: string[]; all: string }[] = [
+const referenceResults: { name: string; nodes: Nodes; down?: string; first: string[]; all: string }[] = [
   {
     name: 'addresses, a name, no port, a socket',
     nodes: [a, b, c, d, noPort, socket, host],
@@ -42,7 +42,7 @@ const facts: { name: string; nodes: Nodes; down?: string; first: string[]; all: 
 ];
 
 describe('NginxRing', () => {
-  it.each(facts)('agrees with nginx on $name', ({ nodes, down, first, all }) => {
+  it.each(referenceResults)('agrees with nginx on $name', ({ nodes, down, first, all }) => {
     const ring = new NginxRing(nodes);
     const placed = Array.from({ length: 2000 }, (_, i) => ring.getN(`key-${i}`, 2).find((node) => node !== down)!);
     expect(placed.slice(0, 10)).toEqual(first);

@@ -16,7 +16,7 @@ import { ShardMap } from 'quorate/hashing/sharding';
 const nodes = ['a', 'b', 'c', 'd', 'e', 'f', 'g'];
 const weighted = nodes.map((node, i) => [node, 0.37 + i / 3] as const);
 const keys = Array.from({ length: 200 }, (_, i) => `user:${i}`);
-const sumOf = (places: unknown): number => crc32(Buffer.from(JSON.stringify(places)));
+const checksumOf = (placements: unknown): number => crc32(Buffer.from(JSON.stringify(placements)));
 
 it.each<[string, () => ConsistentHash, number]>([
   ['HashRing', () => new HashRing(weighted), 3_969_958_974],
@@ -31,10 +31,10 @@ it.each<[string, () => ConsistentHash, number]>([
   const hash = make();
   hash.remove('e');
   hash.remove('b');
-  expect(sumOf(keys.map((key) => [hash.get(key), hash.getN(key, 3)]))).toBe(sum);
+  expect(checksumOf(keys.map((key) => [hash.get(key), hash.getN(key, 3)]))).toBe(sum);
 });
 
 it('a shard map places keys as version 0.2.0 does', () => {
   const map = ShardMap.byHash(13);
-  expect(sumOf(keys.map((key) => map.locate(key).id))).toBe(1_360_134_833);
+  expect(checksumOf(keys.map((key) => map.locate(key).id))).toBe(1_360_134_833);
 });

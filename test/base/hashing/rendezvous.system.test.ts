@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { RendezvousHash } from 'quorate/hashing';
 import { minusLog, toUnitInterval } from '../../../src/base/hashing/rendezvous.js';
 import { budget } from '../../support/budget.js';
-import { moved, names } from './moved.js';
+import { movedKeys, names } from './moved-keys.js';
 import { bits, edges } from './rendezvous-fixtures.js';
 
 describe('rendezvous hashing', () => {
@@ -19,7 +19,7 @@ describe('rendezvous hashing', () => {
       won++;
     }
     expect(won / 20_000).toBeCloseTo(2 / 11 - 1 / 10, 2);
-    expect(moved(before, new RendezvousHash(names(9))).extra).toBe(0);
+    expect(movedKeys(before, new RendezvousHash(names(9))).extra).toBe(0);
   });
 });
 

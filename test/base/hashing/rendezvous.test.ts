@@ -5,7 +5,7 @@ import { mix32 } from '../../../src/base/hashing/mix.js';
 import { minusLog } from '../../../src/base/hashing/rendezvous.js';
 import { budget } from '../../support/budget.js';
 import { consistentHashSuite } from './consistent-hash-suite.js';
-import { names } from './moved.js';
+import { names } from './moved-keys.js';
 import { bits } from './rendezvous-fixtures.js';
 
 consistentHashSuite('RendezvousHash', {

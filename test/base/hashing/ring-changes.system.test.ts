@@ -14,34 +14,34 @@ import {
   Ring,
 } from 'quorate/hashing';
 import { budget } from '../../support/budget.js';
-import { names } from './moved.js';
+import { names } from './moved-keys.js';
 
-let hashed = 0;
+let hashCalls = 0;
 const hash = (key: Key, seed?: number): number => {
-  hashed++;
+  hashCalls++;
   return hashKey32(key, seed);
 };
 const md5 = (bytes: Uint8Array): Uint8Array => {
-  hashed++;
+  hashCalls++;
   return createHash('md5').update(bytes).digest();
 };
 /** Has few distinct outputs, so that the virtual nodes of different nodes collide. */
 const collidingHash = (key: Key): number => (hashKey32(key) % 200) * 2 ** 24;
 
-const counted: { name: string; make: (nodes: Nodes) => ConsistentHash; each: number }[] = [
+const countingRings: { name: string; make: (nodes: Nodes) => ConsistentHash; each: number }[] = [
   { name: 'HashRing', make: (nodes) => new HashRing(nodes, { hash }), each: 160 },
   { name: 'KetamaRing', make: (nodes) => new KetamaRing(nodes, { md5 }), each: 40 },
   { name: 'MultiProbe', make: (nodes) => new MultiProbe(nodes, { hash }), each: 1 },
 ];
 
-describe.each(counted)('$name', ({ make, each }) => {
+describe.each(countingRings)('$name', ({ make, each }) => {
   /** Counts the hash calls for a change and the next lookup, excluding the call for the key itself. */
   const costOf = (ring: ConsistentHash, change: () => void): number => {
     ring.get('key');
-    hashed = 0;
+    hashCalls = 0;
     change();
     ring.get('key');
-    return hashed - 1;
+    return hashCalls - 1;
   };
 
   it('hashes only the virtual nodes of an added node', () => {
@@ -89,18 +89,18 @@ it.each<[string, (nodes: Nodes) => Ring]>([
 });
 
 it('a Ring subclass receives all nodes and weights in `addPoints` after each change', () => {
-  const given: [readonly string[], readonly number[]][] = [];
-  class Own extends Ring {
+  const calls: [readonly string[], readonly number[]][] = [];
+  class CustomRing extends Ring {
     protected override addPoints(nodes: readonly string[], weights: readonly number[], points: PointList): void {
-      given.push([nodes, weights]);
+      calls.push([nodes, weights]);
       nodes.forEach((_node, number) => points.add(1000 * number, number));
     }
   }
-  const ring = new Own(['b', ['a', 3]], () => 500);
+  const ring = new CustomRing(['b', ['a', 3]], () => 500);
   expect(ring.get('key')).toBe('b');
   ring.add('c');
   expect(ring.getN('key', 3)).toEqual(['b', 'c', 'a']);
-  expect(given).toEqual([
+  expect(calls).toEqual([
     [
       ['a', 'b'],
       [3, 1],

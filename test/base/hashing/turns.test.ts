@@ -2,18 +2,18 @@ import { expect, it } from 'vitest';
 import { TurnSchedule } from '../../../src/base/hashing/maglev.js';
 
 it('TurnSchedule reads the weight of a light node only on turns when the node takes a slot', () => {
-  let looks = 0;
+  let reads = 0;
   const weights = new Proxy([1000, ...new Array<number>(999).fill(1)], {
     get: (target, name, receiver): unknown => {
-      looks++;
+      reads++;
       return Reflect.get(target, name, receiver);
     },
   });
   const turns = new TurnSchedule(weights, 100_000);
   turns.nodesAt(1);
-  looks = 0;
+  reads = 0;
   for (let turn = 2; turn < 1000; turn++) expect(turns.nodesAt(turn)).toEqual([0]);
-  expect(looks).toBeLessThan(2000);
+  expect(reads).toBeLessThan(2000);
   expect(turns.nodesAt(1000)).toHaveLength(1000);
 });
 

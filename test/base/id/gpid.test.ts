@@ -6,27 +6,27 @@ import { budget } from '../../support/budget.js';
 import { gpids, similarGpids } from './arbitraries.js';
 
 const LONGEST_IP = Array(8).fill('abcd').join(':');
-const run: Gpid = { ip: '10.0.0.7', port: 4100, startTimeUs: 1_700_000_000_123_456, pid: 4242 };
+const sampleGpid: Gpid = { ip: '10.0.0.7', port: 4100, startTimeUs: 1_700_000_000_123_456, pid: 4242 };
 
 describe('formatGpid and parseGpid', () => {
   it.each<[Gpid, string]>([
-    [run, '10.0.0.7:4100:1700000000123456:4242'],
-    [{ ...run, nonce: 0 }, '10.0.0.7:4100:1700000000123456:4242-0'],
-    [{ ...run, ip: '::1', nonce: 0xffff_ffff }, '::1:4100:1700000000123456:4242-4294967295'],
-    [{ ...run, ip: '2001:db8::1', port: 0, startTimeUs: 0, pid: 1 }, '2001:db8::1:0:0:1'],
+    [sampleGpid, '10.0.0.7:4100:1700000000123456:4242'],
+    [{ ...sampleGpid, nonce: 0 }, '10.0.0.7:4100:1700000000123456:4242-0'],
+    [{ ...sampleGpid, ip: '::1', nonce: 0xffff_ffff }, '::1:4100:1700000000123456:4242-4294967295'],
+    [{ ...sampleGpid, ip: '2001:db8::1', port: 0, startTimeUs: 0, pid: 1 }, '2001:db8::1:0:0:1'],
     [
       { ip: LONGEST_IP, port: 65535, startTimeUs: Number.MAX_SAFE_INTEGER, pid: 2 ** 32 - 1, nonce: 2 ** 32 - 1 },
       `${LONGEST_IP}:65535:9007199254740991:4294967295-4294967295`,
     ],
-    [{ ...run, ip: '1:2:3:4:5:6:7:8' }, '1:2:3:4:5:6:7:8:4100:1700000000123456:4242'],
+    [{ ...sampleGpid, ip: '1:2:3:4:5:6:7:8' }, '1:2:3:4:5:6:7:8:4100:1700000000123456:4242'],
   ])('converts between %j and %s', (gpid, text) => {
     expect(formatGpid(gpid)).toBe(text);
     expect(parseGpid(text)).toEqual(gpid);
   });
 
   it('formats equivalent spellings of an address identically', () => {
-    expect(formatGpid({ ...run, ip: '2001:DB8:0::1' })).toBe(formatGpid({ ...run, ip: '2001:db8::1' }));
-    expect(formatGpid({ ...run, ip: '::ffff:10.0.0.7' })).toBe(formatGpid(run));
+    expect(formatGpid({ ...sampleGpid, ip: '2001:DB8:0::1' })).toBe(formatGpid({ ...sampleGpid, ip: '2001:db8::1' }));
+    expect(formatGpid({ ...sampleGpid, ip: '::ffff:10.0.0.7' })).toBe(formatGpid(sampleGpid));
   });
 
   it('round-trips any gpid', () => {
@@ -96,7 +96,7 @@ describe('formatGpid and parseGpid', () => {
     ...[0, -1, 2 ** 32, null].map((pid): [keyof Gpid, unknown] => ['pid', pid]),
     ...[-1, 2 ** 32, null].map((nonce): [keyof Gpid, unknown] => ['nonce', nonce]),
   ])('refuses to format a gpid whose %s is %j', (field, value) => {
-    const error = attempt(() => formatGpid({ ...run, [field]: value }));
+    const error = attempt(() => formatGpid({ ...sampleGpid, [field]: value }));
     expect(error).toBeInstanceOf(InvalidOptionError);
     expect(error).toMatchObject({ option: field });
   });
@@ -116,30 +116,30 @@ describe('compareGpids', () => {
   });
 
   it('orders start times near MAX_SAFE_INTEGER correctly', () => {
-    const last = { ...run, startTimeUs: Number.MAX_SAFE_INTEGER };
+    const last = { ...sampleGpid, startTimeUs: Number.MAX_SAFE_INTEGER };
     expect(compareGpids({ ...last, startTimeUs: last.startTimeUs - 1 }, last)).toBeLessThan(0);
   });
 
   it('sorts incarnations at the same address by start time, regardless of pid', () => {
-    const runs = [3, 1, 2].map((startTimeUs) => ({ ...run, startTimeUs, pid: 10 - startTimeUs }));
+    const runs = [3, 1, 2].map((startTimeUs) => ({ ...sampleGpid, startTimeUs, pid: 10 - startTimeUs }));
     expect(runs.sort(compareGpids).map(({ startTimeUs }) => startTimeUs)).toEqual([1, 2, 3]);
   });
 });
 
 describe('isRestartOf', () => {
-  const later = { ...run, startTimeUs: run.startTimeUs + 1, pid: 9 };
+  const later = { ...sampleGpid, startTimeUs: sampleGpid.startTimeUs + 1, pid: 9 };
 
   it('returns true for a later incarnation at the same address', () => {
-    expect(isRestartOf(later, run)).toBe(true);
-    expect(isRestartOf({ ...later, pid: run.pid }, run)).toBe(true);
+    expect(isRestartOf(later, sampleGpid)).toBe(true);
+    expect(isRestartOf({ ...later, pid: sampleGpid.pid }, sampleGpid)).toBe(true);
   });
 
   it('returns false for an earlier or identical incarnation, or a different address', () => {
-    expect(isRestartOf(run, later)).toBe(false);
-    expect(isRestartOf(run, { ...run })).toBe(false);
-    expect(isRestartOf({ ...run, pid: 9 }, run)).toBe(false);
-    expect(isRestartOf({ ...later, port: 4101 }, run)).toBe(false);
-    expect(isRestartOf({ ...later, ip: '10.0.0.8' }, run)).toBe(false);
+    expect(isRestartOf(sampleGpid, later)).toBe(false);
+    expect(isRestartOf(sampleGpid, { ...sampleGpid })).toBe(false);
+    expect(isRestartOf({ ...sampleGpid, pid: 9 }, sampleGpid)).toBe(false);
+    expect(isRestartOf({ ...later, port: 4101 }, sampleGpid)).toBe(false);
+    expect(isRestartOf({ ...later, ip: '10.0.0.8' }, sampleGpid)).toBe(false);
   });
 });
 

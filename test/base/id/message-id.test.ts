@@ -6,7 +6,7 @@ import { localGpid } from 'quorate/id/node';
 import { budget } from '../../support/budget.js';
 import { gpids, similarGpids } from './arbitraries.js';
 
-const run: Gpid = { ip: '10.0.0.7', port: 4100, startTimeUs: 1_700_000_000_000_000, pid: 4242 };
+const sampleGpid: Gpid = { ip: '10.0.0.7', port: 4100, startTimeUs: 1_700_000_000_000_000, pid: 4242 };
 const counters = fc.oneof(
   fc.constantFrom(1, Number.MAX_SAFE_INTEGER),
   fc.maxSafeNat().map((n) => Math.max(n, 1)),
@@ -14,8 +14,8 @@ const counters = fc.oneof(
 
 describe('messageIds', () => {
   it('counts from 1', () => {
-    const ids = messageIds(run);
-    const text = formatGpid(run);
+    const ids = messageIds(sampleGpid);
+    const text = formatGpid(sampleGpid);
     expect([ids.next(), ids.next(), ids.next()]).toEqual([`${text}/1`, `${text}/2`, `${text}/3`]);
   });
 
@@ -33,7 +33,7 @@ describe('messageIds', () => {
   });
 
   it('generates unique ids that sort in creation order', () => {
-    const ids = messageIds({ ...run, ip: '::1', nonce: 7 });
+    const ids = messageIds({ ...sampleGpid, ip: '::1', nonce: 7 });
     const made = Array.from({ length: 1000 }, () => ids.next());
     expect(new Set(made).size).toBe(1000);
     const parsed = made.map(parseMessageId);
@@ -41,15 +41,16 @@ describe('messageIds', () => {
   });
 
   it('throws `exhausted` on every call after the last safe integer', () => {
-    const ids = messageIds(run, { first: Number.MAX_SAFE_INTEGER });
+    const ids = messageIds(sampleGpid, { first: Number.MAX_SAFE_INTEGER });
     expect(ids.next()).toMatch(/\/9007199254740991$/);
     for (let i = 0; i < 2; i++)
       expect(() => ids.next()).toThrow(expect.toSatisfy((error) => isQuorateError(error, 'exhausted')));
   });
 
   it('rejects an invalid gpid or `first` option', () => {
-    expect(() => messageIds({ ...run, port: -1 })).toThrow(InvalidOptionError);
-    for (const first of [0, 1.5, 2 ** 53, NaN]) expect(() => messageIds(run, { first })).toThrow(InvalidOptionError);
+    expect(() => messageIds({ ...sampleGpid, port: -1 })).toThrow(InvalidOptionError);
+    for (const first of [0, 1.5, 2 ** 53, NaN])
+      expect(() => messageIds(sampleGpid, { first })).toThrow(InvalidOptionError);
   });
 });
 
@@ -72,7 +73,7 @@ describe('parseMessageId', () => {
 
   it('formatMessageId rejects an out-of-range counter', () => {
     for (const counter of [0, -1, 0.5, 2 ** 53])
-      expect(() => formatMessageId({ gpid: run, counter })).toThrow(InvalidOptionError);
+      expect(() => formatMessageId({ gpid: sampleGpid, counter })).toThrow(InvalidOptionError);
   });
 });
 

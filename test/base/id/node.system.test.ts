@@ -10,7 +10,7 @@ const program = bundledForTests(['test/base/id/print-gpid.ts', 'test/base/id/thr
 const address = { ip: '10.0.0.7', port: 4100 };
 
 it('each process gets a different gpid, and the later process counts as a restart', () => {
-  const [first, second] = [startedProcess(), startedProcess()].map(parseGpid);
+  const [first, second] = [readChildGpid(), readChildGpid()].map(parseGpid);
   expect(isRestartOf(second!, first!)).toBe(true);
   expect(isRestartOf(parseGpid(formatGpid(localGpid({ ...address, nonce: false }))), second!)).toBe(false);
 });
@@ -24,6 +24,6 @@ it.each([false, true])(
 );
 
 /** Runs a child process that prints its gpid, and returns the output. */
-function startedProcess(): string {
+function readChildGpid(): string {
   return execFileSync(process.execPath, [program('print-gpid')], { encoding: 'utf8' }).trim();
 }

@@ -31,7 +31,7 @@ function rowsOf(lengths: readonly number[]): string[][] {
   return lengths.map((length) => letters(26).slice(next, (next += length)));
 }
 
-function* counted(members: readonly string[]): Iterable<NamedSystem> {
+function* thresholdSystems(members: readonly string[]): Iterable<NamedSystem> {
   const { length } = members;
   yield [`majority of ${length}`, majority(members)];
   for (let k = 1; k <= length; k++) yield [`${k} of ${length}`, choose(k, ...members)];
@@ -39,7 +39,7 @@ function* counted(members: readonly string[]): Iterable<NamedSystem> {
   for (let b = 0; 4 * b < length; b++) yield [`masking of ${length}, ${b} lie`, masking(members, b)];
 }
 
-function* shaped(members: readonly string[]): Iterable<NamedSystem> {
+function* structuredSystems(members: readonly string[]): Iterable<NamedSystem> {
   const { length } = members;
   for (const degree of [2, 3, 4]) yield [`tree of ${length}, degree ${degree}`, tree(members, degree)];
   for (const lengths of compositions(length)) {
@@ -53,7 +53,7 @@ function* shaped(members: readonly string[]): Iterable<NamedSystem> {
   }
 }
 
-function* mixed(members: readonly string[]): Iterable<NamedSystem> {
+function* weightedAndJointSystems(members: readonly string[]): Iterable<NamedSystem> {
   const { length } = members;
   for (const first of [1, 2, 5]) {
     const weights = Object.fromEntries(members.map((member, i) => [member, i === 0 ? first : 1 + (i % 3)]));
@@ -66,10 +66,10 @@ function* mixed(members: readonly string[]): Iterable<NamedSystem> {
 }
 
 /** Yields every kind of system that the library builds, in every shape up to `maxMembers` members, with its dual. */
-export function* allSystems(most: number): Iterable<NamedSystem> {
-  for (let length = 1; length <= most; length++) {
+export function* allSystems(maxMembers: number): Iterable<NamedSystem> {
+  for (let length = 1; length <= maxMembers; length++) {
     const members = letters(length);
-    for (const part of [counted, shaped, mixed]) {
+    for (const part of [thresholdSystems, structuredSystems, weightedAndJointSystems]) {
       for (const [name, system] of part(members)) {
         yield [name, system];
         yield [`dual of ${name}`, dual(system)];

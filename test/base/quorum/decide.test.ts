@@ -17,7 +17,7 @@ import {
 import { minimalQuorums } from '../../../src/entries/quorum/analysis.js';
 import { budget } from '../../support/budget.js';
 import { allSystems } from './all-systems.js';
-import { anySystem, holds, subsets } from './naive.js';
+import { anySystem, naiveIsQuorum, subsets } from './naive.js';
 import { publishedCommits, publishedVotes } from './published-cases.js';
 
 /** Yes, no, or not voted yet. */
@@ -26,19 +26,19 @@ type Vote = boolean | undefined;
 /** Decides the result by trying every outcome of the missing votes. */
 function naiveTally(system: QuorumSystem, votes: readonly Vote[]): VoteResult {
   const missing = votes.findIndex((vote) => vote === undefined);
-  if (missing < 0) return holds(system, new Set(system.members.filter((_, i) => votes[i]))) ? 'won' : 'lost';
+  if (missing < 0) return naiveIsQuorum(system, new Set(system.members.filter((_, i) => votes[i]))) ? 'won' : 'lost';
   const results = [true, false].map((vote) => naiveTally(system, votes.with(missing, vote)));
   return results[0] === results[1] ? results[0]! : 'pending';
 }
 
 /** The highest index that a quorum has reached. Never -Infinity, since the set of all members is a quorum. */
 function naiveCommitted(system: QuorumSystem, indexes: readonly number[]): number {
-  const reachers = (index: number): Set<string> => new Set(system.members.filter((_, i) => indexes[i]! >= index));
-  return Math.max(...indexes.filter((index) => holds(system, reachers(index))));
+  const membersAt = (index: number): Set<string> => new Set(system.members.filter((_, i) => indexes[i]! >= index));
+  return Math.max(...indexes.filter((index) => naiveIsQuorum(system, membersAt(index))));
 }
 
 /** Parses a published test case into its system, the value of each member, and the expected result. */
-function published(text: string): { system: QuorumSystem; values: string[]; result: string } {
+function parseCase(text: string): { system: QuorumSystem; values: string[]; result: string } {
   const groups = Array.from(text.matchAll(/\[([^\]]*)\]/g), ([, ids]) => ids!.split(',').filter(Boolean));
   const [values, result] = text.split(' ').slice(-2) as [string, string];
   const systems = groups.map((group) => majority(group));
@@ -56,7 +56,7 @@ const letters = (count: number): string[] => Array.from({ length: count }, (_, i
 
 describe('tally', () => {
   it.each(publishedVotes)("matches etcd's vote test case %s", (text) => {
-    const { system, values, result } = published(text);
+    const { system, values, result } = parseCase(text);
     const cast = system.members.map((id, i) => [id, values[i]] as const).filter(([, vote]) => vote !== '_');
     const votes = Object.fromEntries(cast.map(([id, vote]) => [id, vote === 'y']));
     expect(tally(system, votes)).toBe(result);
@@ -100,7 +100,7 @@ describe('isQuorum', () => {
     let compared = 0;
     for (const [name, system] of allSystems(budget(5, 7))) {
       for (const set of subsets(system.members)) {
-        if (isQuorum(system, set) !== holds(system, set)) expect.fail(`${name}: {${[...set].join()}}`);
+        if (isQuorum(system, set) !== naiveIsQuorum(system, set)) expect.fail(`${name}: {${[...set].join()}}`);
         compared++;
       }
     }
@@ -110,7 +110,7 @@ describe('isQuorum', () => {
   it('matches the definition for every subset of random systems', () => {
     fc.assert(
       fc.property(anySystem(6), (system) => {
-        for (const set of subsets(system.members)) expect(isQuorum(system, set)).toBe(holds(system, set));
+        for (const set of subsets(system.members)) expect(isQuorum(system, set)).toBe(naiveIsQuorum(system, set));
       }),
       { numRuns: budget(15, 300) },
     );
@@ -124,7 +124,7 @@ describe('isQuorum', () => {
 
 describe('committedIndex', () => {
   it.each(publishedCommits)("matches etcd's commit test case %s", (text) => {
-    const { system, values, result } = published(text);
+    const { system, values, result } = parseCase(text);
     const indexes = system.members.map((_, i) => (values[i] === '_' ? 0 : Number(values[i])));
     expect(committedIndex(system, indexes)).toBe(Number(result));
   });

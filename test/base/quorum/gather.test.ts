@@ -14,24 +14,33 @@ import {
   type QuorumSystem,
 } from '../../../src/entries/quorum.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
-import { Platform } from '../core/platform.js';
+import { BusyLoopClock } from '../core/busy-loop-clock.js';
 import { budget } from '../../support/budget.js';
-import { anySystem, holds, subsets } from './naive.js';
-import { broken, failed, Members, script, settled, watch, type Behaviour, type Watched } from './scripted.js';
+import { anySystem, naiveIsQuorum, subsets } from './naive.js';
+import {
+  ambiguousError,
+  definiteError,
+  ScriptedMembers,
+  script,
+  flushMicrotasks,
+  watch,
+  type Behaviour,
+  type PromiseOutcome,
+} from './scripted.js';
 
 const three = majority(['a', 'b', 'c']);
 const five = majority(['a', 'b', 'c', 'd', 'e']);
 
 type Options = Omit<GatherOptions<string>, 'clock'>;
 
-interface Run extends Watched<Gathered<string>> {
-  readonly members: Members;
+interface Run extends PromiseOutcome<Gathered<string>> {
+  readonly members: ScriptedMembers;
   readonly notReached: QuorumNotReachedError;
 }
 
 /** Runs `gather` against scripted members for `ms` of virtual time. */
 async function run(text: string, system: QuorumSystem, options: Options = {}, ms = 10_000): Promise<Run> {
-  const members = new Members(script(text));
+  const members = new ScriptedMembers(script(text));
   const { clock, request, accepts } = members;
   const watched = watch(gather(request, system, { clock, accepts, ...options }), clock);
   await clock.run(ms);
@@ -61,7 +70,7 @@ describe('gather', () => {
     await members.clock.run(10);
     expect([value!.no.size, value!.pending]).toEqual([0, ['a']]);
     expect(later.at).toBe(30);
-    expect([...later.value!.no]).toEqual([['a', failed]]);
+    expect([...later.value!.no]).toEqual([['a', definiteError]]);
     expect(later.value!.pending).toEqual([]);
     expect(await later.value!.settled).toBe(later.value);
     expect(members.clock.armed).toBe(0);
@@ -78,9 +87,9 @@ describe('gather', () => {
     expect([...notReached.yes]).toEqual([['d', 'd yes']]);
     expect([...notReached.no]).toEqual([
       ['a', 'no'],
-      ['b', failed],
+      ['b', definiteError],
     ]);
-    expect([...notReached.unknown]).toEqual([['c', broken]]);
+    expect([...notReached.unknown]).toEqual([['c', ambiguousError]]);
     expect(notReached.pending).toEqual(['e']);
     expect([notReached.outcome, notReached.cause]).toEqual(['unknown', undefined]);
   });
@@ -96,12 +105,12 @@ describe('gather', () => {
   });
 
   it('treats an error that is not a QuorateError as an unknown outcome', async () => {
-    const { clock } = new Members({});
+    const { clock } = new ScriptedMembers({});
     const request = (): never => {
       throw new TypeError('a bug');
     };
     const watched = watch(gather(request, three, { clock }), clock);
-    await settled();
+    await flushMicrotasks();
     expect(watched.error).toMatchObject({
       outcome: 'unknown',
       unknown: new Map([
@@ -113,12 +122,12 @@ describe('gather', () => {
 
   it("records an exception from the request or `accepts` as that member's error", async () => {
     const { value } = await run('a:t b:y1 c:y1', three);
-    expect([...value!.no]).toEqual([['a', failed]]);
+    expect([...value!.no]).toEqual([['a', definiteError]]);
     const accepts = (_: string, member: NodeId): boolean => {
-      if (member === 'b') throw broken;
+      if (member === 'b') throw ambiguousError;
       return true;
     };
-    expect([...(await run('a:y1 b:y1 c:y2', three, { accepts })).value!.unknown]).toEqual([['b', broken]]);
+    expect([...(await run('a:y1 b:y1 c:y2', three, { accepts })).value!.unknown]).toEqual([['b', ambiguousError]]);
   });
 
   it('keeps sending requests when the first members throw synchronously', async () => {
@@ -127,11 +136,11 @@ describe('gather', () => {
   });
 
   it('accepts a thenable that resolves synchronously', async () => {
-    const { clock } = new Members({});
+    const { clock } = new ScriptedMembers({});
     const request = (member: NodeId): PromiseLike<string> =>
       ({ then: (answer: (text: string) => unknown) => answer(member) }) as unknown as PromiseLike<string>;
     const watched = watch(gather(request, three, { clock }), clock);
-    await settled();
+    await flushMicrotasks();
     expect([...watched.value!.yes.keys()]).toEqual(['a', 'b']);
   });
 
@@ -184,9 +193,9 @@ describe('the gather timeout', () => {
   });
 
   it('discards responses that arrive after the deadline', async () => {
-    const clock = new Members({}).clock;
-    const deaf = (): Promise<string> => new Promise((resolve) => clock.after(100, () => resolve('late')));
-    const watched = watch(gather(deaf, three, { clock, timeoutMs: 50 }), clock);
+    const clock = new ScriptedMembers({}).clock;
+    const ignoreAbort = (): Promise<string> => new Promise((resolve) => clock.after(100, () => resolve('late')));
+    const watched = watch(gather(ignoreAbort, three, { clock, timeoutMs: 50 }), clock);
     await clock.run(200);
     expect([(watched.error as QuorumNotReachedError).yes.size, watched.at]).toEqual([0, 50]);
   });
@@ -269,33 +278,33 @@ describe('member selection in gather', () => {
   });
 
   it('evaluates the system only a few times per member when many members fail', async () => {
-    let looks = 0;
+    let programReads = 0;
     const system = majority(Array.from({ length: 500 }, (_, i) => `m${i}`));
     const counted = {
       ...system,
       get program(): readonly number[] {
-        looks++;
+        programReads++;
         return system.program;
       },
     };
     const request = async (member: NodeId): Promise<string> => {
-      if (Number(member.slice(1)) % 5 === 0) throw failed;
+      if (Number(member.slice(1)) % 5 === 0) throw definiteError;
       return member;
     };
     expect((await gather(request, counted, { clock: new VirtualClock(), first: [] })).yes.size).toBe(251);
-    expect(looks).toBeLessThan(20 * 500);
+    expect(programReads).toBeLessThan(20 * 500);
   });
 
   it('counts responses that are already queued when the timeout fires', async () => {
-    const platform = new Platform();
+    const platform = new BusyLoopClock();
     const answers: (() => void)[] = [];
     const request = (member: NodeId): Promise<NodeId> => new Promise((answer) => answers.push(() => answer(member)));
     const gathering = gather(request, three, { clock: platform, timeoutMs: 100 });
     platform.advance(100);
     for (const answer of answers) platform.soon(answer);
-    platform.turn();
-    await settled();
-    platform.rest();
+    platform.runQueued();
+    await flushMicrotasks();
+    platform.drain();
     expect((await gathering).yes.size).toBe(2);
   });
 });
@@ -316,7 +325,7 @@ describe('gather with invalid arguments', () => {
 describe('aborting gather', () => {
   it('rejects with the abort reason, and aborts the pending requests', async () => {
     const controller = new AbortController();
-    const members = new Members(script('a:y5 b:- c:-'));
+    const members = new ScriptedMembers(script('a:y5 b:- c:-'));
     const { clock, request } = members;
     const watched = watch(gather(request, three, { clock, signal: controller.signal, hedgeAfterMs: 50 }), clock);
     await clock.run(20);
@@ -338,7 +347,7 @@ describe('aborting gather', () => {
     ['by the hedge timer', { first: ['a', 'c'], hedgeAfterMs: 5 }, ['a', 'c', 'b']],
   ])('sends no more requests after a request made %s aborts the signal', async (_, options, expected) => {
     const controller = new AbortController();
-    const { clock } = new Members({});
+    const { clock } = new ScriptedMembers({});
     const asked: NodeId[] = [];
     const request = (member: NodeId): Promise<never> => {
       asked.push(member);
@@ -429,7 +438,7 @@ function naive(
   const asked = new Map<NodeId, number>();
   const open = (): NodeId[] => members.filter((member) => !asked.has(member));
   const possible = (of: Iterable<NodeId>): boolean =>
-    holds(system, new Set([...of].filter((member) => !no.has(member))));
+    naiveIsQuorum(system, new Set([...of].filter((member) => !no.has(member))));
   const askMore = (now: number): void => {
     if (possible(asked.keys())) return;
     // Among the sufficient sets, pick the set that best avoids members late in the list. It is always minimal.
@@ -456,7 +465,7 @@ function naive(
       continue;
     }
     (script[member]!.says === 'yes' ? yes : no).add(member);
-    if (holds(system, yes)) return end('won', now);
+    if (naiveIsQuorum(system, yes)) return end('won', now);
     if (!possible(members)) return end('lost', now);
     askMore(now);
   }
@@ -495,7 +504,7 @@ describe('gather with random systems', () => {
         const hedgeAfterMs = hedge === undefined ? undefined : hedge + 2 ** -20;
         const expected = naive(system, byMember, chosen ?? ids, hedgeAfterMs ?? Infinity);
 
-        const members = new Members(byMember);
+        const members = new ScriptedMembers(byMember);
         const { clock, request, accepts } = members;
         const options = {
           clock,

@@ -3,9 +3,9 @@ import type { NodeId } from '../../../src/entries/core.js';
 import { weighted, type Part, type QuorumSystem } from '../../../src/entries/quorum.js';
 
 /** Whether a set is a quorum, by the definition. */
-export function holds(part: Part, set: ReadonlySet<NodeId>): boolean {
+export function naiveIsQuorum(part: Part, set: ReadonlySet<NodeId>): boolean {
   if (typeof part === 'string') return set.has(part);
-  const weight = part.parts.reduce((sum, inner, i) => sum + (holds(inner, set) ? part.weights[i]! : 0), 0);
+  const weight = part.parts.reduce((sum, inner, i) => sum + (naiveIsQuorum(inner, set) ? part.weights[i]! : 0), 0);
   return weight >= part.threshold;
 }
 
@@ -18,8 +18,8 @@ export function* subsets(members: readonly NodeId[]): Iterable<Set<NodeId>> {
 
 /** All quorums that contain no smaller quorum. */
 export function minimalQuorums(system: QuorumSystem): Set<NodeId>[] {
-  const quorums = [...subsets(system.members)].filter((set) => holds(system, set));
-  return quorums.filter((set) => [...set].every((member) => !holds(system, without(set, member))));
+  const quorums = [...subsets(system.members)].filter((set) => naiveIsQuorum(system, set));
+  return quorums.filter((set) => [...set].every((member) => !naiveIsQuorum(system, without(set, member))));
 }
 
 function without(set: ReadonlySet<NodeId>, member: NodeId): Set<NodeId> {

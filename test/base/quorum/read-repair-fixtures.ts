@@ -62,14 +62,14 @@ class Cluster {
     });
 
   async #call<Value>(member: NodeId, slowMs: number, handle: () => Value): Promise<Value> {
-    await this.#travel(slowMs);
+    await this.#networkDelay(slowMs);
     const value = this.#crashed.has(member) ? new Promise<never>(() => {}) : handle();
-    await this.#travel(slowMs);
+    await this.#networkDelay(slowMs);
     return value;
   }
 
   /** Delays are either short or long, so that writes stay partially applied for a while. */
-  #travel(slowMs: number): Promise<void> {
+  #networkDelay(slowMs: number): Promise<void> {
     return this.sleep(this.#random() < 0.4 ? slowMs : 10);
   }
 }
@@ -84,7 +84,7 @@ async function writeOnce(cluster: Cluster, { read, write }: ReadWriteSystem, wri
 }
 
 /** Runs two writers and three readers, and returns the recorded history. */
-export async function history(seed: number, reader: Reader): Promise<History<RegisterInput, unknown>> {
+export async function recordHistory(seed: number, reader: Reader): Promise<History<RegisterInput, unknown>> {
   const random = seededRandom(seed);
   const [system, crashes] = registers[seed % registers.length]!;
   const cluster = new Cluster(system.read.members, crashes, random);

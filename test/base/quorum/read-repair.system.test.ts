@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { gather, readRepair } from '../../../src/entries/quorum.js';
 import { checkLinearizability, registerModel } from '../../../src/entries/testing.js';
 import { budget, seedsFor } from '../../support/budget.js';
-import { compare, history, type Reader } from './read-repair-fixtures.js';
+import { compare, recordHistory, type Reader } from './read-repair-fixtures.js';
 
 /** A quorum read without the write-back phase. */
 const plain: Reader = async ({ clock, read }, { read: system }) => {
@@ -20,7 +20,7 @@ describe('a register that is read with readRepair', () => {
     const seeds = seedsFor(4, 150);
     let reads = 0;
     for (const seed of seeds) {
-      const operations = await history(seed, repairing);
+      const operations = await recordHistory(seed, repairing);
       const result = checkLinearizability(operations, registerModel('none'));
       expect(result.verdict, `seed ${seed}`).toBe('ok');
       reads += operations.filter(({ input, outcome }) => input.op === 'read' && outcome === 'ok').length;
@@ -32,7 +32,7 @@ describe('a register that is read with readRepair', () => {
   it('loses linearizability without the write-back, because a later read can be older', async () => {
     let violations = 0;
     for (let seed = 0; seed < budget(12, 150); seed++) {
-      const operations = await history(seed, plain);
+      const operations = await recordHistory(seed, plain);
       const result = checkLinearizability(operations, registerModel('none'));
       if (result.verdict !== 'violation') continue;
       violations++;

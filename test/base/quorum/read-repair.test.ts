@@ -9,20 +9,20 @@ import {
   type ReadRepairOptions,
   type ReadWriteSystem,
 } from '../../../src/entries/quorum.js';
-import { broken, CountingClock, failed, watch, type Watched } from './scripted.js';
+import { ambiguousError, CountingClock, definiteError, watch, type PromiseOutcome } from './scripted.js';
 import { three } from './read-repair-fixtures.js';
 
 /** A replica's behaviour: its version, its read and write delays, and whether writes fail or hang. */
-type Line = readonly [version: number, readMs: number, writeMs: number, writes?: 'fails' | 'never'];
+type ReplicaScript = readonly [version: number, readMs: number, writeMs: number, writes?: 'fails' | 'never'];
 
-interface Run extends Watched<{ readonly value: number; readonly repaired: readonly NodeId[] }> {
+interface Run extends PromiseOutcome<{ readonly value: number; readonly repaired: readonly NodeId[] }> {
   readonly clock: CountingClock;
   readonly written: readonly (readonly [NodeId, number, number])[];
   readonly aborted: readonly NodeId[];
 }
 
 async function run(
-  replicas: Readonly<Record<NodeId, Line>>,
+  replicas: Readonly<Record<NodeId, ReplicaScript>>,
   systems: ReadWriteSystem,
   options: Partial<ReadRepairOptions<number>> = {},
   ms = 10_000,
@@ -47,7 +47,7 @@ async function run(
     written.push([member, version, clock.now()]);
     const [, , delay, ends] = replicas[member]!;
     await after(member, ends === 'never' ? 1e9 : delay, signal, null);
-    if (ends === 'fails') throw failed;
+    if (ends === 'fails') throw definiteError;
   };
   const watched = watch(readRepair({ clock, systems, read, write, compare: (a, b) => a - b, ...options }), clock);
   await clock.run(ms);
@@ -122,7 +122,7 @@ describe('readRepair', () => {
 
   it('propagates read failures and the abort reason', async () => {
     const read = (): never => {
-      throw broken;
+      throw ambiguousError;
     };
     const { error } = await run({ a: [0, 0, 0], b: [0, 0, 0], c: [0, 0, 0] }, three, { read });
     expect(error).toMatchObject({ code: 'quorum-not-reached', outcome: 'unknown' });

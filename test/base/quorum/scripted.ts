@@ -29,11 +29,11 @@ export interface Behaviour {
   readonly says: 'yes' | 'refuses' | 'fails' | 'breaks' | 'never' | 'throws';
 }
 
-export const failed = new QuorateError('disk-full', 'no room');
-export const broken = new QuorateError('connection-lost', 'gone', { outcome: 'unknown' });
+export const definiteError = new QuorateError('disk-full', 'no room');
+export const ambiguousError = new QuorateError('connection-lost', 'gone', { outcome: 'unknown' });
 
 /** Fake members that respond according to a script, and record the requests. */
-export class Members {
+export class ScriptedMembers {
   readonly clock: CountingClock;
   /** The member and time of each request. */
   readonly asked: (readonly [NodeId, number])[] = [];
@@ -51,7 +51,7 @@ export class Members {
     const { ms, says } = this.#script[member]!;
     this.asked.push([member, this.clock.now()]);
     this.signals.set(member, signal);
-    if (says === 'throws') throw failed;
+    if (says === 'throws') throw definiteError;
     return new Promise((resolve, reject) => {
       const abort = (): void => {
         this.aborted.push([member, this.clock.now()]);
@@ -60,8 +60,8 @@ export class Members {
       };
       const cancel = this.clock.after(says === 'never' ? 1e9 : ms, () => {
         signal.removeEventListener('abort', abort);
-        if (says === 'fails') reject(failed);
-        else if (says === 'breaks') reject(broken);
+        if (says === 'fails') reject(definiteError);
+        else if (says === 'breaks') reject(ambiguousError);
         else resolve(says === 'refuses' ? 'no' : `${member} yes`);
       });
       signal.addEventListener('abort', abort, { once: true });
@@ -72,14 +72,14 @@ export class Members {
 }
 
 /** The outcome of a promise and the time at which it settled, for synchronous inspection. */
-export interface Watched<Value> {
+export interface PromiseOutcome<Value> {
   value?: Value;
   error?: unknown;
   at?: number;
 }
 
-export function watch<Value>(promise: PromiseLike<Value>, clock: VirtualClock): Watched<Value> {
-  const watched: Watched<Value> = {};
+export function watch<Value>(promise: PromiseLike<Value>, clock: VirtualClock): PromiseOutcome<Value> {
+  const watched: PromiseOutcome<Value> = {};
   promise.then(
     (value) => Object.assign(watched, { value, at: clock.now() }),
     (error: unknown) => Object.assign(watched, { error, at: clock.now() }),
@@ -103,6 +103,6 @@ export function script(text: string): Record<NodeId, Behaviour> {
   );
 }
 
-export async function settled(): Promise<void> {
+export async function flushMicrotasks(): Promise<void> {
   for (let turn = 0; turn < 50; turn++) await Promise.resolve();
 }

@@ -10,12 +10,12 @@ import {
   type Held,
   type SloppyQuorumOptions,
 } from '../../../src/entries/quorum.js';
-import { broken, failed, Members, script, watch, type Watched } from './scripted.js';
+import { ambiguousError, definiteError, ScriptedMembers, script, watch, type PromiseOutcome } from './scripted.js';
 
 const homes = majority(['a', 'b', 'c']);
 
-interface Run extends Watched<Gathered<Held<string>>> {
-  readonly members: Members;
+interface Run extends PromiseOutcome<Gathered<Held<string>>> {
+  readonly members: ScriptedMembers;
   /** Maps each contacted fallback to the home node that it stands in for. */
   readonly hints: Readonly<Record<NodeId, NodeId>>;
 }
@@ -26,7 +26,7 @@ async function run(
   ms = 10_000,
   system = homes,
 ): Promise<Run> {
-  const members = new Members(script(text));
+  const members = new ScriptedMembers(script(text));
   const { clock, accepts } = members;
   const hints: Record<NodeId, NodeId> = {};
   const request = (member: NodeId, signal: AbortSignal, hintFor: NodeId | null): Promise<string> => {
@@ -41,12 +41,12 @@ async function run(
   return Object.assign(watched, { members, hints });
 }
 
-const held = ({ value }: Run): unknown => Object.fromEntries([...value!.yes].map(([home, { by }]) => [home, by]));
+const holdersOf = ({ value }: Run): unknown => Object.fromEntries([...value!.yes].map(([home, { by }]) => [home, by]));
 
 describe('sloppyQuorum', () => {
   it('contacts no fallbacks while the home nodes are healthy', async () => {
     const sloppy = await run('a:y10 b:y5 c:y20', { hedgeAfterMs: 50 });
-    expect([sloppy.at, held(sloppy), sloppy.hints]).toEqual([10, { a: 'a', b: 'b' }, {}]);
+    expect([sloppy.at, holdersOf(sloppy), sloppy.hints]).toEqual([10, { a: 'a', b: 'b' }, {}]);
     expect(sloppy.value!.yes.get('b')).toEqual({ by: 'b', answer: 'b yes' });
     expect(sloppy.members.clock.armed).toBe(0);
   });
@@ -58,14 +58,14 @@ describe('sloppyQuorum', () => {
       ['y', 10],
       ['z', 20],
     ]);
-    expect([sloppy.at, held(sloppy), sloppy.hints]).toEqual([15, { a: 'y', b: 'x' }, { x: 'b', y: 'a', z: 'c' }]);
+    expect([sloppy.at, holdersOf(sloppy), sloppy.hints]).toEqual([15, { a: 'y', b: 'x' }, { x: 'b', y: 'a', z: 'c' }]);
     const late = await sloppy.value!.settled;
     expect(late.yes.get('c')).toEqual({ by: 'z', answer: 'z yes' });
   });
 
   it('tries the next fallback when a fallback fails', async () => {
     const sloppy = await run('a:f1 b:- c:y5 x:f10 y:b10 z:y10');
-    expect([sloppy.at, held(sloppy), sloppy.hints]).toEqual([31, { c: 'c', a: 'z' }, { x: 'a', y: 'a', z: 'a' }]);
+    expect([sloppy.at, holdersOf(sloppy), sloppy.hints]).toEqual([31, { c: 'c', a: 'z' }, { x: 'a', y: 'a', z: 'a' }]);
   });
 
   it('hedges a slow home node with a fallback, and uses the first response', async () => {
@@ -75,11 +75,11 @@ describe('sloppyQuorum', () => {
       ['x', 100],
       ['y', 100],
     ]);
-    expect([slow.at, held(slow), slow.hints]).toEqual([120, { c: 'c', a: 'x' }, { x: 'a', y: 'b' }]);
+    expect([slow.at, holdersOf(slow), slow.hints]).toEqual([120, { c: 'c', a: 'x' }, { x: 'a', y: 'b' }]);
     expect(slow.members.aborted).toEqual([['b', 5000]]); // a hedged request keeps running
 
     const home = await run('a:y110 b:- c:y5 x:y20 y:y50 z:y1', options);
-    expect([home.at, held(home)]).toEqual([110, { c: 'c', a: 'a' }]);
+    expect([home.at, holdersOf(home)]).toEqual([110, { c: 'c', a: 'a' }]);
   });
 
   it('uses each fallback for only one home node, and fails when there are too few', async () => {
@@ -88,8 +88,8 @@ describe('sloppyQuorum', () => {
     const { no, unknown, pending, outcome } = error as QuorumNotReachedError;
     expect([[...no.keys()], [...unknown.keys()], pending, outcome]).toEqual([['b'], ['c'], ['a'], 'unknown']);
     expect(no.get('b')).toBeInstanceOf(QuorumNotReachedError);
-    expect([...(no.get('b') as QuorumNotReachedError).no]).toEqual([['b', failed]]);
-    expect([...(unknown.get('c') as QuorumNotReachedError).unknown]).toEqual([['c', broken]]);
+    expect([...(no.get('b') as QuorumNotReachedError).no]).toEqual([['b', definiteError]]);
+    expect([...(unknown.get('c') as QuorumNotReachedError).unknown]).toEqual([['c', ambiguousError]]);
   });
 
   it('reports the outcome `failed` when every home node and fallback fails', async () => {
@@ -106,7 +106,7 @@ describe('sloppyQuorum', () => {
 
   it('aborts requests to home nodes and fallbacks on the signal, and with `stopRest`', async () => {
     const controller = new AbortController();
-    const members = new Members(script('a:- b:- c:f1 x:-'));
+    const members = new ScriptedMembers(script('a:- b:- c:f1 x:-'));
     const { clock, request } = members;
     const options = { clock, fallbacks: ['x'], signal: controller.signal, hedgeAfterMs: 7 };
     const watched = watch(sloppyQuorum(request, homes, options), clock);
@@ -133,9 +133,9 @@ describe('sloppyQuorum', () => {
     const stores = new Map(['a', 'b', 'c', 'x', 'y'].map((id): [NodeId, Set<number>] => [id, new Set()]));
     const hints = new Hints<number>();
     const down = new Set(['b', 'c']);
-    const { clock } = new Members({});
+    const { clock } = new ScriptedMembers({});
     const write = async (member: NodeId, _: AbortSignal, hintFor: NodeId | null): Promise<void> => {
-      if (down.has(member)) throw broken;
+      if (down.has(member)) throw ambiguousError;
       if (hintFor !== null) hints.add(hintFor, 7);
       else stores.get(member)!.add(7);
     };

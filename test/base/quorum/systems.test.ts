@@ -25,7 +25,7 @@ import {
   type QuorumSystem,
 } from '../../../src/entries/quorum.js';
 import { budget } from '../../support/budget.js';
-import { anySystem, holds, minimalQuorums, subsets } from './naive.js';
+import { anySystem, naiveIsQuorum, minimalQuorums, subsets } from './naive.js';
 
 /** The minimal quorums as sorted strings. */
 function quorumsOf(system: QuorumSystem): string[] {
@@ -100,9 +100,11 @@ describe('dual', () => {
   it('accepts exactly the sets that intersect every quorum of the original system', () => {
     fc.assert(
       fc.property(anySystem(6), (system) => {
-        const quorums = [...subsets(system.members)].filter((set) => holds(system, set));
+        const quorums = [...subsets(system.members)].filter((set) => naiveIsQuorum(system, set));
         for (const set of subsets(system.members)) {
-          expect(holds(dual(system), set)).toBe(quorums.every((quorum) => [...quorum].some((id) => set.has(id))));
+          expect(naiveIsQuorum(dual(system), set)).toBe(
+            quorums.every((quorum) => [...quorum].some((id) => set.has(id))),
+          );
         }
       }),
       { numRuns: budget(25, 200) },

@@ -4,12 +4,12 @@ import { processHolds } from '../../../src/base/waiting/process-hold.js';
 import { ClosedError, InvalidOptionError, systemClock, TimeoutError } from '../../../src/entries/core.js';
 import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
 
-const pauses = { backoffMs: 100, maxBackoffMs: 500 };
+const backoff = { backoffMs: 100, maxBackoffMs: 500 };
 const temporary = new TimeoutError('the server', 1);
 const final = new InvalidOptionError('key', 1, 'a string');
 
 it('backOffMs doubles up to `maxBackoffMs`, with jitter between 50% and 100%', () => {
-  const range = (failures: number): number[] => [0, 1].map((random) => backOffMs(pauses, failures, () => random));
+  const range = (failures: number): number[] => [0, 1].map((random) => backOffMs(backoff, failures, () => random));
   expect([1, 2, 3, 4, 10_000].flatMap(range)).toEqual([50, 100, 100, 200, 200, 400, 250, 500, 250, 500]);
 });
 
@@ -25,14 +25,14 @@ it.each([
   const times: number[] = [];
   const attempt = (): Promise<string> =>
     times.push(clock.now()) < 5 ? Promise.reject(temporary) : Promise.resolve('ok');
-  const result = retry({ ...pauses, clock, random: () => 1 }, attempt, () => true);
+  const result = retry({ ...backoff, clock, random: () => 1 }, attempt, () => true);
   await clock.run(2000);
   expect([await result, times]).toEqual(['ok', [0, 100, 300, 700, 1200]]);
 });
 
 describe('retryTemporary', () => {
   it.each([final, new TypeError('a bug')])('does not retry after %s', async (error) => {
-    await expect(retryTemporary({ ...pauses, clock: new VirtualClock() }, () => Promise.reject(error))).rejects.toBe(
+    await expect(retryTemporary({ ...backoff, clock: new VirtualClock() }, () => Promise.reject(error))).rejects.toBe(
       error,
     );
   });
@@ -40,7 +40,7 @@ describe('retryTemporary', () => {
   it('makes its last error the `cause` of an enclosing withLimit timeout', async () => {
     const clock = new VirtualClock();
     const call = withLimit({ clock, timeoutMs: 1000, what: 'the call' }, (signal) =>
-      retryTemporary({ ...pauses, clock, signal }, () => Promise.reject(temporary)),
+      retryTemporary({ ...backoff, clock, signal }, () => Promise.reject(temporary)),
     ).catch((error: unknown) => error);
     await clock.run(1000);
     expect(await call).toHaveProperty('cause', temporary);
@@ -51,7 +51,7 @@ describe('retryForever', () => {
   it('reports each error, and stops only on a ClosedError', async () => {
     const [clock, report, closed] = [new VirtualClock(), vi.fn(), new ClosedError('the store')];
     const errors = [final, temporary, closed];
-    const ended = retryForever({ ...pauses, clock }, () => Promise.reject(errors.shift()!), report).catch(String);
+    const ended = retryForever({ ...backoff, clock }, () => Promise.reject(errors.shift()!), report).catch(String);
     await clock.run(1000);
     expect([await ended, report.mock.calls]).toEqual([String(closed), [[final], [temporary]]]);
   });

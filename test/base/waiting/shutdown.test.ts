@@ -41,7 +41,7 @@ async function mockProcess() {
   return { stopOnSignals, events, exit, exitsWithin, stopSlowly, terminate };
 }
 
-async function signalled(parts: readonly Shutdown.StopOnSignalsOptions[], listen: 'on' | 'once') {
+async function startShutdown(parts: readonly Shutdown.StopOnSignalsOptions[], listen: 'on' | 'once') {
   const { stopOnSignals, events, exitsWithin, stopSlowly, terminate } = await mockProcess();
   events[listen]('SIGTERM', () => {});
   for (const options of parts) stopOnSignals(stopSlowly, options);
@@ -55,13 +55,13 @@ describe.each(['on', 'once'] as const)('a process with a signal handler added by
     [50, [{}, { exitAfterMs: 50 }, {}]],
     [45_000, [{ exitAfterMs: 1 }, { exitAfterMs: 45_000 }, { exitAfterMs: 2 }]],
   ])('exits %d ms after components with the options %j have stopped', async (ms, parts) => {
-    const exitsWithin = await signalled(parts, listen);
+    const exitsWithin = await startShutdown(parts, listen);
     expect(await exitsWithin(3 * STOP_MS + ms - 1)).toBe(false);
     expect(await exitsWithin(1)).toBe(true);
   });
 
   it('does not exit automatically with `exitAfterMs: Infinity`', async () => {
-    const exitsWithin = await signalled([{ exitAfterMs: Infinity }], listen);
+    const exitsWithin = await startShutdown([{ exitAfterMs: Infinity }], listen);
     expect(await exitsWithin(2 ** 32)).toBe(false);
   });
 });

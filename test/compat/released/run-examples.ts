@@ -6,7 +6,7 @@
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { printedLines, promisedLines } from '../../tooling/example-output.js';
+import { printedLines, expectedLines } from '../../tooling/example-output.js';
 import { withServers } from '../../tooling/example-servers.js';
 import { UserProject } from '../../tooling/user-project.js';
 
@@ -32,7 +32,7 @@ let failed = 0;
 for (const { title, code } of examples) {
   try {
     const { stdout } = await withServers(code, (text) => project.run(text));
-    const promised = promisedLines(code);
+    const promised = expectedLines(code);
     assert.deepEqual(printedLines(stdout, promised), promised);
   } catch (error) {
     failed++;

@@ -5,7 +5,7 @@ type Strategy = new (nodes: all.NodesLike, options?: object) => all.Balancer;
 
 const nodes = ['a', 'b', 'c'];
 const key = (): string => 'k';
-const drawing = [
+const randomized = [
   'RoundRobin',
   'Random',
   'WeightedRandom',
@@ -16,9 +16,9 @@ const drawing = [
   'PeakEwma',
   'LatencyQuantile',
 ] as const;
-const plain = [...drawing, 'SmoothWeightedRoundRobin', 'LeastConnections', 'NginxLeastConnections'] as const;
+const plain = [...randomized, 'SmoothWeightedRoundRobin', 'LeastConnections', 'NginxLeastConnections'] as const;
 
-function ofNodes(make: (nodes: all.NodesLike) => all.Balancer): Mistake[] {
+function nodeMistakes(make: (nodes: all.NodesLike) => all.Balancer): Mistake[] {
   return [
     ['weights as an object', () => make({ a: 1, b: 2, c: 3 }).stateOf!('b')!.weight, { gives: 2 }],
     ['a text for a weight', () => make({ a: untyped('2') }), { refused: 'weight of a' }],
@@ -36,37 +36,37 @@ function ofNodes(make: (nodes: all.NodesLike) => all.Balancer): Mistake[] {
   ];
 }
 
-function replaced(list: all.NodesLike): all.Balancer {
+function withReplacedNodes(list: all.NodesLike): all.Balancer {
   const balancer = new all.WeightedRandom(['old']);
   all.replaceNodes(balancer, list);
   return balancer;
 }
 
-function ofLatency(Strategy: Strategy): Mistake[] {
-  const blames = (result: unknown): boolean => {
+function latencyMistakes(Strategy: Strategy): Mistake[] {
+  const countsAsFailure = (result: unknown): boolean => {
     const balancer = new Strategy(['a', 'b'], { now: () => 0, random: () => 0 });
     balancer.pickNode('a')!.done(untyped(result));
     balancer.pickNode('b')!.done();
     return balancer.pick().node === 'b';
   };
   return [
-    ['done(error)', () => blames(new Error('refused')), { gives: true }],
-    ['done({ failed: error })', () => blames({ failed: new Error('refused') }), { gives: true }],
-    ['done(null)', () => blames(null), { gives: false }],
-    ['done of an AbortError', () => blames(AbortSignal.abort().reason), { gives: false }],
+    ['done(error)', () => countsAsFailure(new Error('refused')), { gives: true }],
+    ['done({ failed: error })', () => countsAsFailure({ failed: new Error('refused') }), { gives: true }],
+    ['done(null)', () => countsAsFailure(null), { gives: false }],
+    ['done of an AbortError', () => countsAsFailure(AbortSignal.abort().reason), { gives: false }],
     ['now without a result', () => new Strategy(nodes, { now: () => {} }).pick(), { refused: 'now()' }],
     ['an async now', () => new Strategy(nodes, { now: async () => 1 }).pick(), { refused: 'now()' }],
   ];
 }
 
-function byKeys(...keys: unknown[]): string[] {
+function pickByKeys(...keys: unknown[]): string[] {
   const balancer = new all.ConsistentHashing(nodes, { key: untyped });
   return keys.map((one) => balancer.pick(one).node);
 }
 
-const byAddress = (address: unknown): string => new all.NginxIpHash(nodes, { address: untyped }).pick(address).node;
+const pickByAddress = (address: unknown): string => new all.NginxIpHash(nodes, { address: untyped }).pick(address).node;
 
-function reported(utilization: unknown, at: unknown, updateAt: unknown): number {
+function reportedWeight(utilization: unknown, at: unknown, updateAt: unknown): number {
   const weights = new all.ReportedWeights(new all.WeightedRandom(nodes), { blackoutMs: 0 });
   weights.report('a', { requestsPerSecond: 10, errorsPerSecond: 5, utilization: untyped(utilization) }, untyped(at));
   weights.report('b', { requestsPerSecond: 30, utilization: 1 }, untyped(at));
@@ -81,13 +81,13 @@ function agents(): all.AgentWeights {
 }
 
 export default {
-  ...Object.fromEntries(plain.map((name) => [name, ofNodes((list) => new all[name](list))])),
+  ...Object.fromEntries(plain.map((name) => [name, nodeMistakes((list) => new all[name](list))])),
   ConsistentHashing: [
-    ...ofNodes((list) => new all.ConsistentHashing<void>(list, { key })),
-    ['numbers as keys', () => byKeys(0, 0, 42, 7n), { gives: byKeys('0', '0', '42', '7') }],
-    ['null for a key', () => byKeys(null, null, null), { gives: nodes }],
-    ['NaN for a key', () => byKeys(NaN), { refused: 'key' }],
-    ['an async key', () => byKeys(Promise.resolve('k')), { refused: 'key' }],
+    ...nodeMistakes((list) => new all.ConsistentHashing<void>(list, { key })),
+    ['numbers as keys', () => pickByKeys(0, 0, 42, 7n), { gives: pickByKeys('0', '0', '42', '7') }],
+    ['null for a key', () => pickByKeys(null, null, null), { gives: nodes }],
+    ['NaN for a key', () => pickByKeys(NaN), { refused: 'key' }],
+    ['an async key', () => pickByKeys(Promise.resolve('k')), { refused: 'key' }],
     [
       'an async hash',
       () => new all.ConsistentHashing(nodes, { key, hash: untyped(async () => {}) }),
@@ -95,25 +95,25 @@ export default {
     ],
   ],
   NginxIpHash: [
-    ...ofNodes((list) => new all.NginxIpHash<void>(list, { address: key })),
-    ['null for an address', () => byAddress(null), { gives: byAddress(undefined) }],
-    ['an async address', () => byAddress(Promise.resolve('10.0.0.1')), { refused: 'address' }],
+    ...nodeMistakes((list) => new all.NginxIpHash<void>(list, { address: key })),
+    ['null for an address', () => pickByAddress(null), { gives: pickByAddress(undefined) }],
+    ['an async address', () => pickByAddress(Promise.resolve('10.0.0.1')), { refused: 'address' }],
   ],
   replaceNodes: [
-    ...ofNodes(replaced),
+    ...nodeMistakes(withReplacedNodes),
     ['no balancer', () => all.replaceNodes(untyped(nodes), []), { refused: 'balancer' }],
   ],
-  'an async random': drawing.map((name): Mistake => [
+  'an async random': randomized.map((name): Mistake => [
     name,
     () => new all[name](nodes, { random: untyped(async () => 0) }).pick(),
     { refused: 'random()' },
   ]),
-  'requests of PeakEwma': ofLatency(all.PeakEwma),
-  'requests of LatencyQuantile': ofLatency(all.LatencyQuantile),
+  'requests of PeakEwma': latencyMistakes(all.PeakEwma),
+  'requests of LatencyQuantile': latencyMistakes(all.LatencyQuantile),
   ReportedWeights: [
-    ['a text for a utilization', () => reported('0.5', 0, 0), { gives: 0.5 }],
-    ['a report without a time', () => reported(1, undefined, 0), { refused: 'now' }],
-    ['an update without a time', () => reported(1, 0, undefined), { refused: 'now' }],
+    ['a text for a utilization', () => reportedWeight('0.5', 0, 0), { gives: 0.5 }],
+    ['a report without a time', () => reportedWeight(1, undefined, 0), { refused: 'now' }],
+    ['an update without a time', () => reportedWeight(1, 0, undefined), { refused: 'now' }],
   ],
   AgentWeights: [
     ['a promise of a report', () => agents().report('a', untyped(Promise.resolve('up'))), { refused: 'report' }],

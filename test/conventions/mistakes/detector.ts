@@ -22,10 +22,10 @@ import { untyped, type Mistake, type Mistakes } from '../mistake.js';
 
 const WALL_CLOCK = 1_800_000_000_000;
 const throughJson = (value: unknown): never => untyped(JSON.parse(JSON.stringify(value)));
-const notTimes = Object.entries({ undefined, null: null, NaN, 'a word': 'now', 'a promise': Promise.resolve(1) });
+const invalidTimes = Object.entries({ undefined, null: null, NaN, 'a word': 'now', 'a promise': Promise.resolve(1) });
 
-function ofDetector(make: (intervalMs: number) => FailureDetector): Mistake[] {
-  const heard = (at: unknown): FailureDetector => {
+function detectorMistakes(make: (intervalMs: number) => FailureDetector): Mistake[] {
+  const afterHeartbeat = (at: unknown): FailureDetector => {
     const detector = make(1000);
     detector.heartbeat(untyped(at));
     return detector;
@@ -37,24 +37,32 @@ function ofDetector(make: (intervalMs: number) => FailureDetector): Mistake[] {
   };
   return [
     ...(['heartbeat', 'expectFrom', 'isSuspect', 'suspicion'] as const).flatMap((call) =>
-      notTimes.map(([what, time]): Mistake => [
+      invalidTimes.map(([what, time]): Mistake => [
         `${call} of ${what}`,
         () => make(1000)[call](untyped(time)),
         { refused: 'time' },
       ]),
     ),
-    ['a bigint', () => heard(5n), { refused: 'not a bigint' }],
-    ['no time for the first heartbeat', () => heard(undefined), { refused: 'in milliseconds' }],
-    ['a Date', () => heard(new Date(5)).suspicion(untyped(new Date(3000))), { gives: heard(5).suspicion(3000) }],
-    ['a text for a time', () => heard('5').suspicion(untyped('3000')), { gives: heard(5).suspicion(3000) }],
-    ['only heartbeats by the wall clock', () => heard(WALL_CLOCK).isSuspect(5), { refused: 'now is 5' }],
+    ['a bigint', () => afterHeartbeat(5n), { refused: 'not a bigint' }],
+    ['no time for the first heartbeat', () => afterHeartbeat(undefined), { refused: 'in milliseconds' }],
+    [
+      'a Date',
+      () => afterHeartbeat(new Date(5)).suspicion(untyped(new Date(3000))),
+      { gives: afterHeartbeat(5).suspicion(3000) },
+    ],
+    [
+      'a text for a time',
+      () => afterHeartbeat('5').suspicion(untyped('3000')),
+      { gives: afterHeartbeat(5).suspicion(3000) },
+    ],
+    ['only heartbeats by the wall clock', () => afterHeartbeat(WALL_CLOCK).isSuspect(5), { refused: 'now is 5' }],
     ['a new state through JSON', () => restored(throughJson(make(1000).state())), { gives: make(1000).state() }],
     ['no state', () => restored(undefined), { refused: 'state' }],
     [
       'a state of words',
       () =>
         restored(
-          heard(5)
+          afterHeartbeat(5)
             .state()
             .map(() => 'x'),
         ),
@@ -68,17 +76,21 @@ function beatEvery(name: string, ms: number): void {
   for (let i = 0; i < 50; i++) detector.heartbeat(i * ms, i);
 }
 
-const run = '10.0.0.1:80:1000:400';
-const gpid = parseGpid(run);
+const incarnation = '10.0.0.1:80:1000:400';
+const gpid = parseGpid(incarnation);
 
-function watching(options: HeartbeatOptions): HeartbeatMachine {
+function createMonitor(options: HeartbeatOptions): HeartbeatMachine {
   const machine = create(options, initialState(options));
   for (const peer of ['a', 'b', 'c']) machine.step({ type: 'command', command: { type: 'watch', peer } }, 0);
   machine.step(
-    { type: 'message', from: 'a', message: { type: 'beat', run, sequence: 0, sentAt: 0, intervalMs: 1000 } },
+    {
+      type: 'message',
+      from: 'a',
+      message: { type: 'beat', run: incarnation, sequence: 0, sentAt: 0, intervalMs: 1000 },
+    },
     1,
   );
-  machine.step({ type: 'message', from: 'b', message: { type: 'stopping', run } }, 2);
+  machine.step({ type: 'message', from: 'b', message: { type: 'stopping', run: incarnation } }, 2);
   return machine;
 }
 
@@ -96,7 +108,7 @@ async function callHeartbeats(call: 'watch' | 'beatTo' | 'report', value: unknow
 const link = { loss: 0.01, intervalMs: 1000 };
 
 export default {
-  ...Object.fromEntries(Object.entries(detectors).map(([name, make]) => [name, ofDetector(make)])),
+  ...Object.fromEntries(Object.entries(detectors).map(([name, make]) => [name, detectorMistakes(make)])),
   'a schedule that is given': [
     ...['ChenNfdE', 'TwoWindow', 'Bertier'].flatMap((name): Mistake[] => [
       [`a slower sender for ${name}`, () => beatEvery(name, 10_000), { warns: 'intervalMs' }],
@@ -124,14 +136,14 @@ export default {
     ['no peer to watch', () => callHeartbeats('watch', undefined), { refused: 'peer' }],
     ['a list for a peer', () => callHeartbeats('beatTo', ['b']), { refused: 'peer' }],
     ['a text for a load', () => callHeartbeats('report', { load: '1' }), { refused: 'load' }],
-    ['no detector', () => watching({ gpid, detector: untyped(() => {}) }), { refused: 'detector' }],
-    ['an async detector', () => watching({ gpid, detector: untyped(async () => {}) }), { refused: 'detector' }],
+    ['no detector', () => createMonitor({ gpid, detector: untyped(() => {}) }), { refused: 'detector' }],
+    ['an async detector', () => createMonitor({ gpid, detector: untyped(async () => {}) }), { refused: 'detector' }],
     [
       'a step without a time',
-      () => watching({ gpid }).step({ type: 'peer', id: 'a', up: true }, untyped(undefined)),
+      () => createMonitor({ gpid }).step({ type: 'peer', id: 'a', up: true }, untyped(undefined)),
       { refused: 'now' },
     ],
-    ...Object.entries({ new: initialState({ gpid }), used: watching({ gpid }).state() }).map(
+    ...Object.entries({ new: initialState({ gpid }), used: createMonitor({ gpid }).state() }).map(
       ([what, state]): Mistake => [
         `a ${what} state through JSON`,
         () => create({ gpid }, throughJson(state)).state(),

@@ -11,16 +11,19 @@ const nodes = ['a', 'b', 'c'];
 const ring = new HashRing(nodes);
 const map = ShardMap.byHash(12);
 
-type Make = (nodes: NodesLike, options?: { hash: KeyHash }) => Pick<hashing.HashRing, keyof hashing.ConsistentHash>;
+type PlacementFactory = (
+  nodes: NodesLike,
+  options?: { hash: KeyHash },
+) => Pick<hashing.HashRing, keyof hashing.ConsistentHash>;
 
-function keyMistakes(place: (key: KeyLike) => unknown): Mistake[] {
-  const misplaced = (keys: KeyLike[]) => keys.filter((key) => inspect(place(key)) !== inspect(place(String(key))));
+function keyMistakes(locate: (key: KeyLike) => unknown): Mistake[] {
+  const misplaced = (keys: KeyLike[]) => keys.filter((key) => inspect(locate(key)) !== inspect(locate(String(key))));
   return [
     ['numbers as keys', () => misplaced([0, -0, 7, 42, -1, 1.5, 2 ** 40]), { gives: [] }],
     ['bigints as keys', () => misplaced([0n, 42n, 2n ** 70n + 1n]), { gives: [] }],
     ...[undefined, null, NaN, Promise.resolve('k')].map((key): Mistake => [
       `${inspect(key, { depth: -1 })} as a key`,
-      () => place(untyped(key)),
+      () => locate(untyped(key)),
       { refused: 'key is' },
     ]),
   ];
@@ -35,7 +38,7 @@ function functionMistakes(use: (given: never) => unknown, refused: string): Mist
   ];
 }
 
-function placementMistakes(make: Make): Mistake[] {
+function placementMistakes(make: PlacementFactory): Mistake[] {
   return [
     ...keyMistakes((key) => [make(nodes).get(key), make(nodes).getN(key, 3)]),
     ['an object of weights', () => make({ c: 1, a: 1, b: 1 }).nodes, { gives: nodes }],
@@ -52,7 +55,7 @@ function placementMistakes(make: Make): Mistake[] {
 }
 
 /** A custom hash must receive numeric keys unconverted, or its keys would move. */
-function numbersKept(lookUp: (hash: KeyHash, key: KeyLike) => unknown): Mistake {
+function numericKeyCase(lookUp: (hash: KeyHash, key: KeyLike) => unknown): Mistake {
   const seenBy = (key: KeyLike): unknown => {
     let last: unknown;
     lookUp((given, seed) => hashKey32((last = given), seed), key);
@@ -61,13 +64,13 @@ function numbersKept(lookUp: (hash: KeyHash, key: KeyLike) => unknown): Mistake 
   return ['numbers for a hash of numbers', () => [0, 42, 7n].map(seenBy), { gives: [0, 42, 7n] }];
 }
 
-function withOwnHash(make: Make): Mistake[] {
+function customHashMistakes(make: PlacementFactory): Mistake[] {
   const ofText: KeyHash = (key, seed) => hashKey32(key.slice(), seed);
   return [
     ...placementMistakes(make),
     ...functionMistakes((hash) => make(nodes, { hash }).get('k'), 'hash is'),
     ['a number for a hash of text', () => make(nodes, { hash: ofText }).get(42), { gives: make(nodes).get('42') }],
-    numbersKept((hash, key) => make(nodes, { hash }).get(key)),
+    numericKeyCase((hash, key) => make(nodes, { hash }).get(key)),
     ['a hash that gives NaN', () => make(nodes, { hash: () => NaN }).get('k'), { warns: 'hash is NaN' }],
     ['a hash that gives a fraction', () => make(nodes, { hash: () => 0.3 }).get('k'), { warns: 'hash is 0.3' }],
   ];
@@ -90,13 +93,13 @@ function hashMistakes(hash: (key: KeyLike, seed?: number) => unknown): Mistake[]
 export default {
   hashKey32: hashMistakes(hashKey32),
   hashKey128: hashMistakes(hashKey128),
-  HashRing: withOwnHash((...given) => new HashRing(...given)),
-  Maglev: withOwnHash((given, options) => new Maglev(given, { ...options, tableSize: 101 })),
-  RendezvousHash: withOwnHash((...given) => new hashing.RendezvousHash(...given)),
-  JumpHash: withOwnHash((...given) => new hashing.JumpHash(...given)),
-  MementoHash: withOwnHash((...given) => new hashing.MementoHash(...given)),
-  AnchorHash: withOwnHash((given, options) => new hashing.AnchorHash(given, { ...options, capacity: 9 })),
-  MultiProbe: withOwnHash((...given) => new hashing.MultiProbe(...given)),
+  HashRing: customHashMistakes((...given) => new HashRing(...given)),
+  Maglev: customHashMistakes((given, options) => new Maglev(given, { ...options, tableSize: 101 })),
+  RendezvousHash: customHashMistakes((...given) => new hashing.RendezvousHash(...given)),
+  JumpHash: customHashMistakes((...given) => new hashing.JumpHash(...given)),
+  MementoHash: customHashMistakes((...given) => new hashing.MementoHash(...given)),
+  AnchorHash: customHashMistakes((given, options) => new hashing.AnchorHash(given, { ...options, capacity: 9 })),
+  MultiProbe: customHashMistakes((...given) => new hashing.MultiProbe(...given)),
   KetamaRing: placementMistakes(ketamaRing),
   NginxRing: placementMistakes((given) => new hashing.NginxRing(given)),
   weights: [
@@ -106,18 +109,20 @@ export default {
   md5: functionMistakes((md5) => new KetamaRing(nodes, { md5 }), 'md5'),
   permutation: functionMistakes((permutation) => new Maglev(nodes, { permutation }), 'permutation'),
   ConsistentHashing: [
-    numbersKept((hash, key) =>
+    numericKeyCase((hash, key) =>
       new ConsistentHashing<void>(nodes, { key: () => key, hash: (all) => new HashRing(all, { hash }) }).pick(),
     ),
   ],
   BoundedLoads: [
-    numbersKept((hash, key) => new BoundedLoads(nodes, { placement: (all) => new HashRing(all, { hash }) }).peek(key)),
+    numericKeyCase((hash, key) =>
+      new BoundedLoads(nodes, { placement: (all) => new HashRing(all, { hash }) }).peek(key),
+    ),
     ...keyMistakes((key) => new BoundedLoads({ a: 1, b: 2, c: 3 }).acquire(key)!.node),
     ...functionMistakes((placement) => new BoundedLoads(nodes, { placement }), 'placement'),
     ['no nodes', () => new BoundedLoads().acquire('k'), { gives: undefined }],
   ],
   spreadOverZones: [
-    numbersKept((hash, key) => spreadOverZones(new HashRing(nodes, { hash }), key, 3, String)),
+    numericKeyCase((hash, key) => spreadOverZones(new HashRing(nodes, { hash }), key, 3, String)),
     ...keyMistakes((key) => spreadOverZones(ring, key, 3, String)),
     ...functionMistakes((zoneOf) => spreadOverZones(ring, 'k', 3, zoneOf), 'zoneOf'),
   ],

@@ -42,7 +42,7 @@ const failures = Object.entries({
   'ok: false': { ok: false },
   'healthy: false': { healthy: false },
 });
-const doubtful = Object.entries({
+const ambiguousResults = Object.entries({
   'only ever false': false,
   'status 501': new Response(null, { status: 501 }),
   null: null,
@@ -52,13 +52,16 @@ const doubtful = Object.entries({
   'status 499': new Response(null, { status: 499 }),
   'another check': httpCheck(),
 });
-const passing = [...Object.entries({ undefined, true: true, PONG: 'PONG', 'status 200': new Response() }), ...doubtful];
+const passingResults = [
+  ...Object.entries({ undefined, true: true, PONG: 'PONG', 'status 200': new Response() }),
+  ...ambiguousResults,
+];
 
 export default {
   HealthChecks: [
     ...failures.map(([what, answer]): Mistake => [`${what} fails`, () => passes(answer), { gives: false }]),
-    ...passing.map(([what, answer]): Mistake => [`${what} passes`, () => passes(answer), { gives: true }]),
-    ...doubtful.map(([what, answer]): Mistake => [
+    ...passingResults.map(([what, answer]): Mistake => [`${what} passes`, () => passes(answer), { gives: true }]),
+    ...ambiguousResults.map(([what, answer]): Mistake => [
       `${what} is doubtful`,
       () => passes(answer),
       { warns: 'check returned' },

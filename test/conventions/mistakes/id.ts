@@ -12,7 +12,7 @@ const later = '10.0.0.1:80:1000:7';
 const last = '10.0.0.1:80:1000:7-1';
 const promise = untyped(Promise.resolve(early));
 
-function printedAndCopied(gpid: id.Gpid): Mistake[] {
+function serializationCases(gpid: id.Gpid): Mistake[] {
   const plain = { ...gpid };
   return [
     ['used as text', () => String(untyped(gpid)), { gives: id.formatGpid(plain) }],
@@ -22,7 +22,7 @@ function printedAndCopied(gpid: id.Gpid): Mistake[] {
   ];
 }
 
-function notIds(use: (value: never) => unknown): Mistake[] {
+function invalidIdMistakes(use: (value: never) => unknown): Mistake[] {
   return [
     ['undefined', () => use(untyped(undefined)), { refused: 'is undefined' }],
     ['null', () => use(untyped(null)), { refused: 'is null' }],
@@ -39,54 +39,57 @@ function invalidText(use: (text: string) => unknown): Mistake {
   ];
 }
 
-function asOption(Part: typeof Heartbeats | typeof Membership): Mistake[] {
+function optionMistakes(Part: typeof Heartbeats | typeof Membership): Mistake[] {
   const use = async (gpid: string): Promise<void> => {
     await using transport = new MemoryNetwork().transport('a');
     await new Part({ transport, gpid }).close();
   };
-  return [...notIds(use), invalidText(use), ['a text', () => use(last), { gives: undefined }]];
+  return [...invalidIdMistakes(use), invalidText(use), ['a text', () => use(last), { gives: undefined }]];
 }
 
 export default {
-  'the gpid of Heartbeats': asOption(Heartbeats),
-  'the gpid of Membership': asOption(Membership),
-  parseGpid: [...printedAndCopied(id.parseGpid(last)), ['a promise', () => id.parseGpid(promise), { refused: 'gpid' }]],
-  parseMessageId: printedAndCopied(id.parseMessageId(`${early}/3`).gpid),
+  'the gpid of Heartbeats': optionMistakes(Heartbeats),
+  'the gpid of Membership': optionMistakes(Membership),
+  parseGpid: [
+    ...serializationCases(id.parseGpid(last)),
+    ['a promise', () => id.parseGpid(promise), { refused: 'gpid' }],
+  ],
+  parseMessageId: serializationCases(id.parseMessageId(`${early}/3`).gpid),
   localGpid: [
-    ...printedAndCopied(localGpid()),
+    ...serializationCases(localGpid()),
     ['a bare port', () => localGpid(untyped(80)), { refused: 'options is' }],
     ['a promise of options', () => localGpid(promise), { refused: 'options is' }],
     ['a promise of an address', () => localGpid({ ip: promise }), { refused: 'ip is' }],
     ['a text for the port', () => localGpid({ port: untyped('80') }), { refused: 'port is' }],
   ],
   isRestartOf: [
-    ...notIds((value) => id.isRestartOf(later, value)),
+    ...invalidIdMistakes((value) => id.isRestartOf(later, value)),
     ['texts', () => [early, later, last].map((run) => id.isRestartOf(later, run)), { gives: [true, false, false] }],
     ['an object and a text', () => id.isRestartOf(id.parseGpid(later), early), { gives: true }],
     ['an empty text', () => id.isRestartOf(later, ''), { gives: false }],
   ],
   compareGpids: [
-    ...notIds((value) => id.compareGpids(value, early)),
+    ...invalidIdMistakes((value) => id.compareGpids(value, early)),
     ['texts', () => [last, early, later].sort(id.compareGpids), { gives: [early, later, last] }],
   ],
   formatGpid: [
-    ...notIds(id.formatGpid),
+    ...invalidIdMistakes(id.formatGpid),
     invalidText(id.formatGpid),
     ['a text', () => id.formatGpid(last), { gives: last }],
   ],
   messageIds: [
-    ...notIds(id.messageIds),
+    ...invalidIdMistakes(id.messageIds),
     invalidText(id.messageIds),
     ['a text', () => id.messageIds(early).next(), { gives: `${early}/1` }],
     ['a generator for each id', () => [1, 2, 3].map(() => id.messageIds(later).next()), { warns: 'same ids' }],
   ],
   formatMessageId: [
-    ...notIds(id.formatMessageId),
+    ...invalidIdMistakes(id.formatMessageId),
     invalidText(id.formatMessageId),
     ['a text for the gpid', () => id.formatMessageId({ gpid: early, counter: 3 }), { gives: `${early}/3` }],
   ],
   compareMessageIds: [
-    ...notIds((value) => id.compareMessageIds(value, `${early}/1`)),
+    ...invalidIdMistakes((value) => id.compareMessageIds(value, `${early}/1`)),
     [
       'texts',
       () => [`${later}/1`, `${early}/10`, `${early}/9`].sort(id.compareMessageIds),

@@ -4,9 +4,9 @@ import { balancedFetch } from 'quorate/http';
 import { untyped, type Mistake, type Mistakes } from '../mistake.js';
 
 const make = (): Balancer => new EarliestDeadlineFirst();
-const no = untyped(() => Promise.resolve(false));
+const asyncFalse = untyped(() => Promise.resolve(false));
 
-function filled<Filled extends Balancer>(balancer: Filled): Filled {
+function withNodes<Filled extends Balancer>(balancer: Filled): Filled {
   for (const node of ['a', 'b', 'c']) balancer.add(node);
   return balancer;
 }
@@ -14,18 +14,18 @@ function filled<Filled extends Balancer>(balancer: Filled): Filled {
 /** Two mistakes for a callback: returning nothing, and being async. */
 const wrongResults = (use: (given: never) => unknown, outcome: Mistake[2]): Mistake[] => [
   ['returns undefined', () => use(untyped(() => {})), outcome],
-  ['is async', () => use(no), outcome],
+  ['is async', () => use(asyncFalse), outcome],
 ];
 
 function withCookie(options: object): string {
-  const sessions = new layers.CookieSessions(filled(make()), { name: 's', ...options });
+  const sessions = new layers.CookieSessions(withNodes(make()), { name: 's', ...options });
   sessions.pick(undefined, 's=c|signature').respond();
   return sessions.status().kept === 1 ? 'accepted' : 'rejected';
 }
-const verifying = (verify: unknown): string => withCookie({ signer: { sign: () => 'x', verify } });
+const withVerifier = (verify: unknown): string => withCookie({ signer: { sign: () => 'x', verify } });
 
 function sessionsOf(...keys: unknown[]): number {
-  const table = filled(new layers.SessionTable<void>(make(), { key: untyped(() => keys.shift()) }));
+  const table = withNodes(new layers.SessionTable<void>(make(), { key: untyped(() => keys.shift()) }));
   while (keys.length > 0) table.pick();
   return table.status().sessions;
 }
@@ -33,7 +33,7 @@ function sessionsOf(...keys: unknown[]): number {
 async function attemptsOf(call: 'retrying' | 'hedged', options: object): Promise<number> {
   let attempts = 0;
   const send = (): Promise<never> => Promise.reject(new Error(`attempt ${++attempts}`));
-  await (layers[call] as typeof layers.retrying)(filled(make()), send, options).catch(() => {});
+  await (layers[call] as typeof layers.retrying)(withNodes(make()), send, options).catch(() => {});
   return attempts;
 }
 
@@ -50,7 +50,7 @@ async function attemptsIfRefused(node: string): Promise<number> {
 function pickFromFilledInner(wrap: (inner: Balancer) => Balancer): void {
   const inner = make();
   const layer = wrap(inner);
-  filled(inner);
+  withNodes(inner);
   layer.pick();
 }
 
@@ -77,10 +77,10 @@ export default {
     { warns: 'outermost layer' },
   ]),
   'Signer.verify': [
-    ...wrongResults(verifying, { gives: 'rejected' }),
-    ['is async, and that is reported', () => verifying(no), { warns: 'result of verify' }],
-    ['returns an object', () => verifying(() => ({ valid: false })), { gives: 'rejected' }],
-    ['returns the verified text', () => verifying((text: string) => text), { gives: 'accepted' }],
+    ...wrongResults(withVerifier, { gives: 'rejected' }),
+    ['is async, and that is reported', () => withVerifier(asyncFalse), { warns: 'result of verify' }],
+    ['returns an object', () => withVerifier(() => ({ valid: false })), { gives: 'rejected' }],
+    ['returns the verified text', () => withVerifier((text: string) => text), { gives: 'accepted' }],
   ],
   'Signer.sign': wrongResults((sign) => withCookie({ signer: { sign, verify: () => false } }), { refused: 'signer' }),
   'CookieSessions idOf': wrongResults((idOf) => withCookie({ idOf }), { refused: 'id of a' }),
@@ -92,27 +92,27 @@ export default {
   ],
   'SlowStart now': wrongResults(
     (now) => {
-      const slow = filled(new layers.SlowStart(make(), { now }));
+      const slow = withNodes(new layers.SlowStart(make(), { now }));
       slow.pick();
       slow.add('d');
     },
     { refused: 'weight of d' },
   ),
   make: wrongResults((given) => new layers.Backups({ make: given, isBackup: () => false }), { refused: 'make' }),
-  isBackup: wrongResults((isBackup) => filled(new layers.Backups({ make, isBackup })), { refused: 'isBackup' }),
-  priorityOf: wrongResults((priorityOf) => filled(new layers.PriorityLevels({ make, priorityOf })), {
+  isBackup: wrongResults((isBackup) => withNodes(new layers.Backups({ make, isBackup })), { refused: 'isBackup' }),
+  priorityOf: wrongResults((priorityOf) => withNodes(new layers.PriorityLevels({ make, priorityOf })), {
     refused: 'priority of a',
   }),
-  zoneOf: wrongResults((zoneOf) => filled(new layers.PreferLocal({ make, zone: 'a', zoneOf })), {
+  zoneOf: wrongResults((zoneOf) => withNodes(new layers.PreferLocal({ make, zone: 'a', zoneOf })), {
     refused: 'zone of a',
   }),
-  groupOf: wrongResults((groupOf) => filled(new layers.TwoLevels({ make, groups: make(), groupOf })), {
+  groupOf: wrongResults((groupOf) => withNodes(new layers.TwoLevels({ make, groups: make(), groupOf })), {
     refused: 'group of a',
   }),
   weightOf: [
     [
       'is async',
-      () => filled(new layers.TwoLevels({ make, groups: make(), groupOf: String, weightOf: no })),
+      () => withNodes(new layers.TwoLevels({ make, groups: make(), groupOf: String, weightOf: asyncFalse })),
       { refused: 'weight of a' },
     ],
   ],
@@ -145,14 +145,14 @@ export default {
     [
       'an error',
       () => {
-        const ejection = filled(new layers.OutlierEjection(limits(), { consecutiveFailures: 1 }));
+        const ejection = withNodes(new layers.OutlierEjection(limits(), { consecutiveFailures: 1 }));
         ejection.pickNode('b')!.done(untyped(new Error('down')));
         return ejection.isEjected('b');
       },
       { gives: true },
     ],
   ],
-  pickExcept: [['a name for a list', () => layers.pickExcept(filled(make()), 'a'), { refused: 'except' }]],
+  pickExcept: [['a name for a list', () => layers.pickExcept(withNodes(make()), 'a'), { refused: 'except' }]],
   retrying: [
     ['a promise for send', () => layers.retrying(make(), untyped(Promise.resolve())), { refused: 'send' }],
     ['the text false for idempotent', () => attemptsOf('retrying', { idempotent: 'false' }), { gives: 1 }],

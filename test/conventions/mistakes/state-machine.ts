@@ -14,23 +14,23 @@ import { untyped, type Mistake, type Mistakes } from '../mistake.js';
 
 const bytes = Uint8Array.of(1, 2, 3);
 const apply = (commands: readonly unknown[]) => commands.map(() => 'done');
-const whole = { apply, snapshot: () => [bytes], restore: buffer };
-const parts = () => ({
+const validMachine = { apply, snapshot: () => [bytes], restore: buffer };
+const nodeOptions = () => ({
   transport: new MemoryNetwork().transport('a'),
   journal: new MemoryJournal(),
   members: { a: null },
   onError() {},
 });
 
-async function onLog(stateMachine: unknown, call = (node: RaftNode): Promise<unknown> => node.propose(bytes)) {
-  await using node = await RaftNode.open({ ...parts(), stateMachine: untyped(stateMachine) });
+async function withNode(stateMachine: unknown, call = (node: RaftNode): Promise<unknown> => node.propose(bytes)) {
+  await using node = await RaftNode.open({ ...nodeOptions(), stateMachine: untyped(stateMachine) });
   return await call(node);
 }
 
-const proposing = (methods: object) => () => onLog({ ...whole, ...methods });
+const proposing = (methods: object) => () => withNode({ ...validMachine, ...methods });
 
 const storedBytes = (snapshot: unknown) => () =>
-  onLog({ ...whole, snapshot }, async (node) => {
+  withNode({ ...validMachine, snapshot }, async (node) => {
     await node.propose(bytes);
     await node.snapshot();
     return node.status().lastSnapshot?.bytes;
@@ -52,7 +52,7 @@ async function* returningLater(returned: unknown) {
 
 const withJournal = (methods: object) => async () => {
   const journal = new MemoryJournal();
-  await using node = await RaftNode.open({ ...parts(), journal, stateMachine: untyped(whole) });
+  await using node = await RaftNode.open({ ...nodeOptions(), journal, stateMachine: untyped(validMachine) });
   await node.propose(bytes);
   Object.assign(journal, methods);
   await node.propose(bytes);
@@ -60,11 +60,11 @@ const withJournal = (methods: object) => async () => {
 };
 
 const replaying = (replay: () => unknown) => () =>
-  RaftNode.open({ ...parts(), journal: Object.assign(new MemoryJournal(), { replay }), stateMachine: { apply } });
+  RaftNode.open({ ...nodeOptions(), journal: Object.assign(new MemoryJournal(), { replay }), stateMachine: { apply } });
 
 /** Opens a session on a node that rejects the first 12 attempts with `NotLeaderError`. */
 const openingOnFollower = () =>
-  onLog(withSessions({ apply }), (node) => {
+  withNode(withSessions({ apply }), (node) => {
     let attempts = 0;
     const propose = (command: Uint8Array) =>
       attempts++ < 12 ? Promise.reject(new NotLeaderError('b')) : node.propose(command);
@@ -73,13 +73,13 @@ const openingOnFollower = () =>
   });
 
 async function decide(value: unknown) {
-  await using node = await PaxosNode.open(parts());
+  await using node = await PaxosNode.open(nodeOptions());
   return await node.propose(untyped(value));
 }
 
 async function change(next: unknown, key: unknown = 'k', argument?: unknown) {
   await using node = await RegisterNode.open({
-    ...parts(),
+    ...nodeOptions(),
     changes: { next: next as (value: unknown, argument: unknown) => unknown },
   });
   return await node.change(untyped(key), 'next', argument);
@@ -90,33 +90,33 @@ async function changeInPlaceAndThrow() {
     value.fill(0);
     throw new Error('refused');
   };
-  await using node = await RegisterNode.open({ ...parts(), changes: { set: () => bytes.slice(), spoil } });
+  await using node = await RegisterNode.open({ ...nodeOptions(), changes: { set: () => bytes.slice(), spoil } });
   await node.change('k', 'set');
   await node.change('k', 'spoil').catch(() => {});
   return await node.read('k');
 }
 
-function notBytes(call: (value: never) => unknown, refused: string): Mistake[] {
+function nonBytesMistakes(call: (value: never) => unknown, refused: string): Mistake[] {
   const values = { undefined: undefined, null: null, 'a text': 'x', NaN: NaN, 'a promise': Promise.resolve(bytes) };
   return Object.entries(values).map(([what, value]) => [what, () => call(untyped(value)), { refused }]);
 }
 
 export default {
   'the option stateMachine': [
-    ['undefined', () => onLog(undefined), { refused: 'stateMachine' }],
-    ['a promise', () => onLog(Promise.resolve(whole)), { refused: 'await it' }],
-    ['a bare function', () => onLog(apply), { refused: 'stateMachine is a function' }],
-    ['apply alone', () => onLog({ apply }), { gives: 'done' }],
+    ['undefined', () => withNode(undefined), { refused: 'stateMachine' }],
+    ['a promise', () => withNode(Promise.resolve(validMachine)), { refused: 'await it' }],
+    ['a bare function', () => withNode(apply), { refused: 'stateMachine is a function' }],
+    ['apply alone', () => withNode({ apply }), { gives: 'done' }],
     ['no restore', proposing({ restore: undefined }), { refused: 'snapshot, restore' }],
     ['no snapshot', proposing({ snapshot: undefined }), { refused: 'snapshot, restore' }],
     [
       'restoredFromBackup without snapshots',
-      () => onLog({ apply, restoredFromBackup() {} }),
+      () => withNode({ apply, restoredFromBackup() {} }),
       { refused: 'restoredFromBackup' },
     ],
     [
       'apply alone, where commands are rolled back',
-      () => AsyncPrimaryBackupNode.open(withStore({ ...parts(), stateMachine: { apply } })),
+      () => AsyncPrimaryBackupNode.open(withStore({ ...nodeOptions(), stateMachine: { apply } })),
       { refused: 'roll back' },
     ],
   ],
@@ -166,9 +166,12 @@ export default {
     ['returns a text', proposing({ firstCommand: () => 'v1' }), { refused: 'firstCommand' }],
     ['is async', proposing({ firstCommand: () => Promise.resolve(bytes) }), { refused: 'firstCommand' }],
   ],
-  'the command of propose': notBytes((value) => onLog(whole, (node) => node.propose(value)), 'command'),
-  'a log with sessions': [['gets bare bytes', () => onLog(withSessions({ apply })), { warns: 'plainCommand' }]],
-  'the payload of plainCommand': notBytes(plainCommand, 'Uint8Array'),
+  'the command of propose': nonBytesMistakes(
+    (value) => withNode(validMachine, (node) => node.propose(value)),
+    'command',
+  ),
+  'a log with sessions': [['gets bare bytes', () => withNode(withSessions({ apply })), { warns: 'plainCommand' }]],
+  'the payload of plainCommand': nonBytesMistakes(plainCommand, 'Uint8Array'),
   'a journal': [
     ['replay without a result', replaying(() => {}), { refused: 'journal.replay' }],
     ['replay promises a list', replaying(() => Promise.resolve([])), { refused: 'journal.replay' }],
@@ -179,14 +182,14 @@ export default {
   ],
   openSession: [['on a follower', openingOnFollower, { warns: 'forwardProposals' }]],
   'one system for both phases': [
-    ['PaxosNode', () => PaxosNode.open({ ...parts(), quorums: untyped(majority(['a'])) }), { refused: 'phase' }],
+    ['PaxosNode', () => PaxosNode.open({ ...nodeOptions(), quorums: untyped(majority(['a'])) }), { refused: 'phase' }],
     [
       'RegisterNode',
-      () => RegisterNode.open({ ...parts(), changes: {}, quorums: untyped(majority(['a'])) }),
+      () => RegisterNode.open({ ...nodeOptions(), changes: {}, quorums: untyped(majority(['a'])) }),
       { refused: 'phase' },
     ],
   ],
-  'the value of PaxosNode.propose': notBytes(decide, 'value'),
+  'the value of PaxosNode.propose': nonBytesMistakes(decide, 'value'),
   'a change function of a register': [
     ['undefined', () => change(undefined), { refused: 'changes' }],
     ['returns undefined', () => change(() => {}), { refused: 'next must return' }],

@@ -1,45 +1,49 @@
 import { RoundRobin } from 'quorate/balancer';
 import { tcpProxy, type TcpProxy } from 'quorate/balancer/node';
-import { dial, proxying, received } from '../../traffic/tcp/loopback.js';
+import { dial, startProxy, readToEnd } from '../../traffic/tcp/loopback.js';
 import { untyped, type Mistake, type Mistakes } from '../mistake.js';
 
 /** A placeholder address that no test connects to. */
 const SERVER = '127.0.0.1:1883';
-const NUMBERS = 'maxAttempts maxConnections timeoutMs connectTimeoutMs idleTimeoutMs silenceTimeoutMs closeTimeoutMs';
+const NUMERIC_OPTIONS =
+  'maxAttempts maxConnections timeoutMs connectTimeoutMs idleTimeoutMs silenceTimeoutMs closeTimeoutMs';
 
 const make = (options = {}): TcpProxy => tcpProxy({ servers: [SERVER], ...options });
-const refused = (option: string, what: string, value: unknown): Mistake => [
+const invalidOption = (option: string, what: string, value: unknown): Mistake => [
   `${option}: ${what}`,
   () => make({ [option]: value }),
   { refused: option },
 ];
 
 async function connectToNone(): Promise<void> {
-  const { port } = await proxying({ servers: [], onError: untyped(undefined) });
-  await received(dial(port));
+  const { port } = await startProxy({ servers: [], onError: untyped(undefined) });
+  await readToEnd(dial(port));
 }
 
 export default {
   'the options of tcpProxy': [
     ['none', () => tcpProxy(untyped(undefined)), { refused: 'options' }],
-    refused('servers', 'undefined', undefined),
-    refused('servers', 'a text for a list', SERVER),
-    refused('servers', 'a promise', Promise.resolve([SERVER])),
-    refused('servers', 'no port', ['127.0.0.1']),
-    refused('servers', 'a URL', [`mqtts://${SERVER}`]),
+    invalidOption('servers', 'undefined', undefined),
+    invalidOption('servers', 'a text for a list', SERVER),
+    invalidOption('servers', 'a promise', Promise.resolve([SERVER])),
+    invalidOption('servers', 'no port', ['127.0.0.1']),
+    invalidOption('servers', 'a URL', [`mqtts://${SERVER}`]),
     ['servers: empty', connectToNone, { warns: 'there are no servers' }],
     ['a text for a weight', () => make({ servers: [{ url: SERVER, weight: '2' }] }), { refused: 'weight' }],
-    refused('checks', 'a path', '/health'),
-    refused('checks', 'a function', () => true),
-    refused('sticky', 'a cookie', { cookie: 'SRV' }),
-    refused('balancer', 'a name', 'round-robin'),
-    refused('balancer', 'with servers', new RoundRobin([SERVER])),
+    invalidOption('checks', 'a path', '/health'),
+    invalidOption('checks', 'a function', () => true),
+    invalidOption('sticky', 'a cookie', { cookie: 'SRV' }),
+    invalidOption('balancer', 'a name', 'round-robin'),
+    invalidOption('balancer', 'with servers', new RoundRobin([SERVER])),
     ['balancer: with sticky', () => make({ balancer: new RoundRobin(), sticky: true }), { refused: 'sticky' }],
-    refused('proxyProtocol', 'no version', true),
-    refused('proxyProtocol', 'a text', '2'),
+    invalidOption('proxyProtocol', 'no version', true),
+    invalidOption('proxyProtocol', 'a text', '2'),
     ['onError: a text', () => make({ onError: 'log' }), { warns: 'onError' }],
-    refused('idleTimeoutMs', '0 for never', 0),
-    ...NUMBERS.split(' ').flatMap((option) => [refused(option, 'a text', '10'), refused(option, 'NaN', NaN)]),
+    invalidOption('idleTimeoutMs', '0 for never', 0),
+    ...NUMERIC_OPTIONS.split(' ').flatMap((option) => [
+      invalidOption(option, 'a text', '10'),
+      invalidOption(option, 'NaN', NaN),
+    ]),
   ],
   'the calls of a TCP proxy': [
     ['a client that is not a socket', () => make()(untyped({ headers: {} })), { refused: 'node:net' }],

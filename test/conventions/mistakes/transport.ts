@@ -4,7 +4,7 @@ import { untyped, type Mistakes } from '../mistake.js';
 
 const open = (options: object = {}): CustomTransport => createTransport({ id: 'a', send() {}, ...options });
 
-async function sendBy(send: (packet: Uint8Array) => unknown, options: object = {}): Promise<number> {
+async function sendWith(send: (packet: Uint8Array) => unknown, options: object = {}): Promise<number> {
   const transport = open({ id: 'b', send, ...options });
   transport.channel('c').send('a', 'hello');
   await new Promise((resolve) => setImmediate(resolve));
@@ -12,11 +12,11 @@ async function sendBy(send: (packet: Uint8Array) => unknown, options: object = {
 }
 
 /** Returns the messages delivered when `change` alters the packet in transit. */
-const carried = (change: (packet: Uint8Array) => unknown) => async (): Promise<unknown[]> => {
+const deliveredAfter = (change: (packet: Uint8Array) => unknown) => async (): Promise<unknown[]> => {
   const messages: unknown[] = [];
   const transport = open();
   transport.channel('c').listen({ message: (_, message) => messages.push(message) });
-  await sendBy((packet) => transport.receive(untyped(change(packet))));
+  await sendWith((packet) => transport.receive(untyped(change(packet))));
   return messages;
 };
 
@@ -41,33 +41,33 @@ export default {
     ['JSON for a codec', () => open({ codec: JSON }), { refused: 'codec' }],
   ],
   'the result of send': [
-    ['undefined', () => sendBy(() => undefined), { gives: 0 }],
-    ['false, as from a socket that buffers', () => sendBy(() => false), { gives: 0 }],
-    ['204', () => sendBy(() => ({ status: 204 })), { gives: 0 }],
-    ['503', () => sendBy(() => ({ status: 503 })), { gives: 1 }],
-    ['404', () => sendBy(async () => ({ status: 404 })), { warns: 'status 404' }],
-    ['500 of node:http', () => sendBy(() => ({ statusCode: 500 })), { warns: 'status 500' }],
-    ['413', () => sendBy(() => ({ status: 413 })), { warns: 'maxMessageBytes' }],
-    ['a rejection', () => sendBy(() => Promise.reject(new Error('no topic'))), { warns: 'no topic' }],
+    ['undefined', () => sendWith(() => undefined), { gives: 0 }],
+    ['false, as from a socket that buffers', () => sendWith(() => false), { gives: 0 }],
+    ['204', () => sendWith(() => ({ status: 204 })), { gives: 0 }],
+    ['503', () => sendWith(() => ({ status: 503 })), { gives: 1 }],
+    ['404', () => sendWith(async () => ({ status: 404 })), { warns: 'status 404' }],
+    ['500 of node:http', () => sendWith(() => ({ statusCode: 500 })), { warns: 'status 500' }],
+    ['413', () => sendWith(() => ({ status: 413 })), { warns: 'maxMessageBytes' }],
+    ['a rejection', () => sendWith(() => Promise.reject(new Error('no topic'))), { warns: 'no topic' }],
   ],
   'the result of encode': [
-    ['a text', () => sendBy(() => {}, { codec: { encode: String, decode: String } }), { refused: 'Uint8Array' }],
+    ['a text', () => sendWith(() => {}, { codec: { encode: String, decode: String } }), { refused: 'Uint8Array' }],
   ],
   'the packet of receive': [
-    ['an ArrayBuffer', carried((packet) => packet.buffer), { gives: ['hello'] }],
+    ['an ArrayBuffer', deliveredAfter((packet) => packet.buffer), { gives: ['hello'] }],
     [
       'a view',
-      carried((packet) => new DataView(Uint8Array.of(9, ...packet, 9).buffer, 1, packet.length)),
+      deliveredAfter((packet) => new DataView(Uint8Array.of(9, ...packet, 9).buffer, 1, packet.length)),
       { gives: ['hello'] },
     ],
-    ['a text', carried(String), { warns: 'receive got text' }],
-    ['the bytes of a text', carried((packet) => Buffer.from(String(packet))), { warns: 'Buffer.from(packet)' }],
-    ['the JSON of a Buffer', carried((packet) => Buffer.from(packet).toJSON()), { warns: 'into JSON' }],
-    ['a part', carried((packet) => packet.subarray(0, -1)), { warns: 'was cut' }],
-    ['undefined', carried(() => undefined), { warns: 'express.raw' }],
-    ['an empty object', carried(() => ({})), { warns: 'express.raw' }],
-    ['a promise', carried(async (packet) => packet), { warns: 'await it' }],
-    ['a Blob', carried(() => new Blob([])), { warns: 'arrayBuffer()' }],
+    ['a text', deliveredAfter(String), { warns: 'receive got text' }],
+    ['the bytes of a text', deliveredAfter((packet) => Buffer.from(String(packet))), { warns: 'Buffer.from(packet)' }],
+    ['the JSON of a Buffer', deliveredAfter((packet) => Buffer.from(packet).toJSON()), { warns: 'into JSON' }],
+    ['a part', deliveredAfter((packet) => packet.subarray(0, -1)), { warns: 'was cut' }],
+    ['undefined', deliveredAfter(() => undefined), { warns: 'express.raw' }],
+    ['an empty object', deliveredAfter(() => ({})), { warns: 'express.raw' }],
+    ['a promise', deliveredAfter(async (packet) => packet), { warns: 'await it' }],
+    ['a Blob', deliveredAfter(() => new Blob([])), { warns: 'arrayBuffer()' }],
   ],
   'the arguments of a transport': [
     ['no name of a channel', () => open().channel(untyped(undefined)), { refused: 'name' }],

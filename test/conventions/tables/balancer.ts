@@ -3,41 +3,43 @@ import * as strategies from '../../../src/entries/balancer.js';
 import * as layers from '../../../src/entries/balancer/layers.js';
 import { unlessAborted } from '../../../src/base/waiting/index.js';
 import { hmacSigner, tcpProxy } from '../../../src/entries/balancer/node.js';
-import type { Row, Scene, Tables, Wait } from '../table.js';
+import type { Row, RowFixture, Tables, WaitCheck } from '../table.js';
 
 const { RoundRobin } = strategies;
 const make = (): strategies.RoundRobin => new RoundRobin();
 const key = (): string => 'a';
 
 /** A row for a class whose options are its second constructor argument. */
-const second = (Class: new (first: never, options: never) => unknown, first: () => unknown, options = {}): Row => ({
+const classRow = (Class: new (first: never, options: never) => unknown, first: () => unknown, options = {}): Row => ({
   make: (more) => new Class(first() as never, { ...options, ...more } as never),
 });
-const strategy = (Class: Parameters<typeof second>[0], options = {}): Row => second(Class, () => ['a'], options);
-const layer = (Class: Parameters<typeof second>[0], options = {}): Row => second(Class, make, options);
+const strategy = (Class: Parameters<typeof classRow>[0], options = {}): Row => classRow(Class, () => ['a'], options);
+const layer = (Class: Parameters<typeof classRow>[0], options = {}): Row => classRow(Class, make, options);
 const grouped = (Class: new (options: never) => unknown, options: () => object): Row => ({
   make: (more) => new Class({ make, ...options(), ...more } as never),
 });
 
 /** Connection limits with one server that is at capacity. */
-function full({ clock, keep }: Scene): { limits: layers.ConnectionLimits; answer: () => void } {
+function saturatedLimits({ clock, keep }: RowFixture): { limits: layers.ConnectionLimits; answer: () => void } {
   const limits = keep(new layers.ConnectionLimits(make(), { maxPerNode: 1, clock }));
   limits.add('a');
   return { limits, answer: limits.pick().done };
 }
 
-const acquiring = (around: (limits: layers.ConnectionLimits) => Pick<layers.ConnectionLimits, 'acquire'>): Wait => ({
+const blockedAcquire = (
+  wrap: (limits: layers.ConnectionLimits) => Pick<layers.ConnectionLimits, 'acquire'>,
+): WaitCheck => ({
   timesOut: 'timeout',
-  prepare(scene) {
-    const { limits, answer } = full(scene);
-    return { call: (options) => around(limits).acquire(undefined, options), answer };
+  prepare(fixture) {
+    const { limits, answer } = saturatedLimits(fixture);
+    return { call: (options) => wrap(limits).acquire(undefined, options), answer };
   },
 });
 
 /** Waits until its signal aborts. */
 const hang: layers.Send<never> = (_, { signal }) => unlessAborted(new Promise<never>(() => {}), signal);
 
-async function* invalid(): AsyncGenerator<string[]> {
+async function* invalidEndpoints(): AsyncGenerator<string[]> {
   yield ['a b'];
 }
 
@@ -65,8 +67,8 @@ export default {
       headerKey: { make: (more) => strategies.headerKey('host', more) },
       uriKey: { make: (more) => strategies.uriKey(more) },
       followEndpoints: {
-        make: (more) => strategies.followEndpoints(make(), invalid(), { onError() {}, ...more }),
-        fails: (options) => strategies.followEndpoints(make(), invalid(), options),
+        make: (more) => strategies.followEndpoints(make(), invalidEndpoints(), { onError() {}, ...more }),
+        fails: (options) => strategies.followEndpoints(make(), invalidEndpoints(), options),
         waits: { call: 'it runs in the background for the life of a program, and must not keep the process alive' },
       },
     },
@@ -77,11 +79,11 @@ export default {
       Backups: grouped(layers.Backups, () => ({ isBackup: () => false })),
       ConnectionLimits: {
         ...layer(layers.ConnectionLimits, { maxPerNode: 1 }),
-        waits: { acquire: acquiring((limits) => limits) },
+        waits: { acquire: blockedAcquire((limits) => limits) },
       },
       CookieSessions: {
         ...layer(layers.CookieSessions, { name: 'server' }),
-        waits: { acquire: acquiring((limits) => new layers.CookieSessions(limits, { name: 'server' })) },
+        waits: { acquire: blockedAcquire((limits) => new layers.CookieSessions(limits, { name: 'server' })) },
       },
       HealthGate: layer(layers.HealthGate),
       OutlierEjection: layer(layers.OutlierEjection),

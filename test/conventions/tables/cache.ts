@@ -1,28 +1,28 @@
 import { BloomFilter, Cache } from '../../../src/entries/cache.js';
 import { FleetCache } from '../../../src/entries/cache/fleet.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import type { Scene, Tables, Wait } from '../table.js';
+import type { RowFixture, Tables, WaitCheck } from '../table.js';
 
-type Make = (more: object, scene: Scene) => Pick<Cache<string, string>, 'fetch'>;
+type CacheFactory = (more: object, fixture: RowFixture) => Pick<Cache<string, string>, 'fetch'>;
 
 const load = (): Promise<string> => new Promise(() => {});
-const cache: Make = (more) => new Cache({ load, ...more });
-const fleet: Make = (more, { keep }) =>
+const cache: CacheFactory = (more) => new Cache({ load, ...more });
+const fleet: CacheFactory = (more, { keep }) =>
   keep(new FleetCache({ transport: keep(new MemoryNetwork().transport('a')), members: ['a'], load, ...more }));
 
-const fetching = (make: Make): Wait => ({
-  prepare(scene) {
-    const made = make({}, scene);
-    return { call: (options) => made.fetch('key', options) };
+const blockedFetch = (make: CacheFactory): WaitCheck => ({
+  prepare(fixture) {
+    const instance = make({}, fixture);
+    return { call: (options) => instance.fetch('key', options) };
   },
 });
 
 /** Triggers a background refresh whose load fails. */
-async function refresh(make: Make, options: object, scene: Scene): Promise<void> {
+async function failRefresh(make: CacheFactory, options: object, fixture: RowFixture): Promise<void> {
   const once = (_key: string, _context: unknown, previous?: string) =>
     previous === undefined ? 'value' : Promise.reject(new Error('away'));
-  const made = make({ load: once, ttlMs: 0, staleWhileRevalidateMs: Infinity, ...options }, scene);
-  for (let i = 0; i < 2; i++) await made.fetch('key');
+  const instance = make({ load: once, ttlMs: 0, staleWhileRevalidateMs: Infinity, ...options }, fixture);
+  for (let i = 0; i < 2; i++) await instance.fetch('key');
 }
 
 export default {
@@ -30,13 +30,17 @@ export default {
     plain: `Lru Sieve WTinyLfu`,
     rows: {
       BloomFilter: { make: (more) => new BloomFilter({ expectedKeys: 1, ...more }) },
-      Cache: { make: cache, waits: { fetch: fetching(cache) }, fails: (...given) => refresh(cache, ...given) },
+      Cache: { make: cache, waits: { fetch: blockedFetch(cache) }, fails: (...args) => failRefresh(cache, ...args) },
     },
   },
   'quorate/cache/fleet': {
     plain: ``,
     rows: {
-      FleetCache: { make: fleet, waits: { fetch: fetching(fleet) }, fails: (...given) => refresh(fleet, ...given) },
+      FleetCache: {
+        make: fleet,
+        waits: { fetch: blockedFetch(fleet) },
+        fails: (...args) => failRefresh(fleet, ...args),
+      },
     },
   },
 } satisfies Tables;

@@ -17,14 +17,14 @@ import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
 import { MemoryEngine } from '../../../src/services/coordination/memory-engine.js';
 import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
 import { freePorts } from '../../e2e/process/free-ports.js';
-import type { Row, Scene, Tables, Wait, Waiting } from '../table.js';
+import type { Row, RowFixture, Tables, WaitCheck, BlockedCall } from '../table.js';
 import * as embedded from '../../../src/entries/coordination/embedded.js';
 import * as c from '../../../src/entries/coordination.js';
 
 type Store = c.CoordinationStore;
-type Options = Parameters<Waiting['call']>[0];
+type Options = Parameters<BlockedCall['call']>[0];
 type Call = (store: Store, options: Options) => Promise<unknown>;
-type Open = (more: object, scene: Scene, isSilent?: () => boolean) => Store | Promise<Store>;
+type Open = (more: object, fixture: RowFixture, isSilent?: () => boolean) => Store | Promise<Store>;
 
 const never = (signal?: AbortSignal | null): Promise<never> =>
   unlessAborted(new Promise<never>(() => {}), signal ?? undefined);
@@ -32,7 +32,7 @@ const never = (signal?: AbortSignal | null): Promise<never> =>
 const freeAddress = async (): Promise<string> => `127.0.0.1:${(await freePorts(1))[0]!}`;
 
 /** A fake HTTP server that responds until `isSilent` returns true. */
-function server(answer: () => Response, isSilent?: () => boolean): { endpoints: string; fetch: Fetch } {
+function fakeServer(answer: () => Response, isSilent?: () => boolean): { endpoints: string; fetch: Fetch } {
   return {
     endpoints: 'store.invalid',
     fetch: async (_, { signal }) => (isSilent?.() === true ? never(signal) : answer()),
@@ -41,7 +41,7 @@ function server(answer: () => Response, isSilent?: () => boolean): { endpoints: 
 
 const onEtcd: Open = (more, { clock }, isSilent) =>
   connectEtcd({
-    ...server(() => Response.json({ header: { revision: '1' } }), isSilent),
+    ...fakeServer(() => Response.json({ header: { revision: '1' } }), isSilent),
     clock,
     callTimeoutMs: 60_000,
     ...more,
@@ -49,7 +49,7 @@ const onEtcd: Open = (more, { clock }, isSilent) =>
 
 const onConsul: Open = (more, { clock }, isSilent) =>
   connectConsul({
-    ...server(() => new Response('[]', { headers: { 'x-consul-index': '1' } }), isSilent),
+    ...fakeServer(() => new Response('[]', { headers: { 'x-consul-index': '1' } }), isSilent),
     clock,
     ...more,
   });
@@ -59,23 +59,24 @@ const onPostgres: Open = (more, { clock }, isSilent) => {
   return connectPostgres({ query, clock, ...more });
 };
 
-const inTables: Open = (more, { clock }) =>
+const onSql: Open = (more, { clock }) =>
   sqlStore({ database: new Database({ dialect: 'postgres', connect: () => never() }), clock, ...more });
 
-const parts = ({ clock }: Scene) => ({ transport: new MemoryNetwork({ clock }).transport('a'), clock });
+const networkOptions = ({ clock }: RowFixture) => ({ transport: new MemoryNetwork({ clock }).transport('a'), clock });
 const members = { a: null, b: null };
-const asClient: Open = (more, scene) => embedded.openStoreClient({ ...parts(scene), members: ['b'], ...more });
-const asReplica: Open = (more, scene) =>
-  embedded.openStoreReplica({ ...parts(scene), journal: new MemoryJournal(), members, ...more });
+const asClient: Open = (more, fixture) =>
+  embedded.openStoreClient({ ...networkOptions(fixture), members: ['b'], ...more });
+const asReplica: Open = (more, fixture) =>
+  embedded.openStoreReplica({ ...networkOptions(fixture), journal: new MemoryJournal(), members, ...more });
 
 /** A call on a store that does not answer. */
-function unanswered(call: Call, open = onEtcd): Wait {
+function unanswered(call: Call, open = onEtcd): WaitCheck {
   return {
-    async prepare(scene) {
+    async prepare(fixture) {
       let isSilent = false;
-      const store = await open({}, scene, () => isSilent);
+      const store = await open({}, fixture, () => isSilent);
       isSilent = true;
-      scene.keep(store);
+      fixture.keep(store);
       return { call: (options) => call(store, options) };
     },
   };
@@ -85,10 +86,11 @@ function unanswered(call: Call, open = onEtcd): Wait {
  * Like {@link unanswered}, but closes the store afterwards. The requested session or block is shared between calls, so
  * an abort does not cancel that request.
  */
-const sharing = (call: Call): Wait => unanswered((store, options) => call(store, options).finally(() => store.close()));
+const unansweredShared = (call: Call): WaitCheck =>
+  unanswered((store, options) => call(store, options).finally(() => store.close()));
 
 /** A call that is blocked by another process, which `hold` simulates. */
-function behind(hold: (store: Store) => Promise<() => unknown>, call: Call): Wait {
+function blockedBy(hold: (store: Store) => Promise<() => unknown>, call: Call): WaitCheck {
   return {
     timesOut: 'timeout',
     async prepare({ clock, keep }) {
@@ -100,8 +102,8 @@ function behind(hold: (store: Store) => Promise<() => unknown>, call: Call): Wai
   };
 }
 
-function behindGrant(take: (store: Store) => Promise<c.Grant>, call: Call): Wait {
-  return behind((store) => take(store).then((grant) => () => grant.release()), call);
+function blockedByGrant(take: (store: Store) => Promise<c.Grant>, call: Call): WaitCheck {
+  return blockedBy((store) => take(store).then((grant) => () => grant.release()), call);
 }
 
 const storeCalls: Readonly<Record<string, Call>> = {
@@ -115,31 +117,31 @@ const storeCalls: Readonly<Record<string, Call>> = {
   untilGone: (store, options) => store.untilGone('a', options),
 };
 
-const waitsOf = (calls: Readonly<Record<string, Call>>, open?: Open): Record<string, Wait> =>
+const waitsOf = (calls: Readonly<Record<string, Call>>, open?: Open): Record<string, WaitCheck> =>
   Object.fromEntries(Object.entries(calls).map(([name, call]) => [name, unanswered(call, open)]));
-const excused = (why: string, names = Object.keys(storeCalls)): Record<string, string> =>
+const skipped = (why: string, names = Object.keys(storeCalls)): Record<string, string> =>
   Object.fromEntries(names.map((name) => [name, why]));
 
-const AS_ETCD = 'the same store and EngineCalls as of connectEtcd';
-const AS_CREATED = 'passes onError and log to createStore';
-const OF_OPERATORS = ['clusterStatus', 'changeMembers', 'transferLeadership'];
-const SAME_MEMBER = [...Object.keys(storeCalls), ...OF_OPERATORS, 'ready'];
+const COVERED_BY_ETCD = 'the same store and EngineCalls as of connectEtcd';
+const COVERED_BY_CREATE_STORE = 'passes onError and log to createStore';
+const OPERATOR_METHODS = ['clusterStatus', 'changeMembers', 'transferLeadership'];
+const MEMBER_METHODS = [...Object.keys(storeCalls), ...OPERATOR_METHODS, 'ready'];
 
 /** Closes the engine and advances time, so that the session behind the resource acquired by `hold` is lost. */
-function losing(
+function loseSession(
   hold: (store: Store, options: ReportOptions) => Promise<unknown>,
-  isOfStore = false,
+  reportsToStore = false,
 ): Required<Row>['fails'] {
   return async (options, { keep }) => {
     const clock = new VirtualClock();
     const engine = new MemoryEngine(clock);
-    await hold(keep(c.createStore(engine, isOfStore ? options : {})), options);
+    await hold(keep(c.createStore(engine, reportsToStore ? options : {})), options);
     await engine.close();
     await clock.run(6000);
   };
 }
 
-const inMemory = ({ keep }: Scene): Store => keep(c.memoryStore());
+const inMemory = ({ keep }: RowFixture): Store => keep(c.memoryStore());
 const lock = (store: Store, options?: Options): Promise<c.Grant> => new c.Mutex(store, 'a').lock(options);
 const permits = (store: Store, options?: object): c.Semaphore => new c.Semaphore(store, 'a', 1, options);
 const settings = (store: Store, more?: object): c.Settings<number> =>
@@ -157,8 +159,8 @@ const withoutServer = (connect: (address: string, more: object) => Promise<Store
       return null;
     }
   },
-  waits: excused(AS_ETCD),
-  fails: AS_CREATED,
+  waits: skipped(COVERED_BY_ETCD),
+  fails: COVERED_BY_CREATE_STORE,
 });
 
 export default {
@@ -167,62 +169,62 @@ export default {
     rows: {
       createStore: {
         make: (more, { clock }) => c.createStore(new MemoryEngine(clock), more),
-        waits: excused('tried by connectEtcd: the engine follows the signal'),
-        fails: losing((store) => store.openSession(), true),
+        waits: skipped('tried by connectEtcd: the engine follows the signal'),
+        fails: loseSession((store) => store.openSession(), true),
       },
       memoryStore: {
         make: (more) => c.memoryStore(more),
-        waits: excused('waits only for its own process'),
-        fails: AS_CREATED,
+        waits: skipped('waits only for its own process'),
+        fails: COVERED_BY_CREATE_STORE,
       },
       Mutex: {
-        make: (more, scene) => new c.Mutex(inMemory(scene), 'a', more),
+        make: (more, fixture) => new c.Mutex(inMemory(fixture), 'a', more),
         waits: {
-          lock: behindGrant(lock, lock),
-          run: behindGrant(lock, (store, options) => new c.Mutex(store, 'a').run(() => {}, options)),
-          tryLock: sharing((store, options) => new c.Mutex(store, 'a').tryLock(options)),
+          lock: blockedByGrant(lock, lock),
+          run: blockedByGrant(lock, (store, options) => new c.Mutex(store, 'a').run(() => {}, options)),
+          tryLock: unansweredShared((store, options) => new c.Mutex(store, 'a').tryLock(options)),
           holder: unanswered((store, options) => new c.Mutex(store, 'a').holder(options)),
         },
-        fails: losing((store, options) => new c.Mutex(store, 'a', options).lock()),
+        fails: loseSession((store, options) => new c.Mutex(store, 'a', options).lock()),
       },
-      QueueLock: { make: 'only recipes make it', waits: excused('Mutex is one', ['lock', 'tryLock', 'run']) },
+      QueueLock: { make: 'only recipes make it', waits: skipped('Mutex is one', ['lock', 'tryLock', 'run']) },
       ReadWriteLock: {
-        make: (more, scene) => new c.ReadWriteLock(inMemory(scene), 'a', more),
-        fails: losing((store, options) => new c.ReadWriteLock(store, 'a', options).read.lock()),
+        make: (more, fixture) => new c.ReadWriteLock(inMemory(fixture), 'a', more),
+        fails: loseSession((store, options) => new c.ReadWriteLock(store, 'a', options).read.lock()),
       },
       lockAll: {
-        waits: { call: behindGrant(lock, (store, options) => c.lockAll([new c.Mutex(store, 'a')], options)) },
+        waits: { call: blockedByGrant(lock, (store, options) => c.lockAll([new c.Mutex(store, 'a')], options)) },
       },
       Semaphore: {
-        make: (more, scene) => permits(inMemory(scene), more),
+        make: (more, fixture) => permits(inMemory(fixture), more),
         waits: {
-          acquire: behindGrant(
+          acquire: blockedByGrant(
             (store) => permits(store).acquire(),
             (store, options) => permits(store).acquire(options),
           ),
-          run: behindGrant(
+          run: blockedByGrant(
             (store) => permits(store).acquire(),
             (store, options) => permits(store).run(() => {}, options),
           ),
-          tryAcquire: sharing((store, options) => permits(store).tryAcquire(options)),
+          tryAcquire: unansweredShared((store, options) => permits(store).tryAcquire(options)),
         },
-        fails: losing((store, options) => permits(store, options).acquire()),
+        fails: loseSession((store, options) => permits(store, options).acquire()),
       },
       Election: {
-        make: (more, scene) => new c.Election(inMemory(scene), 'a', more),
+        make: (more, fixture) => new c.Election(inMemory(fixture), 'a', more),
         waits: {
-          run: sharing((store, options) => new c.Election(store, 'a').run(() => {}, options)),
-          campaign: behindGrant(
+          run: unansweredShared((store, options) => new c.Election(store, 'a').run(() => {}, options)),
+          campaign: blockedByGrant(
             (store) => new c.Election(store, 'a').campaign(),
             (store, options) => new c.Election(store, 'a').campaign(options),
           ),
         },
-        fails: losing((store, options) => new c.Election(store, 'a', options).campaign()),
+        fails: loseSession((store, options) => new c.Election(store, 'a', options).campaign()),
       },
       Barrier: {
-        make: (more, scene) => new c.Barrier(inMemory(scene), 'a', 2, more),
+        make: (more, fixture) => new c.Barrier(inMemory(fixture), 'a', 2, more),
         waits: {
-          wait: behind(
+          wait: blockedBy(
             async (store) => () => new c.Barrier(store, 'a', 2).wait(),
             (store, options) => new c.Barrier(store, 'a', 2).wait(options),
           ),
@@ -230,43 +232,43 @@ export default {
         fails: 'has the places of a Mutex',
       },
       IdBlocks: {
-        make: (more, scene) => new c.IdBlocks(inMemory(scene), 'a', more),
+        make: (more, fixture) => new c.IdBlocks(inMemory(fixture), 'a', more),
         waits: {
           take: unanswered((store, options) => new c.IdBlocks(store, 'a').take(options)),
-          next: sharing((store, options) => new c.IdBlocks(store, 'a').next(options)),
+          next: unansweredShared((store, options) => new c.IdBlocks(store, 'a').next(options)),
         },
       },
       NodeNumbers: {
-        make: (more, scene) => new c.NodeNumbers(inMemory(scene), 'a', more),
-        waits: { take: sharing((store, options) => new c.NodeNumbers(store, 'a').take(options)) },
-        fails: losing((store, options) => new c.NodeNumbers(store, 'a', options).take()),
+        make: (more, fixture) => new c.NodeNumbers(inMemory(fixture), 'a', more),
+        waits: { take: unansweredShared((store, options) => new c.NodeNumbers(store, 'a').take(options)) },
+        fails: loseSession((store, options) => new c.NodeNumbers(store, 'a', options).take()),
       },
       Registry: {
-        make: (more, scene) => new c.Registry(inMemory(scene), more).register('api', instance),
+        make: (more, fixture) => new c.Registry(inMemory(fixture), more).register('api', instance),
         waits: waitsOf({
           register: (store, options) => new c.Registry(store).register('api', instance, options),
           list: (store, options) => new c.Registry(store).list('api', options),
         }),
-        fails: losing((store, options) => new c.Registry(store, options).register('api', instance)),
+        fails: loseSession((store, options) => new c.Registry(store, options).register('api', instance)),
       },
-      MemberRegistry: { waits: excused('waits only for its own member', ['register', 'list']) },
+      MemberRegistry: { waits: skipped('waits only for its own member', ['register', 'list']) },
       Settings: {
-        make: (more, scene) => settings(inMemory(scene), more),
+        make: (more, fixture) => settings(inMemory(fixture), more),
         waits: waitsOf({
           get: (store, options) => settings(store).get(options),
           set: (store, options) => settings(store).set(1, options),
           history: (store, options) => settings(store).history(options),
           rollback: (store, options) => settings(store).rollback(1, options),
         }),
-        async fails(options, scene) {
+        async fails(options, fixture) {
           const cache = { load: () => null, save: () => Promise.reject(new Error('the disk is full')) };
-          const shared = settings(inMemory(scene), { ...options, cache });
+          const shared = settings(inMemory(fixture), { ...options, cache });
           await shared.set(1);
           await shared.get();
         },
       },
       Tasks: {
-        make: (more, scene) => tasks(inMemory(scene), more),
+        make: (more, fixture) => tasks(inMemory(fixture), more),
         waits: {
           ...waitsOf({
             add: (store, options) => tasks(store).add('a', 1, options),
@@ -277,8 +279,8 @@ export default {
           }),
           work: 'its signal is the way to stop, after which it resolves',
         },
-        async fails(options, scene) {
-          const queue = tasks(inMemory(scene), options);
+        async fails(options, fixture) {
+          const queue = tasks(inMemory(fixture), options);
           await queue.add('a', 1);
           queue.work(() => Promise.reject(new Error('a bug'))).catch(() => {}); // rejects when the store closes
         },
@@ -295,21 +297,21 @@ export default {
       },
       openStoreClient: {
         make: asClient,
-        waits: { ...waitsOf(storeCalls, asClient), ...excused('those of openClient', OF_OPERATORS) },
-        fails: AS_CREATED,
+        waits: { ...waitsOf(storeCalls, asClient), ...skipped('those of openClient', OPERATOR_METHODS) },
+        fails: COVERED_BY_CREATE_STORE,
       },
       openStoreReplica: {
         make: asReplica,
-        waits: excused('the calls of openStoreClient, and ready of openReplica', SAME_MEMBER),
-        fails: AS_CREATED,
+        waits: skipped('the calls of openStoreClient, and ready of openReplica', MEMBER_METHODS),
+        fails: COVERED_BY_CREATE_STORE,
       },
       openStoreReplicaOn: {
-        make: (more, scene) =>
-          embedded.openStoreReplicaOn({ ...parts(scene), journal: new MemoryJournal(), ...more }, (given) =>
+        make: (more, fixture) =>
+          embedded.openStoreReplicaOn({ ...networkOptions(fixture), journal: new MemoryJournal(), ...more }, (given) =>
             RaftNode.open({ ...given, members }),
           ),
-        waits: excused('as openStoreReplica', SAME_MEMBER),
-        fails: AS_CREATED,
+        waits: skipped('as openStoreReplica', MEMBER_METHODS),
+        fails: COVERED_BY_CREATE_STORE,
       },
     },
   },
@@ -319,29 +321,34 @@ export default {
       connectStore: {
         make: async (more) => connectStore({ members: { a: await freeAddress() }, ...more }),
         protects: ['secret', 'tls'],
-        waits: { ...excused('as openStoreClient'), ...excused('those of connect', [...OF_OPERATORS, 'backUp']) },
-        fails: AS_CREATED,
+        waits: { ...skipped('as openStoreClient'), ...skipped('those of connect', [...OPERATOR_METHODS, 'backUp']) },
+        fails: COVERED_BY_CREATE_STORE,
       },
       openStore: {
         make: async (more, { folder }) =>
           openStore({ id: 'a', members: { a: await freeAddress() }, directory: folder(), ...more }),
         protects: ['secret', 'tls', 'encryption'],
-        waits: excused('as openStoreReplica', SAME_MEMBER),
-        fails: AS_CREATED,
+        waits: skipped('as openStoreReplica', MEMBER_METHODS),
+        fails: COVERED_BY_CREATE_STORE,
       },
     },
   },
   'quorate/coordination/etcd': {
     plain: ``,
     rows: {
-      connectEtcd: { make: onEtcd, protects: ['password', 'tls'], waits: waitsOf(storeCalls), fails: AS_CREATED },
+      connectEtcd: {
+        make: onEtcd,
+        protects: ['password', 'tls'],
+        waits: waitsOf(storeCalls),
+        fails: COVERED_BY_CREATE_STORE,
+      },
     },
   },
   'quorate/coordination/etcd-gateway': {
     plain: ``,
     rows: {
       etcdGateway: {
-        make: async (more, scene) => etcdGateway(scene.keep(await asClient({}, scene)), more),
+        make: async (more, fixture) => etcdGateway(fixture.keep(await asClient({}, fixture)), more),
         protects: ['token'],
       },
     },
@@ -350,8 +357,8 @@ export default {
     plain: ``,
     rows: {
       openEtcdServer: {
-        make: async (more, scene) =>
-          openEtcdServer(scene.keep(await asReplica({}, scene)) as embedded.StoreMember, {
+        make: async (more, fixture) =>
+          openEtcdServer(fixture.keep(await asReplica({}, fixture)) as embedded.StoreMember, {
             listen: { host: '127.0.0.1', port: 0 },
             ...more,
           }),
@@ -367,7 +374,7 @@ export default {
         make: onConsul,
         protects: ['token', 'tls'],
         waits: waitsOf(storeCalls, onConsul),
-        fails: AS_CREATED,
+        fails: COVERED_BY_CREATE_STORE,
       },
     },
   },
@@ -405,12 +412,12 @@ export default {
         make: onPostgres,
         protects: ['tls'],
         waits: waitsOf(storeCalls, onPostgres),
-        fails: AS_CREATED,
+        fails: COVERED_BY_CREATE_STORE,
       },
     },
   },
   'quorate/coordination/sql': {
     plain: ``,
-    rows: { sqlStore: { make: inTables, waits: waitsOf(storeCalls, inTables), fails: AS_CREATED } },
+    rows: { sqlStore: { make: onSql, waits: waitsOf(storeCalls, onSql), fails: COVERED_BY_CREATE_STORE } },
   },
 } satisfies Tables;

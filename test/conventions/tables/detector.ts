@@ -1,14 +1,14 @@
 import { Heartbeats } from '../../../src/entries/detector/heartbeats.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
 import { gpidOf } from '../../traffic/detector/heartbeats/any-message.js';
-import type { Scene, Tables } from '../table.js';
+import type { RowFixture, Tables } from '../table.js';
 import * as d from '../../../src/entries/detector.js';
 
 const LINK = { loss: 0.01, delay: { meanMs: 1, varianceMs2: 1 } };
-const NEEDS = { ...LINK, mistakeRecurrenceMs: 60_000, mistakeDurationMs: 1000 };
+const REQUIREMENTS = { ...LINK, mistakeRecurrenceMs: 60_000, mistakeDurationMs: 1000 };
 const MACHINE = { make: 'a machine gets the options of its host; Heartbeats checks them' };
 
-const heartbeats = (more: object, { keep }: Scene): Heartbeats =>
+const heartbeats = (more: object, { keep }: RowFixture): Heartbeats =>
   new Heartbeats({ gpid: gpidOf(1, 1), transport: keep(new MemoryNetwork().transport('a')), ...more });
 
 export default {
@@ -25,8 +25,8 @@ export default {
       NormalPhi: { make: (more) => new d.NormalPhi(more) },
       TwoWindow: { make: (more) => new d.TwoWindow(more) },
       ChenNfdS: { make: (more) => new d.ChenNfdS({ firstSentAt: 0, ...more }) },
-      configureNfdE: { make: (more) => d.configureNfdE({ ...NEEDS, detectionBeyondDelayMs: 1000, ...more }) },
-      configureNfdS: { make: (more) => d.configureNfdS({ ...NEEDS, detectionTimeMs: 1000, ...more }) },
+      configureNfdE: { make: (more) => d.configureNfdE({ ...REQUIREMENTS, detectionBeyondDelayMs: 1000, ...more }) },
+      configureNfdS: { make: (more) => d.configureNfdS({ ...REQUIREMENTS, detectionTimeMs: 1000, ...more }) },
       qualityOfNfdE: { make: (more) => d.qualityOfNfdE({ ...LINK, intervalMs: 100, marginMs: 100, ...more }) },
       qualityOfNfdS: { make: (more) => d.qualityOfNfdS({ ...LINK, intervalMs: 100, shiftMs: 100, ...more }) },
     },
@@ -36,8 +36,8 @@ export default {
     rows: {
       Heartbeats: {
         make: heartbeats,
-        fails(options, scene) {
-          const full = scene.keep(heartbeats({ maxPeers: 1, ...options }, scene));
+        fails(options, fixture) {
+          const full = fixture.keep(heartbeats({ maxPeers: 1, ...options }, fixture));
           for (const peer of ['b', 'c']) full.watch(peer);
         },
       },

@@ -3,11 +3,11 @@ import { openRequests, type RequestsOptions } from '../../../src/entries/host.js
 import { LeaderRoute, openSession, withSessions, type Proposer } from '../../../src/entries/host/sessions.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { forgetful, PART } from '../../replication/log/house-scenes.js';
-import type { Scene, Tables } from '../table.js';
+import { noopStateMachine, PART } from '../../replication/log/house-scenes.js';
+import type { RowFixture, Tables } from '../table.js';
 
 /** A client and a server `a`. The server answers `members` requests at once, and all others only after `answer()`. */
-function connected({ keep, clock }: Scene, server: RequestsOptions = {}) {
+function connectPair({ keep, clock }: RowFixture, server: RequestsOptions = {}) {
   const [network, answer] = [new MemoryNetwork(), deferred()];
   const handler = (body: unknown): unknown => (body === 'members' ? {} : answer.promise);
   keep(openRequests(network.transport('a').channel('c'), { handler, ...server }));
@@ -16,8 +16,8 @@ function connected({ keep, clock }: Scene, server: RequestsOptions = {}) {
 }
 
 /** A fake log that applies the first command, which opens a session, and passes later commands to `then`. */
-function opening(then: Proposer['propose']): Proposer {
-  const machine = withSessions(forgetful);
+function sessionLog(then: Proposer['propose']): Proposer {
+  const machine = withSessions(noopStateMachine);
   let index = 0;
   return {
     propose: async (data, options) =>
@@ -37,15 +37,15 @@ export default {
     rows: {
       openRequests: {
         make: (more) => openRequests(new MemoryNetwork().transport('a').channel('c'), more),
-        fails: (options, scene) =>
-          connected(scene, { ...options, handler: refuse })
+        fails: (options, fixture) =>
+          connectPair(fixture, { ...options, handler: refuse })
             .requests.request('a', 1)
             .catch(() => {}),
         waits: {
           request: {
             timesOut: 'timeout',
-            prepare(scene) {
-              const { requests, answer } = connected(scene);
+            prepare(fixture) {
+              const { requests, answer } = connectPair(fixture);
               return { call: (options) => requests.request('a', 1, options), answer };
             },
           },
@@ -70,14 +70,14 @@ export default {
     rows: {
       inBatches: { make: 'it ignores its options', waits: { propose: 'it returns the LeaderRoute' } },
       LeaderRoute: {
-        make(more, scene) {
-          const { transport, requests } = connected(scene);
+        make(more, fixture) {
+          const { transport, requests } = connectPair(fixture);
           return new LeaderRoute({ transport, requests, members: ['a'], ...more });
         },
         waits: {
           propose: {
-            prepare(scene) {
-              const { transport, requests } = connected(scene);
+            prepare(fixture) {
+              const { transport, requests } = connectPair(fixture);
               const route = new LeaderRoute({ transport, requests, members: ['a'] });
               return { call: (options) => route.propose(Uint8Array.of(1), options) };
             },
@@ -85,23 +85,23 @@ export default {
         },
       },
       openSession: {
-        make: (more) => openSession(opening(refuse), more),
+        make: (more) => openSession(sessionLog(refuse), more),
         async fails(options, { keep }) {
           const clock = new VirtualClock();
-          keep(await openSession(opening(refuse), { ...options, clock, keepAlive: true }));
+          keep(await openSession(sessionLog(refuse), { ...options, clock, keepAlive: true }));
           await clock.run(3_600_000);
         },
         waits: {
           call: { prepare: () => ({ call: (options) => openSession({ propose: never }, options) }) },
           propose: {
             async prepare({ keep }) {
-              const session = keep(await openSession(opening((data) => (data.length > 100 ? never() : refuse()))));
+              const session = keep(await openSession(sessionLog((data) => (data.length > 100 ? never() : refuse()))));
               return { call: (options) => session.propose(new Uint8Array(100), options) };
             },
           },
         },
       },
-      withSessions: { make: (more) => withSessions(forgetful, more) },
+      withSessions: { make: (more) => withSessions(noopStateMachine, more) },
     },
   },
 } satisfies Tables;

@@ -3,20 +3,20 @@ import { createServer, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { balancedFetch } from '../../../src/entries/http.js';
 import { fetchListener, GracefulServer, reverseProxy } from '../../../src/entries/http/node.js';
-import type { Scene, Tables } from '../table.js';
+import type { RowFixture, Tables } from '../table.js';
 
-async function* invalid(): AsyncGenerator<string[]> {
+async function* invalidServers(): AsyncGenerator<string[]> {
   yield ['ftp://a'];
 }
 
 /** Serves one HTTP request with `listener`. */
-async function ask(listener: RequestListener, { keep }: Scene): Promise<void> {
+async function serveOneRequest(listener: RequestListener, { keep }: RowFixture): Promise<void> {
   const server = keep(createServer(listener).listen(0, '127.0.0.1'));
   await once(server, 'listening');
   await (await fetch(`http://127.0.0.1:${(server.address() as AddressInfo).port}`)).text();
 }
 
-const same = 'balancedFetch only calls this constructor';
+const skipReason = 'balancedFetch only calls this constructor';
 
 export default {
   'quorate/http': {
@@ -24,9 +24,9 @@ export default {
     rows: {
       balancedFetch: {
         make: (more) => balancedFetch({ servers: [], ...more }),
-        fails: (options, { keep }) => keep(balancedFetch({ servers: invalid(), ...options } as never)),
+        fails: (options, { keep }) => keep(balancedFetch({ servers: invalidServers(), ...options } as never)),
       },
-      BalancedFetch: { make: same, fails: same },
+      BalancedFetch: { make: skipReason, fails: skipReason },
     },
   },
   'quorate/http/node': {
@@ -34,10 +34,10 @@ export default {
     rows: {
       fetchListener: {
         make: (more) => fetchListener(() => new Response(), more),
-        fails: (options, scene) =>
-          ask(
+        fails: (options, fixture) =>
+          serveOneRequest(
             fetchListener(() => Promise.reject(new Error('a mistake')), options),
-            scene,
+            fixture,
           ),
       },
       GracefulServer: {
@@ -52,7 +52,8 @@ export default {
       reverseProxy: {
         make: (more) => reverseProxy({ servers: [], ...more }),
         protects: ['tls'],
-        fails: (options, scene) => ask(scene.keep(reverseProxy({ servers: [], ...options } as never)), scene),
+        fails: (options, fixture) =>
+          serveOneRequest(fixture.keep(reverseProxy({ servers: [], ...options } as never)), fixture),
       },
     },
   },

@@ -3,10 +3,10 @@ import { connectJobs, openJobs } from '../../../src/entries/jobs/node.js';
 import { MemoryJournal } from '../../../src/entries/storage/memory.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
 import { freePorts } from '../../e2e/process/free-ports.js';
-import type { Scene, Tables } from '../table.js';
+import type { RowFixture, Tables } from '../table.js';
 
 const freeAddress = async (): Promise<string> => `127.0.0.1:${(await freePorts(1))[0]!}`;
-const parts = ({ clock }: Scene) => ({ transport: new MemoryNetwork({ clock }).transport('a'), clock });
+const networkOptions = ({ clock }: RowFixture) => ({ transport: new MemoryNetwork({ clock }).transport('a'), clock });
 
 const AS_JOBS = { waits: { queues: 'that of Jobs' }, fails: 'passes onError and log to Jobs' };
 
@@ -16,12 +16,17 @@ export default {
     rows: {
       memoryJobs: { make: (more, { clock }) => memoryJobs({ clock, ...more }), ...AS_JOBS },
       openJobsClient: {
-        make: (more, scene) => openJobsClient({ ...parts(scene), members: ['b'], ...more }),
+        make: (more, fixture) => openJobsClient({ ...networkOptions(fixture), members: ['b'], ...more }),
         ...AS_JOBS,
       },
       openJobsReplica: {
-        make: (more, scene) =>
-          openJobsReplica({ ...parts(scene), journal: new MemoryJournal(), members: { a: null, b: null }, ...more }),
+        make: (more, fixture) =>
+          openJobsReplica({
+            ...networkOptions(fixture),
+            journal: new MemoryJournal(),
+            members: { a: null, b: null },
+            ...more,
+          }),
         ...AS_JOBS,
       },
     },

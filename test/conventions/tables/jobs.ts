@@ -3,7 +3,7 @@ import { Jobs, openSchedule, type Queue } from '../../../src/entries/jobs.js';
 import { Owners } from '../../services/coordination/owners.js';
 import { ModelEngine, overlay } from '../../services/jobs/model-engine.js';
 import { never } from '../../services/jobs/world.js';
-import type { Tables, Wait } from '../table.js';
+import type { Tables, WaitCheck } from '../table.js';
 
 type Options = { readonly signal?: AbortSignal; readonly timeoutMs?: number };
 
@@ -16,7 +16,7 @@ const SILENT = Object.fromEntries(
 );
 
 /** A call to an engine that never answers. */
-function unanswered(call: (queue: Queue, options: Options, jobs: Jobs) => Promise<unknown>): Wait {
+function unanswered(call: (queue: Queue, options: Options, jobs: Jobs) => Promise<unknown>): WaitCheck {
   return {
     prepare({ clock, keep }) {
       const jobs = keep(new Jobs(overlay(new ModelEngine(clock), SILENT), { clock }));

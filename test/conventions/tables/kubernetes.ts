@@ -5,12 +5,12 @@ import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
 import { Authority } from '../../io/transport/certificates.js';
 import { leaseRows } from '../../services/kubernetes/house-rows.js';
 import { MockApi } from '../../traffic/kubernetes/mock-api.js';
-import type { Scene, Tables } from '../table.js';
+import type { RowFixture, Tables } from '../table.js';
 
 const { ca } = await (await Authority.create('kubernetes')).issue('apiserver');
 
 /** Client options with a pod's service account files. No row sends a request with them. */
-function ofPod({ folder }: Scene) {
+function podOptions({ folder }: RowFixture) {
   const serviceAccountFolder = folder();
   writeFileSync(join(serviceAccountFolder, 'token'), 'first');
   return { url: 'https://api.invalid', ca, namespace: 'default', serviceAccountFolder };
@@ -22,10 +22,10 @@ export default {
     rows: {
       ...leaseRows,
       connectKubernetes: {
-        make: (more, scene) => connectKubernetes({ ...ofPod(scene), ...more }),
+        make: (more, fixture) => connectKubernetes({ ...podOptions(fixture), ...more }),
         protects: ['token'],
-        async fails(options, scene) {
-          const [pod, clock] = [ofPod(scene), new VirtualClock()];
+        async fails(options, fixture) {
+          const [pod, clock] = [podOptions(fixture), new VirtualClock()];
           const client = await connectKubernetes({ ...pod, clock, ...options });
           rmSync(join(pod.serviceAccountFolder, 'token'));
           clock.advance(60_000);

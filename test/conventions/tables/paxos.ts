@@ -1,20 +1,20 @@
 import { MultiPaxosNode, PaxosNode, RegisterNode } from '../../../src/entries/paxos.js';
 import { MemoryJournal } from '../../../src/entries/storage/memory.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { logRow, MACHINE, partsOf } from '../../replication/log/house-scenes.js';
+import { logRow, MACHINE, memoryNodeOptions } from '../../replication/log/house-scenes.js';
 import { VirtualTime } from '../../support/virtual-time.js';
-import type { Tables, Wait, Waiting } from '../table.js';
+import type { Tables, WaitCheck, BlockedCall } from '../table.js';
 
 const both = ['a', 'b'];
 const changes = { set: () => 1 };
-const openPaxos = (more: object = {}) => PaxosNode.open({ ...partsOf('a', both), ...more });
-const openRegisters = (more: object = {}) => RegisterNode.open({ ...partsOf('a', both), changes, ...more });
+const openPaxos = (more: object = {}) => PaxosNode.open({ ...memoryNodeOptions('a', both), ...more });
+const openRegisters = (more: object = {}) => RegisterNode.open({ ...memoryNodeOptions('a', both), changes, ...more });
 
 /** A call on a node whose only peer is missing. */
-function alone<Node extends { close(): unknown }>(
+function withoutPeer<Node extends { close(): unknown }>(
   open: () => Promise<Node>,
-  call: (node: Node) => Waiting['call'],
-): Wait {
+  call: (node: Node) => BlockedCall['call'],
+): WaitCheck {
   return { prepare: async ({ keep }) => ({ call: call(keep(await open())) }) };
 }
 
@@ -29,7 +29,7 @@ export default {
         make: openPaxos,
         async fails(options, { keep }) {
           const [time, network] = [new VirtualTime(), new MemoryNetwork()];
-          const [a, b] = both.map((id) => ({ ...partsOf(id, both, network), clock: time.clock }));
+          const [a, b] = both.map((id) => ({ ...memoryNodeOptions(id, both, network), clock: time.clock }));
           keep(await openPaxos(b));
           const first = await openPaxos(a);
           await time.until(() => first.status().admitted);
@@ -38,21 +38,21 @@ export default {
           await time.clock.run(2000);
         },
         waits: {
-          propose: alone(openPaxos, (node) => (options) => node.propose(Uint8Array.of(1), options)),
-          learn: alone(openPaxos, (node) => (options) => node.learn(options)),
+          propose: withoutPeer(openPaxos, (node) => (options) => node.propose(Uint8Array.of(1), options)),
+          learn: withoutPeer(openPaxos, (node) => (options) => node.learn(options)),
         },
       },
       RegisterNode: {
         make: openRegisters,
         async fails(options, { keep }) {
-          const parts = partsOf('a');
+          const parts = memoryNodeOptions('a');
           parts.journal.checkpoint = () => Promise.reject(new Error('no room'));
           await keep(await openRegisters({ ...parts, ...options, checkpointEveryBytes: 1 })).change('k', 'set');
         },
         waits: {
-          change: alone(openRegisters, (node) => (options) => node.change('k', 'set', undefined, options)),
-          read: alone(openRegisters, (node) => (options) => node.read('k', options)),
-          delete: alone(openRegisters, (node) => (options) => node.delete('k', options)),
+          change: withoutPeer(openRegisters, (node) => (options) => node.change('k', 'set', undefined, options)),
+          read: withoutPeer(openRegisters, (node) => (options) => node.read('k', options)),
+          delete: withoutPeer(openRegisters, (node) => (options) => node.delete('k', options)),
         },
       },
       createMultiPaxos: { make: MACHINE },

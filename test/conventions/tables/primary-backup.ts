@@ -3,7 +3,7 @@ import {
   PrimaryBackupNode,
   type PrimaryBackupNodeOptions,
 } from '../../../src/entries/primary-backup.js';
-import { forgetful, leaderLogRow, MACHINE, partsOf } from '../../replication/log/house-scenes.js';
+import { noopStateMachine, leaderLogRow, MACHINE, memoryNodeOptions } from '../../replication/log/house-scenes.js';
 import { openOnStore, StoreLink, withStore } from '../../services/primary-backup/node-store.js';
 import type { Row, Tables } from '../table.js';
 
@@ -14,7 +14,11 @@ function promoteOn(open: Open): Row['waits'] {
   return {
     promote: {
       async prepare({ keep }) {
-        const options = withStore({ ...partsOf('a', ['a', 'b']), stateMachine: forgetful, newCluster: true });
+        const options = withStore({
+          ...memoryNodeOptions('a', ['a', 'b']),
+          stateMachine: noopStateMachine,
+          newCluster: true,
+        });
         const link = Object.assign(new StoreLink(options.store), { fault: 'silent' });
         const node = keep(await open({ ...options, store: link.store }));
         return { call: (given) => node.promote(given) };
@@ -38,7 +42,7 @@ export default {
       AsyncPrimaryBackupNode: {
         ...asynchronous,
         async fails(given, { keep }) {
-          const options = withStore({ ...partsOf('a'), stateMachine: forgetful, ...given });
+          const options = withStore({ ...memoryNodeOptions('a'), stateMachine: noopStateMachine, ...given });
           const link = Object.assign(new StoreLink(options.store), { fault: 'refused' });
           keep(await AsyncPrimaryBackupNode.open({ ...options, store: link.store }));
         },
@@ -47,7 +51,7 @@ export default {
           ...promoteOn((options) => AsyncPrimaryBackupNode.open(options)),
           propose: {
             async prepare({ keep }) {
-              const options = withStore({ ...partsOf('a'), stateMachine: forgetful });
+              const options = withStore({ ...memoryNodeOptions('a'), stateMachine: noopStateMachine });
               const node = keep(await AsyncPrimaryBackupNode.open(options));
               await node.ready();
               options.journal.append = () => new Promise(() => {});

@@ -7,7 +7,7 @@ const system = majority(['a', 'b', 'c']);
 const COUNTS = { members: 3, read: 1, write: 1 };
 const delays = { write: () => 1, acknowledge: () => 1, read: () => 1, respond: () => 1 };
 
-const asking = (call: (request: () => Promise<void>, options: QuorumOptions) => Promise<unknown>): Row => ({
+const quorumCallRow = (call: (request: () => Promise<void>, options: QuorumOptions) => Promise<unknown>): Row => ({
   waits: {
     call: {
       timesOut: 'quorum-not-reached',
@@ -26,11 +26,13 @@ export default {
       majority majoritySize masking or reached readWrite readWriteCounts readWriteGrid requireIntersection
       tally tree wall weighted`,
     rows: {
-      gather: asking((request, options) => gather(request, system, options)),
-      readRepair: asking((read, options) =>
+      gather: quorumCallRow((request, options) => gather(request, system, options)),
+      readRepair: quorumCallRow((read, options) =>
         readRepair({ systems: { read: system, write: system }, read, write: read, compare: () => 0, ...options }),
       ),
-      sloppyQuorum: asking((request, options) => sloppyQuorum(request, system, { fallbacks: ['d'], ...options })),
+      sloppyQuorum: quorumCallRow((request, options) =>
+        sloppyQuorum(request, system, { fallbacks: ['d'], ...options }),
+      ),
       Hints: {
         make: (more) => new Hints(more),
         waits: {

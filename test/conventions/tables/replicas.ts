@@ -1,9 +1,9 @@
 import { openReplicaRouter, type ReplicaRouter, type RouteOptions } from '../../../src/entries/replicas.js';
 import { fakeCluster } from '../../services/replicas/fake-cluster.js';
-import type { Tables, Wait } from '../table.js';
+import type { Tables, WaitCheck } from '../table.js';
 
 /** A call on a cluster whose primary is down. */
-const withoutPrimary = (call: (router: ReplicaRouter, options: RouteOptions) => Promise<unknown>): Wait => ({
+const withoutPrimary = (call: (router: ReplicaRouter, options: RouteOptions) => Promise<unknown>): WaitCheck => ({
   timesOut: 'no-primary',
   async prepare({ clock, keep }) {
     const { a, servers } = fakeCluster(clock);

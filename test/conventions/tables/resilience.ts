@@ -1,9 +1,9 @@
 import * as r from '../../../src/entries/resilience.js';
 import { Database } from '../../../src/entries/sql.js';
 import { pause } from '../../../src/base/waiting/index.js';
-import type { Row, Scene, Tables, Wait } from '../table.js';
+import type { Row, RowFixture, Tables, WaitCheck } from '../table.js';
 
-type Runs = Pick<r.Policy, 'run'>;
+type Runnable = Pick<r.Policy, 'run'>;
 
 const never = (): Promise<never> => new Promise(() => {});
 const RATE = { limit: 1, windowMs: 600_000 };
@@ -11,15 +11,15 @@ const NO_REDIS = { eval: () => Promise.reject(new Error('away')) };
 const NO_DATABASE = new Database({ dialect: 'postgres', connect: NO_REDIS.eval });
 
 /** A call that blocks in the policy, with a task that ignores the signal. */
-const waitingIn = (make: (scene: Scene) => Runs, task: () => unknown = never): Wait => ({
-  prepare(scene) {
-    const policy = make(scene);
+const waitingIn = (make: (fixture: RowFixture) => Runnable, task: () => unknown = never): WaitCheck => ({
+  prepare(fixture) {
+    const policy = make(fixture);
     return { call: (options) => policy.run(task, options) };
   },
 });
 
 /** A row for a policy that never blocks itself, and passes the signal on to a blocking task. */
-const passing = (make: (more: object) => Runs): Row => ({
+const passThroughRow = (make: (more: object) => Runnable): Row => ({
   make,
   waits: {
     run: {
@@ -30,7 +30,7 @@ const passing = (make: (more: object) => Runs): Row => ({
   },
 });
 
-const queued: Wait = {
+const queued: WaitCheck = {
   timesOut: 'timeout',
   async prepare({ clock, keep }) {
     const scheduler = keep(new r.RequestScheduler({ maxConcurrent: 1, clock }));
@@ -44,19 +44,21 @@ export default {
     plain: `PolicyOrderError RefusedError backOff expressRateLimitStore gcra isOutOfTime isOwnFault isSafeToRepeat
       isSameEverywhere slidingCounter slidingLog`,
     rows: {
-      AdaptiveThrottle: passing((more) => new r.AdaptiveThrottle(more)),
-      Bulkhead: passing((more) => new r.Bulkhead({ maxConcurrent: 1, ...more })),
-      CircuitBreaker: passing((more) => new r.CircuitBreaker(more)),
-      ConcurrencyLimiter: passing((more) => new r.ConcurrencyLimiter(more)),
-      Degradation: passing((more) => new r.Degradation({ levels: [1], features: { '': { offFrom: 1 } }, ...more })),
-      Fallback: passing((more) => new r.Fallback({ use: () => 1, ...more })),
-      RateLimiter: passing((more) => new r.RateLimiter({ ...RATE, ...more })),
-      Failover: passing((more) => {
+      AdaptiveThrottle: passThroughRow((more) => new r.AdaptiveThrottle(more)),
+      Bulkhead: passThroughRow((more) => new r.Bulkhead({ maxConcurrent: 1, ...more })),
+      CircuitBreaker: passThroughRow((more) => new r.CircuitBreaker(more)),
+      ConcurrencyLimiter: passThroughRow((more) => new r.ConcurrencyLimiter(more)),
+      Degradation: passThroughRow(
+        (more) => new r.Degradation({ levels: [1], features: { '': { offFrom: 1 } }, ...more }),
+      ),
+      Fallback: passThroughRow((more) => new r.Fallback({ use: () => 1, ...more })),
+      RateLimiter: passThroughRow((more) => new r.RateLimiter({ ...RATE, ...more })),
+      Failover: passThroughRow((more) => {
         const failover = new r.Failover({ targets: ['a', 'b'], ...more });
         return { run: (task, options) => failover.run((_, signal) => task(signal), options) };
       }),
       DividedRateLimiter: {
-        ...passing((more) => new r.DividedRateLimiter({ ...RATE, ...more })),
+        ...passThroughRow((more) => new r.DividedRateLimiter({ ...RATE, ...more })),
         fails: (options) => new r.DividedRateLimiter({ ...RATE, ...options }).setMembers(0),
       },
       RedisRateLimiter: {

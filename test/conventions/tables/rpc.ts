@@ -3,14 +3,14 @@ import { deferred } from '../../../src/base/waiting/index.js';
 import { grpcClient, openGrpcServer } from '../../../src/entries/rpc/grpc.js';
 import { httpClient, httpHandler, openApiOf } from '../../../src/entries/rpc/http.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import type { Scene, Tables, Wait } from '../table.js';
+import type { RowFixture, Tables, WaitCheck } from '../table.js';
 import * as rpc from '../../../src/entries/rpc.js';
 
 const service = rpc.defineService('service', { run: rpc.method() });
 const serverOf = (run: () => Promise<void>, options: object): rpc.RpcServer =>
   rpc.rpcServer({ services: [rpc.implement(service, { run })], ...options });
 const listen = { host: '127.0.0.1', port: 0 };
-const mistake = (): Promise<never> => Promise.reject(new Error('a mistake'));
+const failingHandler = (): Promise<never> => Promise.reject(new Error('a mistake'));
 const request = (): Request =>
   new Request('http://api/service/run', {
     method: 'POST',
@@ -20,18 +20,20 @@ const request = (): Request =>
 const clientOf = (options: object): rpc.RpcClient =>
   rpc.rpcClient({ transport: new MemoryNetwork().transport('client'), servers: [], ...options });
 
-async function* invalid(): AsyncGenerator<string[]> {
+async function* invalidServers(): AsyncGenerator<string[]> {
   yield ['a b'];
 }
 
 /** An RPC whose handler blocks. */
-const calling = (connect: (server: rpc.RpcServer, scene: Scene) => Pick<rpc.RpcClient, 'service'>): Wait => ({
+const blockedRpc = (
+  connect: (server: rpc.RpcServer, fixture: RowFixture) => Pick<rpc.RpcClient, 'service'>,
+): WaitCheck => ({
   timesOut: 'timeout',
-  prepare(scene) {
+  prepare(fixture) {
     const { promise, resolve } = deferred();
     const server = serverOf(() => promise, {});
-    const { run } = connect(server, scene).service(service);
-    scene.keep({ close: resolve });
+    const { run } = connect(server, fixture).service(service);
+    fixture.keep({ close: resolve });
     return { call: (options) => run(undefined, options), answer: resolve };
   },
 });
@@ -45,7 +47,7 @@ export default {
       defineService: { make: (more) => rpc.defineService('service', {}, more) },
       callMetrics: { make: (more) => rpc.callMetrics(more) },
       idempotencyKeys: { make: (more) => rpc.idempotencyKeys(more) },
-      limited: { make: (more) => rpc.limited({ run: mistake }, more) },
+      limited: { make: (more) => rpc.limited({ run: failingHandler }, more) },
       logging: { make: (more) => rpc.logging(() => {}, more) },
       method: { make: (more) => rpc.method(more) },
       protobufCodec: { make: (more) => rpc.protobufCodec(root, more) },
@@ -53,9 +55,9 @@ export default {
       tracing: { make: (more) => rpc.tracing(more) },
       rpcClient: {
         make: clientOf,
-        fails: (options, { keep }) => keep(clientOf({ servers: invalid(), ...options })),
+        fails: (options, { keep }) => keep(clientOf({ servers: invalidServers(), ...options })),
         waits: {
-          service: calling((server, { clock, keep }) => {
+          service: blockedRpc((server, { clock, keep }) => {
             const network = new MemoryNetwork();
             server.listen(network.transport('server'));
             return keep(clientOf({ transport: network.transport('client'), servers: ['server'], clock }));
@@ -63,8 +65,8 @@ export default {
         },
       },
       rpcServer: {
-        make: (more) => serverOf(mistake, more),
-        fails: (options) => httpHandler(serverOf(mistake, options))(request()),
+        make: (more) => serverOf(failingHandler, more),
+        fails: (options) => httpHandler(serverOf(failingHandler, options))(request()),
       },
     },
   },
@@ -74,7 +76,7 @@ export default {
       grpcClient: {
         make: (more) => grpcClient({ servers: [], ...more }),
         protects: ['tls'],
-        fails: (options, { keep }) => keep(grpcClient({ servers: invalid(), ...options })),
+        fails: (options, { keep }) => keep(grpcClient({ servers: invalidServers(), ...options })),
         waits: {
           service: {
             timesOut: 'timeout',
@@ -94,10 +96,12 @@ export default {
         },
       },
       openGrpcServer: {
-        make: (more) => openGrpcServer(serverOf(mistake, {}), { listen, ...more }),
+        make: (more) => openGrpcServer(serverOf(failingHandler, {}), { listen, ...more }),
         protects: ['tls'],
         async fails(options, { keep }) {
-          const server = keep(await openGrpcServer(serverOf(mistake, {}), { listen, http: mistake, ...options }));
+          const server = keep(
+            await openGrpcServer(serverOf(failingHandler, {}), { listen, http: failingHandler, ...options }),
+          );
           await fetch(`http://${server.address}`, { headers: { connection: 'close' } });
         },
       },
@@ -109,7 +113,7 @@ export default {
       httpClient: {
         make: (more) => httpClient({ fetch, ...more }),
         waits: {
-          service: calling((server, { clock }) => {
+          service: blockedRpc((server, { clock }) => {
             const handler = httpHandler(server);
             return httpClient({
               fetch: (path, init) => handler(new Request(`http://api${path as string}`, init)),
@@ -120,11 +124,11 @@ export default {
       },
       openApiOf: { make: (more) => openApiOf([service], { title: 'shop', version: '1', ...more }) },
       httpHandler: {
-        make: (more) => httpHandler(serverOf(mistake, {}), more),
+        make: (more) => httpHandler(serverOf(failingHandler, {}), more),
         async fails(options) {
           const used = request();
           await used.text();
-          await httpHandler(serverOf(mistake, {}), options)(used);
+          await httpHandler(serverOf(failingHandler, {}), options)(used);
         },
       },
     },

@@ -4,14 +4,14 @@ import { defineService, method } from '../../../src/entries/rpc.js';
 import { openShards, shardClient, type Shards } from '../../../src/entries/shards.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
 import { Owners } from '../../services/coordination/owners.js';
-import type { Scene, Tables } from '../table.js';
+import type { RowFixture, Tables } from '../table.js';
 
 const LAYOUT = { name: 'rooms', count: 2 };
 
 const service = defineService('rooms', { say: method() });
 
 /** Opens shards that no process owns. */
-const ownerless = async ({ clock, keep }: Scene) =>
+const ownerless = async ({ clock, keep }: RowFixture) =>
   keep(await openShards(keep(memoryStore({ clock })), { ...LAYOUT, owns: false }));
 
 const clientOf = (shards: Shards, more: object = {}) =>
@@ -32,8 +32,8 @@ export default {
           },
           ownerOf: {
             timesOut: 'timeout',
-            async prepare(scene) {
-              const shards = await ownerless(scene);
+            async prepare(fixture) {
+              const shards = await ownerless(fixture);
               return { call: (options) => shards.ownerOf('key', options) };
             },
           },
@@ -44,16 +44,16 @@ export default {
         },
       },
       shardClient: {
-        async make(more, scene) {
-          const shards = await ownerless(scene);
+        async make(more, fixture) {
+          const shards = await ownerless(fixture);
           await shards.close(); // open shards keep the process alive
           return clientOf(shards, more);
         },
         waits: {
           service: {
             timesOut: 'timeout',
-            async prepare(scene) {
-              const { say } = scene.keep(clientOf(await ownerless(scene))).service(service);
+            async prepare(fixture) {
+              const { say } = fixture.keep(clientOf(await ownerless(fixture))).service(service);
               return { call: (options) => say('key', undefined, options) };
             },
           },

@@ -6,56 +6,68 @@ import { defineState, openClient, openReplica, openReplicaOn, type ClusterCalls 
 import { connect, openMember, openMemberOn, stopOnSignals } from '../../../src/entries/state/node.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
 import { freePorts } from '../../e2e/process/free-ports.js';
-import { partsOf } from '../../replication/log/house-scenes.js';
-import type { Scene, Tables, Wait } from '../table.js';
+import { memoryNodeOptions } from '../../replication/log/house-scenes.js';
+import type { RowFixture, Tables, WaitCheck } from '../table.js';
 
 const state = defineState({}, {});
-const SAME = 'the row of openReplica tries the same code';
-const OPERATOR = 'the row of openClient tries the same code';
-const operator = { clusterStatus: OPERATOR, changeMembers: OPERATOR, transferLeadership: OPERATOR };
-const same = { ask: SAME, ready: SAME, ...operator };
+const COVERED_BY_REPLICA = 'the row of openReplica tries the same code';
+const COVERED_BY_CLIENT = 'the row of openClient tries the same code';
+const adminWaits = {
+  clusterStatus: COVERED_BY_CLIENT,
+  changeMembers: COVERED_BY_CLIENT,
+  transferLeadership: COVERED_BY_CLIENT,
+};
+const replicaWaits = { ask: COVERED_BY_REPLICA, ready: COVERED_BY_REPLICA, ...adminWaits };
 const onRequest = (): never => JSON.parse('a mistake') as never;
 
 /** Opens a replica whose cluster has no majority, and a client connected to it. */
-async function pair({ keep, clock }: Scene, more: object) {
+async function openPair({ keep, clock }: RowFixture, more: object) {
   const network = new MemoryNetwork();
   const replica = keep(
-    await openReplica({ ...partsOf('a', ['a', 'b'], network), state, clock, electionTimeoutMs: 60_000, ...more }),
+    await openReplica({
+      ...memoryNodeOptions('a', ['a', 'b'], network),
+      state,
+      clock,
+      electionTimeoutMs: 60_000,
+      ...more,
+    }),
   );
   const client = keep(openClient({ transport: network.transport('client'), members: ['a'], state, clock }));
   await replica.node.read().catch(() => {}); // waits until the replica's first announcement has been rejected too
   return { replica, client };
 }
 
-const asking = (who: 'replica' | 'client'): Wait => ({
+const blockedAsk = (role: 'replica' | 'client'): WaitCheck => ({
   timesOut: 'timeout',
-  async prepare(scene) {
+  async prepare(fixture) {
     const { promise, resolve: answer } = deferred();
-    const asked = (await pair(scene, { onRequest: () => promise }))[who];
-    return { call: (options) => asked.ask('anything', options), answer };
+    const target = (await openPair(fixture, { onRequest: () => promise }))[role];
+    return { call: (options) => target.ask('anything', options), answer };
   },
 });
 
 /** An admin call that blocks because there is no leader. */
-const leaderless = (call: (client: ClusterCalls, options: { signal?: AbortSignal }) => Promise<unknown>): Wait => ({
-  async prepare(scene) {
-    const { client } = await pair(scene, {});
+const leaderless = (
+  call: (client: ClusterCalls, options: { signal?: AbortSignal }) => Promise<unknown>,
+): WaitCheck => ({
+  async prepare(fixture) {
+    const { client } = await openPair(fixture, {});
     return { call: (options) => call(client, options) };
   },
 });
 
-function memberOf({ folder }: Scene, more: object) {
+function memberOptionsFor({ folder }: RowFixture, more: object) {
   const listen = { host: '127.0.0.1', port: 0 };
   // A member never dials its own address.
   return { id: 'a', members: { a: '127.0.0.1:1' }, listen, directory: join(folder(), 'a'), state, ...more };
 }
 
 /** Connects a client to a member over TCP, and sends a request unless the client names another cluster. */
-async function ask(scene: Scene, ofMember: object, ofClient: object): Promise<void> {
-  const member = scene.keep(await openMember(memberOf(scene, ofMember)));
-  const client = scene.keep(await connect({ members: { a: member.transport.address! }, state, ...ofClient }));
+async function connectAndAsk(fixture: RowFixture, memberOptions: object, clientOptions: object): Promise<void> {
+  const member = fixture.keep(await openMember(memberOptionsFor(fixture, memberOptions)));
+  const client = fixture.keep(await connect({ members: { a: member.transport.address! }, state, ...clientOptions }));
   const answer = () => client.ask('anything').catch(({ code }: { code: string }) => code);
-  if (!('cluster' in ofClient)) await expect.poll(answer).toBe('internal');
+  if (!('cluster' in clientOptions)) await expect.poll(answer).toBe('internal');
 }
 
 export default {
@@ -69,7 +81,7 @@ export default {
         make: (more) => openClient({ transport: new MemoryNetwork().transport('c'), members: ['a'], state, ...more }),
         fails: 'in the background it only asks for the members, and those may be away',
         waits: {
-          ask: asking('client'),
+          ask: blockedAsk('client'),
           clusterStatus: leaderless((client, options) => client.clusterStatus(options)),
           changeMembers: leaderless((client, options) =>
             client.changeMembers({ type: 'remove', member: 'b' }, options),
@@ -78,15 +90,16 @@ export default {
         },
       },
       openReplica: {
-        make: (more) => openReplica({ ...partsOf('a'), state, ...more }),
-        fails: async (options, scene) => (await pair(scene, { ...options, onRequest })).client.ask(1).catch(() => {}),
+        make: (more) => openReplica({ ...memoryNodeOptions('a'), state, ...more }),
+        fails: async (options, fixture) =>
+          (await openPair(fixture, { ...options, onRequest })).client.ask(1).catch(() => {}),
         waits: {
-          ...operator,
-          ask: asking('replica'),
+          ...adminWaits,
+          ask: blockedAsk('replica'),
           ready: {
             timesOut: 'not-ready',
-            async prepare(scene) {
-              const { replica } = await pair(scene, {});
+            async prepare(fixture) {
+              const { replica } = await openPair(fixture, {});
               return { call: (options) => replica.ready(options) };
             },
           },
@@ -94,11 +107,11 @@ export default {
       },
       openReplicaOn: {
         make(more) {
-          const { members, ...parts } = partsOf('a');
+          const { members, ...parts } = memoryNodeOptions('a');
           return openReplicaOn({ ...parts, state, ...more }, (given) => MultiPaxosNode.open({ ...given, members }));
         },
-        fails: SAME,
-        waits: same,
+        fails: COVERED_BY_REPLICA,
+        waits: replicaWaits,
       },
     },
   },
@@ -106,15 +119,15 @@ export default {
     plain: ``,
     rows: {
       connect: {
-        async make(more, scene) {
-          const { transport } = scene.keep(await openMember(memberOf(scene, {})));
+        async make(more, fixture) {
+          const { transport } = fixture.keep(await openMember(memberOptionsFor(fixture, {})));
           return connect({ members: { a: transport.address! }, state, ...more });
         },
         protects: ['secret', 'tls'],
-        fails: (options, scene) => ask(scene, { onError() {} }, { ...options, cluster: 'another' }),
+        fails: (options, fixture) => connectAndAsk(fixture, { onError() {} }, { ...options, cluster: 'another' }),
         waits: {
-          ...operator,
-          ask: OPERATOR,
+          ...adminWaits,
+          ask: COVERED_BY_CLIENT,
           backUp: {
             async prepare({ keep, folder, clock }) {
               const client = keep(
@@ -126,16 +139,16 @@ export default {
         },
       },
       openMember: {
-        make: (more, scene) => openMember(memberOf(scene, more)),
+        make: (more, fixture) => openMember(memberOptionsFor(fixture, more)),
         protects: ['secret', 'tls', 'encryption'],
-        fails: (options, scene) => ask(scene, { ...options, onRequest }, {}),
-        waits: same,
+        fails: (options, fixture) => connectAndAsk(fixture, { ...options, onRequest }, {}),
+        waits: replicaWaits,
       },
       openMemberOn: {
-        make: (more, scene) => openMemberOn(memberOf(scene, more), (parts) => MultiPaxosNode.open(parts)),
+        make: (more, fixture) => openMemberOn(memberOptionsFor(fixture, more), (parts) => MultiPaxosNode.open(parts)),
         protects: ['secret', 'tls', 'encryption'],
         fails: 'the row of openMember tries the same code',
-        waits: same,
+        waits: replicaWaits,
       },
       stopOnSignals: {
         make: (more) => stopOnSignals(() => {}, more)(),

@@ -7,21 +7,21 @@ import {
   openJournalBackup,
 } from '../../../src/entries/storage/file.js';
 import { MemoryJournal } from '../../../src/entries/storage/memory.js';
-import type { Scene, Tables } from '../table.js';
+import type { RowFixture, Tables } from '../table.js';
 
 const waits = {
   read: 'it waits only for the disk, which keeps the process alive; the conformance kit tries its signal',
 };
 /** Omits `keys` when its misspelling is tested, because a correction is suggested only for a missing option. */
-const keys = (more: object) => ({ ...(!('keysx' in more) && { keys: [new Uint8Array(32)] }), ...more }) as never;
-const file = (more: object, { folder }: Scene) =>
+const withKeys = (more: object) => ({ ...(!('keysx' in more) && { keys: [new Uint8Array(32)] }), ...more }) as never;
+const openJournal = (more: object, { folder }: RowFixture) =>
   openFileJournal({ directory: folder(), cluster: 'test', node: 'a', ...more });
 
 /** Starts regular backups of a journal that does not exist. */
-function backUpNothing(more: object, { folder, keep }: Scene): void {
+function backUpMissingJournal(more: object, { folder, keep }: RowFixture): void {
   const controller = new AbortController();
-  const places = { directory: join(folder(), 'missing'), target: folder() };
-  const running = backUpRegularly({ ...places, everyMs: 3_600_000, signal: controller.signal, ...more });
+  const paths = { directory: join(folder(), 'missing'), target: folder() };
+  const running = backUpRegularly({ ...paths, everyMs: 3_600_000, signal: controller.signal, ...more });
   keep({ close: () => (controller.abort(), running) });
 }
 
@@ -33,27 +33,27 @@ export default {
   'quorate/storage/file': {
     plain: `JournalError backupFileJournal inspectFileJournal`,
     rows: {
-      openFileJournal: { make: file, waits },
+      openFileJournal: { make: openJournal, waits },
       openJournalBackup: {
-        async make(more, scene) {
-          const [{ directory }, target] = [scene.keep(await file(more, scene)), scene.folder()];
+        async make(more, fixture) {
+          const [{ directory }, target] = [fixture.keep(await openJournal(more, fixture)), fixture.folder()];
           await backupFileJournal(directory, target);
           return openJournalBackup(target);
         },
       },
       backUpRegularly: {
-        make: (more, scene) => backUpNothing({ ...more, signal: AbortSignal.abort() }, scene),
+        make: (more, fixture) => backUpMissingJournal({ ...more, signal: AbortSignal.abort() }, fixture),
         waits: { call: 'its signal is the regular end, so it resolves; see regular-backups.test.ts' },
-        fails: backUpNothing,
+        fails: backUpMissingJournal,
       },
     },
   },
   'quorate/storage/encrypted': {
     plain: `keyId readKeyFile`,
     rows: {
-      decryptReplay: { make: (more) => decryptReplay(new MemoryJournal(), keys(more)), protects: ['keys'] },
+      decryptReplay: { make: (more) => decryptReplay(new MemoryJournal(), withKeys(more)), protects: ['keys'] },
       EncryptedJournal: {
-        make: (more) => new EncryptedJournal(new MemoryJournal(), keys(more)),
+        make: (more) => new EncryptedJournal(new MemoryJournal(), withKeys(more)),
         protects: ['keys'],
         waits,
       },

@@ -3,10 +3,10 @@ import { memorySegmentFiles, openStreamsClient, openStreamsReplica } from '../..
 import { connectStreams, openStreams } from '../../../src/entries/stream/node.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
 import { freePorts } from '../../e2e/process/free-ports.js';
-import type { Scene, Tables } from '../table.js';
+import type { RowFixture, Tables } from '../table.js';
 
 const freeAddress = async (): Promise<string> => `127.0.0.1:${(await freePorts(1))[0]!}`;
-const parts = ({ clock }: Scene) => ({ transport: new MemoryNetwork({ clock }).transport('a'), clock });
+const networkOptions = ({ clock }: RowFixture) => ({ transport: new MemoryNetwork({ clock }).transport('a'), clock });
 
 const AS_STREAMS = { waits: { streams: 'that of Streams' }, fails: 'passes onError and log to Streams' };
 
@@ -16,13 +16,13 @@ export default {
     rows: {
       memorySegmentFiles: { make: 'it has no options, and nothing to close' },
       openStreamsClient: {
-        make: (more, scene) => openStreamsClient({ ...parts(scene), members: ['b'], ...more }),
+        make: (more, fixture) => openStreamsClient({ ...networkOptions(fixture), members: ['b'], ...more }),
         ...AS_STREAMS,
       },
       openStreamsReplica: {
-        make: (more, scene) => {
+        make: (more, fixture) => {
           const stored = { journal: new MemoryJournal(), files: memorySegmentFiles() };
-          return openStreamsReplica({ ...parts(scene), ...stored, members: { a: null, b: null }, ...more });
+          return openStreamsReplica({ ...networkOptions(fixture), ...stored, members: { a: null, b: null }, ...more });
         },
         ...AS_STREAMS,
       },

@@ -12,24 +12,24 @@ import {
 import { MemoryStreamEngine } from '../../../src/services/stream/memory.js';
 import { never } from '../../services/jobs/world.js';
 import { overlay } from '../../services/stream/world.js';
-import type { Scene, Tables, Wait } from '../table.js';
+import type { RowFixture, Tables, WaitCheck } from '../table.js';
 
 type Options = { readonly signal?: AbortSignal; readonly timeoutMs?: number };
 
-const engineOf = ({ clock }: Scene): StreamEngine => new MemoryStreamEngine(clock, memoryStore({ clock }));
+const engineOf = ({ clock }: RowFixture): StreamEngine => new MemoryStreamEngine(clock, memoryStore({ clock }));
 
 /** A call to an engine that never answers. */
-function unanswered(call: (stream: Stream, options: Options, streams: Streams) => Promise<unknown>): Wait {
+function unanswered(call: (stream: Stream, options: Options, streams: Streams) => Promise<unknown>): WaitCheck {
   return {
-    prepare(scene) {
-      const engine = overlay(engineOf(scene), { open: never, list: never, find: never });
-      const streams = scene.keep(new Streams(engine, { clock: scene.clock, onError: () => {} }));
+    prepare(fixture) {
+      const engine = overlay(engineOf(fixture), { open: never, list: never, find: never });
+      const streams = fixture.keep(new Streams(engine, { clock: fixture.clock, onError: () => {} }));
       return { call: (options) => call(streams.stream('s'), options, streams) };
     },
   };
 }
 
-const waits: Record<string, Wait> = {
+const waits: Record<string, WaitCheck> = {
   streams: unanswered((_, options, streams) => streams.streams(options)),
   'stream.append': unanswered((stream, options) => stream.append({ data: 1 }, options)),
   'stream.read': unanswered(async (stream, options) => stream.read(options).next()),
@@ -41,9 +41,9 @@ const waits: Record<string, Wait> = {
   'stream.erase': unanswered((stream, options) => stream.erase('k', options)),
   'stream.delete': unanswered((stream, options) => stream.delete(options)),
   'consumer.replayDead': {
-    prepare(scene) {
-      const streams = scene.keep(
-        new Streams(overlay(engineOf(scene), { open: never, list: never, find: never }), { clock: scene.clock }),
+    prepare(fixture) {
+      const streams = fixture.keep(
+        new Streams(overlay(engineOf(fixture), { open: never, list: never, find: never }), { clock: fixture.clock }),
       );
       const consumer = streams.stream('s').consume('g', () => {});
       return { call: (options) => consumer.replayDead(options) };
@@ -66,12 +66,12 @@ const waits: Record<string, Wait> = {
   'group.delete': unanswered((stream, options) => stream.group('g').delete(options)),
 };
 
-function consuming(streams: Streams): Streams {
+function withConsumer(streams: Streams): Streams {
   streams.stream('s').consume('g', () => {});
   return streams;
 }
 
-async function fail(streams: Streams): Promise<void> {
+async function failHandler(streams: Streams): Promise<void> {
   await streams.stream('s').append({ data: 1 });
   streams.stream('s').consume('g', () => Promise.reject(new Error('a bug')));
 }
@@ -82,12 +82,12 @@ const counter = (stream: Stream, more = {}) => new Aggregate(stream, { ...COUNTI
 /** A projection call that blocks because the engine has stopped responding. */
 function stalled(
   call: (projection: MemoryProjection<number>, options: Options, end: string) => Promise<unknown>,
-): Wait {
+): WaitCheck {
   return {
     timesOut: 'timeout',
-    async prepare(scene) {
+    async prepare(fixture) {
       const changes: Partial<StreamEngine> = {};
-      const streams = scene.keep(new Streams(overlay(engineOf(scene), changes), { clock: scene.clock }));
+      const streams = fixture.keep(new Streams(overlay(engineOf(fixture), changes), { clock: fixture.clock }));
       const projection = await openMemoryProjection(streams.stream('s'), COUNTING);
       const { end } = await streams.stream('s').status();
       changes.bounds = never;
@@ -96,7 +96,7 @@ function stalled(
   };
 }
 
-const projected = (call: (projection: Projection, options: Options) => Promise<unknown>): Wait =>
+const projectionWait = (call: (projection: Projection, options: Options) => Promise<unknown>): WaitCheck =>
   unanswered((stream, options) => call(new Projection(stream, 'p'), options));
 
 export default {
@@ -104,14 +104,14 @@ export default {
     plain: `groupInUse keyErased recordBytes streamDeleted streamFull toStream trimmed upcasting versionConflict`,
     rows: {
       Streams: {
-        make: (more, scene) => consuming(new Streams(engineOf(scene), more)),
+        make: (more, fixture) => withConsumer(new Streams(engineOf(fixture), more)),
         waits,
-        fails: (options, scene) => fail(scene.keep(new Streams(engineOf(scene), options))),
+        fails: (options, fixture) => failHandler(fixture.keep(new Streams(engineOf(fixture), options))),
       },
       memoryStreams: {
-        make: (more) => consuming(memoryStreams(more)),
+        make: (more) => withConsumer(memoryStreams(more)),
         waits: { streams: 'it is that of `Streams`' },
-        fails: (options, { keep }) => fail(keep(memoryStreams(options))),
+        fails: (options, { keep }) => failHandler(keep(memoryStreams(options))),
       },
       Aggregate: {
         make: (more, { keep }) => counter(keep(memoryStreams()).stream('s'), more),
@@ -142,12 +142,18 @@ export default {
       Projection: {
         make: (more, { keep }) => new Projection(keep(memoryStreams()).stream('s'), 'p', more),
         waits: {
-          run: projected((projection, options) => projection.run(1, () => {}, options)),
-          current: projected((projection, options) => projection.current(options)),
-          status: projected((projection, options) => projection.status(options)),
-          drop: projected((projection, options) => projection.drop(1, options)),
-          untilReady: { ...projected((projection, options) => projection.untilReady(1, options)), timesOut: 'timeout' },
-          waitFor: { ...projected((projection, options) => projection.waitFor('a:0.1', options)), timesOut: 'timeout' },
+          run: projectionWait((projection, options) => projection.run(1, () => {}, options)),
+          current: projectionWait((projection, options) => projection.current(options)),
+          status: projectionWait((projection, options) => projection.status(options)),
+          drop: projectionWait((projection, options) => projection.drop(1, options)),
+          untilReady: {
+            ...projectionWait((projection, options) => projection.untilReady(1, options)),
+            timesOut: 'timeout',
+          },
+          waitFor: {
+            ...projectionWait((projection, options) => projection.waitFor('a:0.1', options)),
+            timesOut: 'timeout',
+          },
         },
       },
       storeGroups: {

@@ -2,13 +2,13 @@ import { copyFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { memoryStore } from '../../../src/entries/coordination.js';
 import { AgentClient, Fleet, openAgent, type Agent } from '../../../src/entries/supervisor.js';
-import type { Scene, Tables } from '../table.js';
+import type { RowFixture, Tables } from '../table.js';
 
 /** A program whose executable does not exist, so no process starts. */
 const programs = { missing: { command: ['./not-there'] } };
 const BY_STORE = 'waits only in calls of its store, which get its signal';
 
-const open = (more: object, { folder }: Scene): Promise<Agent> => openAgent({ directory: folder(), ...more });
+const open = (more: object, { folder }: RowFixture): Promise<Agent> => openAgent({ directory: folder(), ...more });
 
 export default {
   'quorate/supervisor': {
@@ -16,12 +16,12 @@ export default {
     rows: {
       openAgent: {
         make: open,
-        fails: async (options, scene) => scene.keep(await open({ programs, ...options }, scene)),
+        fails: async (options, fixture) => fixture.keep(await open({ programs, ...options }, fixture)),
         waits: {
           fetch: 'needs an HTTP server: downloads.test.ts aborts and closes it',
           ready: {
-            async prepare(scene) {
-              const agent = scene.keep(await open({ programs, onError: () => {} }, scene));
+            async prepare(fixture) {
+              const agent = fixture.keep(await open({ programs, onError: () => {} }, fixture));
               return { call: (options) => agent.ready(options) };
             },
           },
@@ -32,11 +32,11 @@ export default {
           abort: 'as deploy',
           deploy: {
             async prepare({ folder }) {
-              const own = folder();
-              await using agent = await openAgent({ directory: own });
+              const agentDirectory = folder();
+              await using agent = await openAgent({ directory: agentDirectory });
               agent.setPrograms({});
               const directory = folder(); // has a running agent's status file, but no agent to respond
-              copyFileSync(join(own, 'status.json'), join(directory, 'status.json'));
+              copyFileSync(join(agentDirectory, 'status.json'), join(directory, 'status.json'));
               return { call: (options) => new AgentClient(directory).deploy('2', options) };
             },
           },
@@ -44,10 +44,10 @@ export default {
       },
       Fleet: {
         make: (more, { keep }) => new Fleet(keep(memoryStore()), 'shop', more),
-        async fails(options, scene) {
+        async fails(options, fixture) {
           const store = memoryStore();
           await store.close();
-          scene.keep(new Fleet(store, 'shop', options).join(scene.keep(await open({}, scene)), 'a'));
+          fixture.keep(new Fleet(store, 'shop', options).join(fixture.keep(await open({}, fixture)), 'a'));
         },
         waits: { set: BY_STORE, deploy: BY_STORE, abort: BY_STORE, status: BY_STORE },
       },

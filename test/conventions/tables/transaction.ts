@@ -27,7 +27,7 @@ import {
 } from '../../../src/entries/transaction/commit.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
 import { MockServer } from '../../services/transaction/mock-server.js';
-import type { Scene, Tables } from '../table.js';
+import type { RowFixture, Tables } from '../table.js';
 
 const fail = (): never => {
   throw new Error('it is down');
@@ -42,9 +42,9 @@ const sagas = (more = {}) => ({ store: new MemoryTransactionStore(), transaction
 const halfMessages = (more: object, database = sqlite()) =>
   new HalfMessages({ producer: 'shop', outbox: new Outbox(database), fence: new BranchFence(database), ...more });
 
-const transport = ({ keep }: Scene) => keep(new MemoryNetwork().transport('a'));
-const node = (more: object, scene: Scene) =>
-  CommitNode.open({ transport: transport(scene), journal: new MemoryJournal(), clock: scene.clock, ...more });
+const transport = ({ keep }: RowFixture) => keep(new MemoryNetwork().transport('a'));
+const node = (more: object, fixture: RowFixture) =>
+  CommitNode.open({ transport: transport(fixture), journal: new MemoryJournal(), clock: fixture.clock, ...more });
 
 export default {
   'quorate/transaction': {
@@ -113,22 +113,22 @@ export default {
     rows: {
       CommitNode: {
         make: node,
-        fails: async (options, scene) => {
+        fails: async (options, fixture) => {
           const participant = { prepare: fail, commit() {}, abort() {} };
-          await scene.keep(await node({ participant, ...options }, scene)).commit('t1', ['a']);
+          await fixture.keep(await node({ participant, ...options }, fixture)).commit('t1', ['a']);
         },
         waits: {
           commit: {
-            async prepare(scene) {
-              const opened = scene.keep(
-                await node({ participant: { prepare: never, commit() {}, abort() {} } }, scene),
+            async prepare(fixture) {
+              const opened = fixture.keep(
+                await node({ participant: { prepare: never, commit() {}, abort() {} } }, fixture),
               );
               return { call: (options) => opened.commit('t1', ['a'], options) };
             },
           },
         },
       },
-      CommitOperator: { make: (more, scene) => new CommitOperator(transport(scene), more) },
+      CommitOperator: { make: (more, fixture) => new CommitOperator(transport(fixture), more) },
       paxosCommit: { make: (more) => paxosCommit({ acceptors: ['a'], ...more }) },
       threePhaseCommit: { make: (more) => threePhaseCommit(more) },
       threePhaseCommitThatMaySplit: { make: (more) => threePhaseCommitThatMaySplit(more) },

@@ -8,7 +8,7 @@ import { openUdpTransport } from '../../../src/entries/transport/udp.js';
 import { openWebSocketTransport as openBrowserTransport } from '../../../src/entries/transport/websocket.js';
 import { openWebSocketTransport } from '../../../src/entries/transport/websocket/node.js';
 import { openPortTransport } from '../../../src/entries/transport/worker.js';
-import type { Row, Scene, Tables } from '../table.js';
+import type { Row, RowFixture, Tables } from '../table.js';
 
 type Open<Made> = (more: object) => Made | Promise<Made>;
 type Connecting = Pick<StreamTransport, 'connected' | 'close'>;
@@ -23,7 +23,7 @@ const gossip = (more: object) => openGossipTransport({ ...server, ...more });
 const ports = (more: object) => openPortTransport({ ...client, ...more });
 const custom = (more: object) => createTransport({ id: 'a', send: () => Promise.reject(new Error('broken')), ...more });
 
-const connected = (open: Open<Connecting>): NonNullable<Row['waits']> => ({
+const connectedWaits = (open: Open<Connecting>): NonNullable<Row['waits']> => ({
   connected: {
     async prepare({ keep }) {
       const transport = keep(await open({}));
@@ -33,10 +33,10 @@ const connected = (open: Open<Connecting>): NonNullable<Row['waits']> => ({
 });
 
 /** A row for a stream transport. Dialing a node of another cluster triggers the background failure. */
-const stream = (open: Open<StreamTransport>, openPeer: Open<StreamTransport>, ...protects: string[]): Row => ({
+const streamRow = (open: Open<StreamTransport>, openPeer: Open<StreamTransport>, ...protects: string[]): Row => ({
   make: open,
   protects,
-  waits: connected(open),
+  waits: connectedWaits(open),
   async fails(options, { keep }) {
     const peer = keep(await openPeer({ id: 'b', cluster: 'another' }));
     keep(await open({ addresses: { b: peer.address }, ...options }));
@@ -44,13 +44,13 @@ const stream = (open: Open<StreamTransport>, openPeer: Open<StreamTransport>, ..
 });
 
 /** A row for a datagram transport. An address that the socket cannot reach triggers the background failure. */
-const datagram = (open: typeof udp): Row => ({
+const datagramRow = (open: typeof udp): Row => ({
   make: open,
   protects: ['secret'],
   fails: async (options, { keep }) => keep(await open({ addresses: { b: '[::1]:1' }, ...options })),
 });
 
-async function unanswered({ keep }: Scene) {
+async function unanswered({ keep }: RowFixture) {
   const [transport, other] = [keep(await gossip({})), keep(await gossip({ id: 'b', cluster: 'another' }))];
   return { call: (options: object) => transport.identify(other.address, options) };
 }
@@ -62,23 +62,23 @@ export default {
   },
   'quorate/transport/tcp': {
     plain: `ConnectionRefusedError`,
-    rows: { openTcpTransport: stream(tcp, tcp, 'secret', 'tls') },
+    rows: { openTcpTransport: streamRow(tcp, tcp, 'secret', 'tls') },
   },
   'quorate/transport/websocket': {
     plain: ``,
-    rows: { openWebSocketTransport: stream(browser, ws, 'secret') },
+    rows: { openWebSocketTransport: streamRow(browser, ws, 'secret') },
   },
   'quorate/transport/websocket/node': {
     plain: ``,
-    rows: { openWebSocketTransport: stream(ws, ws, 'secret', 'tls') },
+    rows: { openWebSocketTransport: streamRow(ws, ws, 'secret', 'tls') },
   },
   'quorate/transport/udp': {
     plain: ``,
-    rows: { openUdpTransport: datagram(udp) },
+    rows: { openUdpTransport: datagramRow(udp) },
   },
   'quorate/transport/gossip': {
     plain: ``,
-    rows: { openGossipTransport: { ...datagram(gossip), waits: { identify: { prepare: unanswered } } } },
+    rows: { openGossipTransport: { ...datagramRow(gossip), waits: { identify: { prepare: unanswered } } } },
   },
   'quorate/transport/custom': {
     plain: ``,
@@ -91,7 +91,7 @@ export default {
     rows: {
       openPortTransport: {
         make: ports,
-        waits: connected(ports),
+        waits: connectedWaits(ports),
         fails(options, { keep }) {
           const { port1, port2 } = new MessageChannel();
           keep(ports({ id: 'b', cluster: 'another', ports: { a: port2 }, onConnectionProblem() {} }));

@@ -48,7 +48,7 @@ function kits(settings: WebSocketSettings, dialer: Dialer): Readonly<Record<stri
     'memory transport with a codec': transportCases(memoryTransports(true), encoding),
     'transport over message ports': transportCases({ network: () => new PortNetwork() }, portSupports),
     'WebSocket client of a node': webSocketCases(settings, dialer),
-    'memory journal': journalCases({ place: memoryPlace }, store),
+    'memory journal': journalCases({ place: memoryFixture }, store),
     'Raft machine': machineCases(raftSetup(), { earlyWakesIdle: true }),
     'system clock': clockCases({ clock: () => systemClock }, { orderedTies: true, earlyMs: 2 }),
     'virtual clock': clockCases({ clock: () => new VirtualClock(), pass }, { orderedTies: true, earlyMs: 0 }),
@@ -64,7 +64,7 @@ function memoryTransports(encode: boolean): TransportSetup {
   };
 }
 
-function memoryPlace(): { open(): MemoryJournal } {
+function memoryFixture(): { open(): MemoryJournal } {
   const store = new MemoryStore();
   return { open: () => new MemoryJournal({ store }) };
 }

@@ -5,12 +5,12 @@ import type { WebSocketSettings } from './websocket/settings.js';
  * The same bundle runs in a page and in a worker. Both return the report as a JSON string, because values such as byte
  * arrays cannot be passed to the program that drives the browser.
  */
-const text = async (settings: WebSocketSettings): Promise<string> => JSON.stringify(await report(settings));
+const reportAsJson = async (settings: WebSocketSettings): Promise<string> => JSON.stringify(await report(settings));
 
 if (typeof document === 'undefined') {
   addEventListener('message', ({ data }) => {
-    text(data as WebSocketSettings).then(postMessage, (error: unknown) => postMessage(String(error)));
+    reportAsJson(data as WebSocketSettings).then(postMessage, (error: unknown) => postMessage(String(error)));
   });
 } else {
-  Object.assign(globalThis, { report: text });
+  Object.assign(globalThis, { report: reportAsJson });
 }

@@ -106,7 +106,7 @@ function serverWith(page: Page, state: string): ReturnType<Page['locator']> {
 export async function checkPlayground(browser: Browser, folder: string): Promise<boolean> {
   await buildPlayground(folder);
   const address = pathToFileURL(join(folder, 'index.html')).href;
-  let good = true;
+  let allPassed = true;
   for (const reducedMotion of ['no-preference', 'reduce'] as const) {
     for (const [name, check] of Object.entries(checks)) {
       const page = await browser.newPage({ reducedMotion });
@@ -119,8 +119,8 @@ export async function checkPlayground(browser: Browser, folder: string): Promise
         `  ${errors.length === 0 ? 'ok    ' : 'FAILED'}  ${name}${reducedMotion === 'reduce' ? ', without motion' : ''}`,
       );
       for (const error of errors.slice(0, 3)) console.log(`          ${error.stack}`);
-      good &&= errors.length === 0;
+      allPassed &&= errors.length === 0;
     }
   }
-  return good;
+  return allPassed;
 }

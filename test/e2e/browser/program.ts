@@ -20,7 +20,7 @@ export interface Findings {
 }
 
 /** Exercises every platform-independent module. */
-export async function findOut(): Promise<Findings> {
+export async function collectFindings(): Promise<Findings> {
   const runs = [1, 2, 3, 4, 5].map((seed) => runScenario(scenarioOf({ seed }), raft));
   const cluster = await replicate(['one', 'two', 'three']);
   const messages = codec.messagePackCodec();
@@ -31,13 +31,13 @@ export async function findOut(): Promise<Findings> {
     gpid: id.formatGpid(id.parseGpid('10.0.0.1:4100:1700000000000000:42')),
     hash: hashing.hashKey128('quorate'),
     decoded: messages.decode(messages.encode({ text: 'ü', bytes: Uint8Array.of(1, 2), list: [null, true, 1.5] })),
-    refused: refusalOf(() => messages.decode(Uint8Array.of(0xdd, 0xff, 0xff, 0xff, 0xff))),
+    refused: errorCodeOf(() => messages.decode(Uint8Array.of(0xdd, 0xff, 0xff, 0xff, 0xff))),
     elected: quorum.tally(quorum.majority(['a', 'b', 'c']), { a: true, c: true }),
-    systemClockWorks: await ticks(),
+    systemClockWorks: await systemClockAdvances(),
   };
 }
 
-function refusalOf(call: () => unknown): string {
+function errorCodeOf(call: () => unknown): string {
   try {
     call();
     return 'none';
@@ -46,7 +46,7 @@ function refusalOf(call: () => unknown): string {
   }
 }
 
-function ticks(): Promise<boolean> {
+function systemClockAdvances(): Promise<boolean> {
   const before = core.systemClock.now();
   return new Promise((resolve) => core.systemClock.after(1, () => resolve(core.systemClock.now() > before)));
 }

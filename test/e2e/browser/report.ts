@@ -1,6 +1,6 @@
 import { runKits, type KitResult } from './kits.js';
 import type { Dialer, WebSocketSettings } from './websocket/settings.js';
-import { findOut, type Findings } from './program.js';
+import { collectFindings, type Findings } from './program.js';
 
 /** The results that the page and the worker send back. */
 export interface Report {
@@ -10,5 +10,5 @@ export interface Report {
 
 /** Runs the program and the conformance kits. Works in Node, in a page and in a worker. */
 export async function report(settings: WebSocketSettings, dialer: Dialer = {}): Promise<Report> {
-  return { findings: await findOut(), kits: await runKits(settings, dialer) };
+  return { findings: await collectFindings(), kits: await runKits(settings, dialer) };
 }

@@ -3,7 +3,7 @@ import { ERRORS } from '../../../src/base/core/error-table.js';
 
 type Check = (page: Page, site: { readonly origin: string; readonly file: string }) => Promise<void>;
 
-const KINDS_OF_PAGES = ['', 'guide/raft.html', 'guide/choosing.html', 'api/', 'api/coordination/classes/Mutex.html'];
+const SAMPLE_PAGES = ['', 'guide/raft.html', 'guide/choosing.html', 'api/', 'api/coordination/classes/Mutex.html'];
 
 const MAIN_CALLS = [
   'raft/classes/RaftNode.html#propose',
@@ -12,7 +12,7 @@ const MAIN_CALLS = [
 ];
 
 /** Maps a phrase from a row of "Which tool to choose" to the import path that the linked example must use. */
-const NEEDS = {
+const USE_CASES = {
   'spread keys over caches': 'quorate/hashing',
   'know that a peer died': 'quorate/detector/heartbeats',
   'Raft over my own transport': 'quorate/transport/custom',
@@ -84,7 +84,7 @@ export const siteChecks: Readonly<Record<string, Check>> = {
 
   async 'fits the screen of a phone'(page, { origin }) {
     await page.setViewportSize({ width: 360, height: 700 });
-    for (const path of [...KINDS_OF_PAGES, 'playground/index.html']) {
+    for (const path of [...SAMPLE_PAGES, 'playground/index.html']) {
       await page.goto(`${origin}/${path}`);
       const width = await page.evaluate(() => document.documentElement.scrollWidth);
       if (width > 360) throw new Error(`/${path} is ${width} px wide`);
@@ -109,7 +109,7 @@ export const siteChecks: Readonly<Record<string, Check>> = {
   },
 
   async 'leads from each of ten needs to a program in two clicks'(page, { origin }) {
-    for (const [need, module] of Object.entries(NEEDS)) {
+    for (const [need, module] of Object.entries(USE_CASES)) {
       await page.goto(origin);
       await page.getByRole('link', { name: 'Find your tool' }).click();
       await page.getByRole('row', { name: need }).first().getByRole('link').first().click();

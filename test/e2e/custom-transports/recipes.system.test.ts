@@ -18,7 +18,7 @@ beforeAll(() => installPackages(new URL('./', import.meta.url)), 300_000);
 const blockWith = (text: string): string => blocksOf(GUIDE).find((block) => block.includes(text))!;
 
 /** Rewrites a recipe to use free ports, starting Redis if needed. Nothing else is changed. */
-async function withOwnPorts(recipe: string): Promise<string> {
+async function withFreePorts(recipe: string): Promise<string> {
   if (!recipe.includes(':6379')) {
     const ports = await freePorts(3);
     return recipe.replace(/:410(\d)/g, (_, digit) => `:${ports[digit - 1]}`);
@@ -30,11 +30,11 @@ async function withOwnPorts(recipe: string): Promise<string> {
 }
 
 /** Creates a folder with the guide's server and one transport recipe, bundled so that restarts are fast. */
-async function projectOn(carrier: string): Promise<string> {
+async function createProject(library: string): Promise<string> {
   const folder = mkdtempSync(join(tmpdir(), 'quorate-recipe-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   writeFileSync(join(folder, 'server.mjs'), blockWith('./transport.mjs'));
-  writeFileSync(join(folder, 'transport.mjs'), await withOwnPorts(blockWith(`from '${carrier}'`)));
+  writeFileSync(join(folder, 'transport.mjs'), await withFreePorts(blockWith(`from '${library}'`)));
   await build({
     entryPoints: [join(folder, 'server.mjs')],
     outfile: join(folder, 'bundle.mjs'),
@@ -71,13 +71,13 @@ it.each([
   ['express', 'HTTP status 401'],
   ['ioredis', 'WRONGPASS'],
   ['socket.io', 'check the secret'],
-])('the %s recipe lets a member catch up only if it has the right secret', async (carrier, refusal) => {
-  const folder = await projectOn(carrier);
-  const founders = ['a', 'b', 'c'].map((id) => start(folder, id));
-  for (const founder of founders) await founder.said('ready with 0 lines');
+])('the %s recipe lets a member catch up only if it has the right secret', async (library, refusal) => {
+  const folder = await createProject(library);
+  const members = ['a', 'b', 'c'].map((id) => start(folder, id));
+  for (const member of members) await member.said('ready with 0 lines');
   // Restart `a` too: it becomes ready only once a leader is elected without `c`.
-  await founders[2]!.kill();
-  await founders[0]!.kill();
+  await members[2]!.kill();
+  await members[0]!.kill();
   const a = start(folder, 'a');
   await a.said('ready');
 
@@ -89,10 +89,10 @@ it.each([
   expect(byLog.printed()).not.toContain('got a snapshot');
   await byLog.kill();
 
-  const stranger = start(folder, 'c', 'another secret');
-  await stranger.said(refusal);
-  expect(stranger.printed()).not.toContain('ready with');
-  await stranger.kill();
+  const unauthorized = start(folder, 'c', 'another secret');
+  await unauthorized.said(refusal);
+  expect(unauthorized.printed()).not.toContain('ready with');
+  await unauthorized.kill();
 
   a.type('short\n'.repeat(30));
   await a.said('line 50\n');

@@ -1,7 +1,7 @@
 import { readdirSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { parseOptions } from '../../../examples/fleet/options.js';
-import { brief, picture } from '../../../examples/fleet/picture.js';
+import { renderSummary, renderGrid } from '../../../examples/fleet/picture.js';
 import { exampleForTests } from '../process/example.js';
 
 const start = exampleForTests('fleet', 'member');
@@ -27,7 +27,7 @@ describe('the fleet example', () => {
   it('draws two members per terminal line and summarizes their views', () => {
     const ship = { condition: 'running', side: 0 } as const;
     const ships = ['m1', 'm2', 'm3'].map((name) => ({ ...ship, name, opinions: 'aaf' }));
-    expect(picture(ships).filter((line) => line.includes('▀'))).toHaveLength(2);
-    expect(brief(ships)).toBe('3 of 3 run, and see 2.0 alive, 0.0 suspect, 1.0 failed on average');
+    expect(renderGrid(ships).filter((line) => line.includes('▀'))).toHaveLength(2);
+    expect(renderSummary(ships)).toBe('3 of 3 run, and see 2.0 alive, 0.0 suspect, 1.0 failed on average');
   });
 });

@@ -7,7 +7,7 @@ import {
   judge,
   type Change,
   type Observations,
-  type Received,
+  type WatchItem,
   type Write,
 } from '../../../examples/kubernetes-store/verdict.js';
 import { Watch } from '../../../examples/kubernetes-store/watch.js';
@@ -21,7 +21,7 @@ const TWO_WRITES = [acknowledged(1, 11), acknowledged(2, 12)];
 const [FIRST, SECOND] = [change(1, 11), change(2, 12)];
 
 /** Judges a run with one object, one list and one watch. */
-function verdictOf(writes: Write[], stored: Change[], received: Received[], more: Partial<Observations> = {}) {
+function verdictOf(writes: Write[], stored: Change[], received: WatchItem[], more: Partial<Observations> = {}) {
   const [lists, watches] = [new Map([['a list', stored]]), new Map([['it', received]])];
   const verdict = judge({ history: new Map([['x', writes]]), lists, stored, revision: 20, watches, ...more });
   return { ...verdict, kinds: verdict.findings.map(({ kind }) => kind) };
@@ -52,7 +52,7 @@ describe('the checker of the kubernetes-store example', () => {
     expect(verdictOf([acknowledged(1, 11)], [change(1, 15)], [FIRST]).kinds).toEqual(['unexpected', 'lost']);
   });
 
-  it.each<[string, Received[], string[]]>([
+  it.each<[string, WatchItem[], string[]]>([
     ['a missed event followed by a later event', [SECOND], ['missed']],
     ['reordered events', [SECOND, FIRST], ['outOfOrder']],
     ['a duplicate event', [FIRST, FIRST, SECOND], ['outOfOrder']],

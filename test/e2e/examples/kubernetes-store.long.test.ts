@@ -6,7 +6,7 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vites
 import { parseOptions } from '../../../examples/kubernetes-store/options.js';
 import { findProgram, isInstalled } from '../../support/servers/installed.js';
 import { bundle, bundleExample } from '../process/bundle.js';
-import { startDemo, type Running } from '../process/demo-process.js';
+import { startDemo, type DemoProcess } from '../process/demo-process.js';
 
 /** A planted bug: if `DROPPED_KEY` is set, the members omit that key from all watches. */
 const BUG = {
@@ -30,7 +30,7 @@ beforeAll(async () => {
 
 afterAll(() => rmSync(work, { recursive: true, force: true }));
 
-function start(...args: string[]): Running {
+function start(...args: string[]): DemoProcess {
   const temporary = join(work, `run-${++runs}`);
   mkdirSync(temporary);
   const running = startDemo(work, temporary, args);
@@ -44,7 +44,7 @@ function linesOf(stdout: string): Record<string, unknown>[] {
 }
 
 /** Writes a fake kube-apiserver that answers `--version` and otherwise runs the given shell command. */
-function imitation(line: string): string {
+function writeFakeApiServer(line: string): string {
   const file = join(work, `imitation-${runs}`);
   writeFileSync(file, `#!/bin/sh\n[ "$1" = --version ] && echo Kubernetes v1 && exit\n${line}\n`, { mode: 0o755 });
   return file;
@@ -88,7 +88,7 @@ describe('the kubernetes-store example', () => {
   });
 
   it("exits with code 1 and prints the server's stderr if kube-apiserver fails", async () => {
-    const { ended, temporary } = start('--api-server', imitation('echo no such flag >&2; exit 3'));
+    const { ended, temporary } = start('--api-server', writeFakeApiServer('echo no such flag >&2; exit 3'));
     expect(await ended).toMatchObject({ code: 1, stderr: 'kube-apiserver ended with 3: no such flag\n' });
     expect(readdirSync(temporary)).toEqual([]);
   });
@@ -100,7 +100,7 @@ describe('the kubernetes-store example', () => {
       '--log',
       log,
       '--api-server',
-      imitation('echo $$; exec sleep 600'),
+      writeFakeApiServer('echo $$; exec sleep 600'),
     );
     const [first] = (await once(child.stdout!, 'data')) as [Buffer];
     const pidInLog = (): number => Number(/^kube-apiserver: (\d+)$/m.exec(readFileSync(log, 'utf8'))?.[1]);

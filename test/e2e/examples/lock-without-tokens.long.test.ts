@@ -1,13 +1,13 @@
 import { execFileSync } from 'node:child_process';
 import { describe, expect, it } from 'vitest';
 import { ExpiringLock } from '../../../examples/lock-without-tokens/lock.js';
-import { runHistory, type LockMaker } from '../../services/coordination/histories/document-history.js';
+import { runHistory, type LockFactory } from '../../services/coordination/histories/document-history.js';
 import { bundledForTests } from '../process/bundle.js';
 
 const program = bundledForTests(['examples/lock-without-tokens/main.ts']);
 
 /** Counts the lost updates in 100 seeded histories with the given lock. */
-async function lostUpdates(makeLock: LockMaker): Promise<number> {
+async function lostUpdates(makeLock: LockFactory): Promise<number> {
   let lost = 0;
   for (let seed = 0; seed < 100; seed++) lost += (await runHistory(seed, makeLock)).lostUpdates.length;
   return lost;
@@ -32,8 +32,8 @@ describe('the lock-without-tokens example', () => {
   });
 
   it('loses updates in random histories only without fencing tokens', async () => {
-    const lock: LockMaker = (store, ttlMs) => new ExpiringLock(store, 'document', ttlMs);
-    const withoutTokens: LockMaker = (store, ttlMs) => ({
+    const lock: LockFactory = (store, ttlMs) => new ExpiringLock(store, 'document', ttlMs);
+    const withoutTokens: LockFactory = (store, ttlMs) => ({
       lock: async () => ({ release: (await lock(store, ttlMs).lock()).release }),
     });
     expect(await lostUpdates(withoutTokens)).toBeGreaterThan(10);

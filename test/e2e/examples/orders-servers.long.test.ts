@@ -4,7 +4,7 @@ import { startNats } from '../../support/servers/nats.js';
 import { postgresUrl, startPostgres } from '../../support/servers/postgres.js';
 import { startRedis } from '../../support/servers/redis.js';
 import { exampleForTests } from '../process/example.js';
-import { endsWell, KILLS } from './orders.js';
+import { expectSuccess, KILLS } from './orders.js';
 
 const SERVERS = {
   postgres: { open: () => startPostgres(), urlOf: (port: number) => postgresUrl(port) },
@@ -20,7 +20,9 @@ describe('the orders example', { timeout: 300_000 }, () => {
     async (name) => {
       const server = await SERVERS[name].open();
       onTestFinished(() => server.stop());
-      const events = await endsWell(start('--json', '--kills', KILLS, '--engine', SERVERS[name].urlOf(server.port)));
+      const events = await expectSuccess(
+        start('--json', '--kills', KILLS, '--engine', SERVERS[name].urlOf(server.port)),
+      );
       expect(events).toContainEqual({ event: 'open', engine: name });
     },
   );

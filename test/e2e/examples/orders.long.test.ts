@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import Sqlite from 'libsql';
 import { describe, expect, it } from 'vitest';
 import { exampleForTests } from '../process/example.js';
-import { endsWell, KILLS, onEvent } from './orders.js';
+import { expectSuccess, KILLS, onEvent } from './orders.js';
 
 function kill(pid: number): void {
   try {
@@ -23,7 +23,7 @@ describe('the orders example', { timeout: 300_000 }, () => {
       if (event === 'start') pids.push(pid!);
       if (event === 'ready') for (const one of pids.slice(-3)) kill(one);
     });
-    await endsWell(running);
+    await expectSuccess(running);
     expect(pids.length).toBeGreaterThanOrEqual(9);
   });
 

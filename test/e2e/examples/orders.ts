@@ -2,7 +2,7 @@ import { readdirSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { expect } from 'vitest';
 import { budget } from '../../support/budget.js';
-import type { Running } from '../process/demo-process.js';
+import type { DemoProcess } from '../process/demo-process.js';
 
 /** The number of random kills after the kills during the rebuild. */
 export const KILLS = `${budget(1, 30)}`;
@@ -13,11 +13,11 @@ interface Event {
   readonly pid?: number;
 }
 
-export function onEvent({ child }: Running, listener: (event: Event) => void): void {
+export function onEvent({ child }: DemoProcess, listener: (event: Event) => void): void {
   createInterface({ input: child.stdout! }).on('line', (line) => listener(JSON.parse(line) as Event));
 }
 
-export async function endsWell({ ended, temporary }: Running): Promise<readonly Event[]> {
+export async function expectSuccess({ ended, temporary }: DemoProcess): Promise<readonly Event[]> {
   const { code, stdout, stderr } = await ended;
   expect(code, stdout + stderr).toBe(0);
   expect(readdirSync(temporary)).toEqual([]);

@@ -21,8 +21,8 @@ afterEach(() => {
 });
 
 /** Runs the example with the given source code for the machine. */
-async function test(changed: string): Promise<{ status: number | null; stdout: string; stderr: string }> {
-  writeFileSync(join(folder, 'highest.ts'), changed);
+async function runExample(machineSource: string): Promise<{ status: number | null; stdout: string; stderr: string }> {
+  writeFileSync(join(folder, 'highest.ts'), machineSource);
   writeFileSync(join(folder, 'main.ts'), program);
   await bundle(folder, [join(folder, 'main.ts')]);
   return spawnSync(process.execPath, [join(folder, 'main.mjs')], { encoding: 'utf8', timeout: 60_000 });
@@ -42,7 +42,7 @@ describe('the own-protocol example', () => {
   });
 
   it('finds no violation in 100 runs with thousands of commands', async () => {
-    const { status, stdout } = await test(machine);
+    const { status, stdout } = await runExample(machine);
     expect(status).toBe(0);
     const [, commands, steps] = /^100 runs, (\d+) commands, (\d+) steps: nothing was violated\n$/.exec(stdout) ?? [];
     expect(Number(commands)).toBeGreaterThan(5000);
@@ -54,7 +54,7 @@ describe('the own-protocol example', () => {
     async () => {
       const forgetful = machine.replace('this.write(value);', '');
       expect(forgetful).not.toBe(machine);
-      const { status, stderr } = await test(forgetful);
+      const { status, stderr } = await runExample(forgetful);
       expect(status).toBe(1);
       expect(stderr).toMatch(/SimulationError: seed \d+: n\d forgot \d+, after step \d+, at [\d.]+ ms\n/);
       expect(stderr).toMatch(/needs [1-4] of the \d+ faults:\n {2}\{.*type: "(crash|diskFailure)"/);

@@ -4,11 +4,11 @@ import { dirname, join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { isInstalled } from '../../support/servers/installed.js';
 import { bundledForTests } from '../process/bundle.js';
-import { startDemo, type Running } from '../process/demo-process.js';
+import { startDemo, type DemoProcess } from '../process/demo-process.js';
 
 const program = bundledForTests(['examples/read-replicas/main.ts']);
 
-function start(...args: readonly string[]): Running {
+function start(...args: readonly string[]): DemoProcess {
   const temporary = mkdtempSync(join(tmpdir(), 'quorate-read-replicas-'));
   chmodSync(temporary, 0o755); // under root, the servers run as another user
   onTestFinished(() => rmSync(temporary, { recursive: true, force: true }));
@@ -37,7 +37,7 @@ describe('the read-replicas example', () => {
     });
 
     it('leaves no server and no file after Ctrl-C', async () => {
-      const { child, said, ended, temporary } = start('--reads', '99999');
+      const { child, waitForStderr: said, ended, temporary } = start('--reads', '99999');
       await said('10 ms late');
       const folder = join(temporary, readdirSync(temporary)[0]!);
       const pids = ['a', 'b', 'c'].map((name) => parseInt(readFileSync(join(folder, name, 'postmaster.pid'), 'utf8')));

@@ -4,11 +4,11 @@ import { killPoints } from '../../../examples/replicated-kv/kill-schedule.js';
 import { encodePut, KvStateMachine, type Entry, type Json } from '../../../examples/replicated-kv/kv-state-machine.js';
 import { Progress } from '../../../examples/replicated-kv/progress.js';
 import { RecordedHistory } from '../../../examples/replicated-kv/recorded-history.js';
-import { complaints, isGood, jsonLine } from '../../../examples/replicated-kv/report.js';
+import { listProblems, hasPassed, jsonLine } from '../../../examples/replicated-kv/report.js';
 import { verify, type Verdict } from '../../../examples/replicated-kv/verification.js';
 import { mimeRecords, Workload } from '../../../examples/replicated-kv/workload.js';
 
-function filled(count: number): KvStateMachine {
+function machineWithEntries(count: number): KvStateMachine {
   const machine = new KvStateMachine();
   machine.apply(Array.from({ length: count }, (_, i) => ({ index: i + 1, data: encodePut(`key ${i}`, { i }) })));
   return machine;
@@ -16,29 +16,31 @@ function filled(count: number): KvStateMachine {
 
 describe('KvStateMachine', () => {
   it('restores a snapshot split into chunks of any size, and rejects a truncated snapshot', async () => {
-    const bytes = Buffer.concat([...filled(2500).snapshot()]);
+    const bytes = Buffer.concat([...machineWithEntries(2500).snapshot()]);
     for (const size of [1, 3, 1000, bytes.length]) {
-      const restored = filled(7);
-      await restored.restore(cut(bytes, size));
+      const restored = machineWithEntries(7);
+      await restored.restore(splitIntoChunks(bytes, size));
       expect(restored.size).toBe(2500);
       expect(restored.get('key 2499')).toEqual({ i: 2499 });
     }
-    await expect(filled(0).restore(cut(bytes.subarray(0, -1), 1000))).rejects.toThrow('in the middle');
+    await expect(machineWithEntries(0).restore(splitIntoChunks(bytes.subarray(0, -1), 1000))).rejects.toThrow(
+      'in the middle',
+    );
   });
 
   it('excludes commands applied during a snapshot from that snapshot', async () => {
-    const machine = filled(1500);
-    const pieces = machine.snapshot()[Symbol.iterator]();
-    const first = pieces.next().value as Uint8Array;
+    const machine = machineWithEntries(1500);
+    const chunks = machine.snapshot()[Symbol.iterator]();
+    const first = chunks.next().value as Uint8Array;
     machine.apply([{ index: 1501, data: encodePut('key 1400', 'new') }]);
     const restored = new KvStateMachine();
-    await restored.restore(cut(Buffer.concat([first, pieces.next().value as Uint8Array]), 1000));
+    await restored.restore(splitIntoChunks(Buffer.concat([first, chunks.next().value as Uint8Array]), 1000));
     expect([restored.size, restored.get('key 1400')]).toEqual([1500, { i: 1400 }]);
     expect(machine.get('key 1400')).toBe('new');
   });
 
   it('returns its entries page by page', () => {
-    const machine = filled(100);
+    const machine = machineWithEntries(100);
     const entries: Entry[] = [];
     for (let from: number | null = 0; from !== null;) {
       const page = machine.page(from, 200);
@@ -52,12 +54,12 @@ describe('KvStateMachine', () => {
   });
 
   it('returns a problem for a malformed command', () => {
-    const [result] = filled(0).apply([{ index: 1, data: Uint8Array.of(0xc0) }]);
+    const [result] = machineWithEntries(0).apply([{ index: 1, data: Uint8Array.of(0xc0) }]);
     expect(result).toMatchObject({ problem: expect.any(String) });
   });
 });
 
-async function* cut(bytes: Uint8Array, size: number): AsyncIterable<Uint8Array> {
+async function* splitIntoChunks(bytes: Uint8Array, size: number): AsyncIterable<Uint8Array> {
   for (let at = 0; at < bytes.length; at += size) yield bytes.subarray(at, at + size);
 }
 
@@ -121,8 +123,8 @@ describe('verify', () => {
       verdict: await verdictOn(good, good.slice(1)),
       consistency: linearizable,
     };
-    expect(isGood(result)).toBe(false);
-    expect(complaints(result)).toEqual([
+    expect(hasPassed(result)).toBe(false);
+    expect(listProblems(result)).toEqual([
       '1 key acknowledged and lost: "a#1"',
       '2 keys acknowledged and not found by a read through the leader: "a#1", "a#2"',
       '1 key not the same on all servers: "a#1"',
@@ -188,11 +190,11 @@ describe('RecordedHistory', () => {
       verdict,
       consistency: { linearizable: false, checked: 2, violation: violation! },
     };
-    expect(isGood(result)).toBe(false);
-    expect(complaints(result)).toEqual(['1 key with a history that is not linearizable: "a"']);
+    expect(hasPassed(result)).toBe(false);
+    expect(listProblems(result)).toEqual(['1 key with a history that is not linearizable: "a"']);
     const open = { ...result, consistency: { linearizable: null, checked: 2, violation: null } };
-    expect(isGood(open)).toBe(true);
-    expect(complaints(open)).toEqual([expect.stringContaining('could not be told')]);
+    expect(hasPassed(open)).toBe(true);
+    expect(listProblems(open)).toEqual([expect.stringContaining('could not be told')]);
   });
 
   it.each([10, 10_000_000])('matches out-of-order returns to their calls when sized for %d calls', (expected) => {

@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { Measured } from '../../../examples/ring-explorer/measure.js';
+import type { KeyDistribution } from '../../../examples/ring-explorer/measure.js';
 import { isThorough } from '../../support/budget.js';
 import { bundledForTests } from '../process/bundle.js';
 
@@ -31,7 +31,7 @@ describe('the ring explorer', () => {
     const measured = stdout
       .trim()
       .split('\n')
-      .map((line) => JSON.parse(line) as Measured);
+      .map((line) => JSON.parse(line) as KeyDistribution);
     expect(measured).toHaveLength(11);
     for (const { name, shares, peak, least, moved, extra } of measured) {
       expect(shares.reduce((sum, share) => sum + share, 0)).toBeCloseTo(1);
@@ -48,7 +48,7 @@ describe('the ring explorer', () => {
     const peaks = ['murmur3', 'xxhash'].map((hash) => {
       const { stdout } = explore('--nodes', '4', '--keys', '4000', '--hash', hash, '--json');
       const measured = stdout.trim().split('\n');
-      return (JSON.parse(measured.find((line) => line.includes('"rendezvous"'))!) as Measured).peak;
+      return (JSON.parse(measured.find((line) => line.includes('"rendezvous"'))!) as KeyDistribution).peak;
     });
     expect(peaks[0]).not.toBe(peaks[1]);
     expect(Math.max(...peaks)).toBeLessThan(1.15);

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import type { RestartProgress } from 'quorate/health';
 import { isThorough } from '../../support/budget.js';
 import { parseOptions } from '../../../examples/rolling-restart/options.js';
-import type { Running } from '../process/demo-process.js';
+import type { DemoProcess } from '../process/demo-process.js';
 import { exampleForTests } from '../process/example.js';
 
 const TIMEOUT_MS = 90_000;
@@ -21,7 +21,7 @@ type Line = Summary | ({ readonly event: 'step' } & RestartProgress);
 
 const start = exampleForTests('rolling-restart', 'server');
 
-async function linesOf({ ended }: Running): Promise<{ summary: Summary; steps: RestartProgress[] }> {
+async function linesOf({ ended }: DemoProcess): Promise<{ summary: Summary; steps: RestartProgress[] }> {
   const { code, stdout, stderr } = await ended;
   expect({ code, stderr }).toEqual({ code: 0, stderr: '' });
   const lines = stdout

@@ -17,7 +17,7 @@ interface Event {
 const start = exampleForTests('rpc-shop', 'service');
 
 /** Runs the shop with the given faults in sequence, and returns the events that it printed. */
-async function withFaults(...faults: readonly string[]): Promise<readonly Event[]> {
+async function runWithFaults(...faults: readonly string[]): Promise<readonly Event[]> {
   const running = start('--json', '--seconds', '1', '--faults', faults.join());
   const { code, stdout, stderr } = await running.ended;
   expect({ code, stderr }).toEqual({ code: 0, stderr: '' });
@@ -28,13 +28,13 @@ async function withFaults(...faults: readonly string[]): Promise<readonly Event[
     .map((line) => JSON.parse(line) as Event);
 }
 
-function sum(events: readonly Event[], what: 'paid' | 'unpaid' | 'limited' | 'failed'): number {
-  return events.filter(({ event }) => event === 'second').reduce((total, counts) => total + counts[what], 0);
+function sum(events: readonly Event[], field: 'paid' | 'unpaid' | 'limited' | 'failed'): number {
+  return events.filter(({ event }) => event === 'second').reduce((total, counts) => total + counts[field], 0);
 }
 
 describe('the rpc-shop example', () => {
   it('keeps selling while processes are killed and stopped', { timeout: TIMEOUT_MS }, async () => {
-    const events = await withFaults('crash', 'deploy', 'store');
+    const events = await runWithFaults('crash', 'deploy', 'store');
     expect(sum(events, 'paid')).toBeGreaterThan(50);
   });
 
@@ -42,7 +42,7 @@ describe('the rpc-shop example', () => {
     'defers payments while the payment service is slow, and prints a trace of the slow call',
     { timeout: TIMEOUT_MS },
     async () => {
-      const events = await withFaults('slow');
+      const events = await runWithFaults('slow');
       expect(sum(events, 'unpaid')).toBeGreaterThan(10);
       const { story } = events.find(({ event }) => event === 'off')!;
       expect(story.join('\n')).toMatch(/^ {2}front\/order .*\n(.*\n)* {4}payment\/pay .* failed/m);
@@ -50,7 +50,7 @@ describe('the rpc-shop example', () => {
   );
 
   it('rate-limits a customer who sends too many orders', { timeout: TIMEOUT_MS }, async () => {
-    expect(sum(await withFaults('rush'), 'limited')).toBeGreaterThan(0);
+    expect(sum(await runWithFaults('rush'), 'limited')).toBeGreaterThan(0);
   });
 
   it('stops all its processes and exits on Ctrl-C', { timeout: TIMEOUT_MS }, async () => {

@@ -34,7 +34,7 @@ function serve() {
   return { temporary, ended, printed, type };
 }
 
-const shows = (page: Page, label: string): Promise<void> => page.getByLabel(label, { exact: true }).waitFor();
+const waitForLabel = (page: Page, label: string): Promise<void> => page.getByLabel(label, { exact: true }).waitFor();
 
 async function book(page: Page, seat: string): Promise<void> {
   await page.click(`#${seat}`);
@@ -49,27 +49,27 @@ describe.runIf(isInstalled('chromium'))('the web page of the seats example', () 
     const args = ['--no-sandbox', '--disable-gpu', '--disable-background-networking', '--disable-component-update'];
     const browser = await chromium.launch({ executablePath: findProgram('chromium')!, args });
     onTestFinished(() => browser.close());
-    const mistakes: string[] = [];
+    const pageErrors: string[] = [];
     const visit = async (user: string): Promise<Page> => {
       const page = await browser.newPage();
-      page.on('pageerror', (error) => mistakes.push(String(error)));
+      page.on('pageerror', (error) => pageErrors.push(String(error)));
       await page.goto(`${origin}/?user=${user}`);
-      await shows(page, 'A1: free');
+      await waitForLabel(page, 'A1: free');
       return page;
     };
     const [ann, bob] = await Promise.all([visit('Ann'), visit('Bob')]);
 
     await ann.click('#A1');
-    await shows(bob, 'A1: held, Ann');
+    await waitForLabel(bob, 'A1: held, Ann');
     expect(await bob.isDisabled('#A1')).toBe(true);
     await ann.getByText('Buy A1').click();
-    await shows(bob, 'A1: sold, Ann');
+    await waitForLabel(bob, 'A1: sold, Ann');
     await book(bob, 'B1'); // now both pages follow the leader
 
     type('kill');
     await printed(/Killed the leader/);
     await book(bob, 'B2');
-    await shows(ann, 'B2: sold, Bob');
+    await waitForLabel(ann, 'B2: sold, Bob');
 
     type('start');
     type('release');
@@ -77,9 +77,9 @@ describe.runIf(isInstalled('chromium'))('the web page of the seats example', () 
     await bob.click('#B3');
     await bob.getByText('Bob may have 2 seats at most').waitFor();
     await book(ann, 'A2');
-    await shows(bob, 'A2: sold, Ann');
+    await waitForLabel(bob, 'A2: sold, Ann');
     await ann.waitForSelector('#own:text-is("A1, A2")');
-    expect(mistakes).toEqual([]);
+    expect(pageErrors).toEqual([]);
 
     type('quit');
     expect(await ended).toEqual({ code: 0, stderr: '' });

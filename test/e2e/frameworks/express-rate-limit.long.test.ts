@@ -22,10 +22,10 @@ const RULE = { limit: 3, windowMs: 3_600_000 };
 describe('expressRateLimitStore', () => {
   const servers: Server[] = [];
   /** Errors and warnings logged by express-rate-limit's validation. */
-  const complaints: unknown[] = [];
+  const loggedErrors: unknown[] = [];
   afterEach(() => {
     for (const server of servers.splice(0)) server.close().closeAllConnections();
-    expect(complaints.splice(0)).toEqual([]);
+    expect(loggedErrors.splice(0)).toEqual([]);
   });
 
   function limit(options: Partial<Options> = {}, name = 'api') {
@@ -35,13 +35,13 @@ describe('expressRateLimitStore', () => {
       database: sqliteDatabase(new Sqlite(':memory:')),
       timeoutMs: 60_000,
     });
-    const complain = (error: unknown): void => void complaints.push(error);
+    const logError = (error: unknown): void => void loggedErrors.push(error);
     const store = expressRateLimitStore(limiter);
     return rateLimit({
       ...RULE,
       store,
       keyGenerator: () => 'ann',
-      logger: { error: complain, warn: complain },
+      logger: { error: logError, warn: logError },
       ...options,
     });
   }
@@ -95,7 +95,7 @@ describe('expressRateLimitStore', () => {
     "logs an error for the conflicting option %o, and enforces the limiter's own rule",
     async (other) => {
       const { statuses } = await serve(limit(other));
-      expect(complaints.splice(0)).toMatchObject([{ code: 'invalid-option' }]);
+      expect(loggedErrors.splice(0)).toMatchObject([{ code: 'invalid-option' }]);
       expect(await statuses(200, 200, 200, 200)).toEqual([200, 200, 200, 429]);
     },
   );

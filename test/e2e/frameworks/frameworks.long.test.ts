@@ -48,14 +48,14 @@ async function start(recipe: string, { expect, onTestFinished }: TestContext, mo
 }
 
 /** Starts a POST request. The caller writes the body. */
-function begin(url: string, headers: Record<string, string> = {}, agent = new Agent({ keepAlive: true })) {
+function startRequest(url: string, headers: Record<string, string> = {}, agent = new Agent({ keepAlive: true })) {
   const asked = request(url, { method: 'POST', agent, headers: { 'content-type': 'application/json', ...headers } });
   const response = once(asked, 'response').then(([given]) => given as IncomingMessage);
   return { asked, response };
 }
 
 async function call(url: string, body: string, headers?: Record<string, string>, agent?: Agent) {
-  const { asked, response } = begin(url, headers, agent);
+  const { asked, response } = startRequest(url, headers, agent);
   asked.end(body);
   const answer = await response;
   return { status: answer.statusCode, headers: answer.headers, body: await text(answer) };
@@ -82,13 +82,13 @@ it.concurrent.for(['express', 'fastify', 'hono', 'nest'])(
     expect([await statusOf('/livez'), await statusOf('/readyz'), await statusOf('/status')]).toEqual([200, 200, 404]);
     expect(await (await fetch(`${url}/metrics`)).text()).toContain('method="greeter/hello"');
 
-    const ticks = begin(`${url}/rpc/greeter/ticks`);
+    const ticks = startRequest(`${url}/rpc/greeter/ticks`);
     ticks.asked.end();
     const stream = (await ticks.response).on('error', () => {});
     expect(String(await once(stream, 'data'))).toContain('{"result":"tick"}');
 
     // This request's handler runs only after the port has closed, and still needs the RPC server.
-    const slow = begin(hello, { expect: '100-continue' });
+    const slow = startRequest(hello, { expect: '100-continue' });
     await once(slow.asked, 'continue');
     child.kill('SIGTERM');
     await expect.poll(() => statusOf('/readyz')).toBe(503);

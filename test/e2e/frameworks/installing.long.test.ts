@@ -21,12 +21,12 @@ afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 /**
  * Creates a project with the packed package installed.
- * @param besides - maps the name of each extra package to its folder in this directory's `node_modules`
+ * @param extraPackages - maps the name of each extra package to its folder in this directory's `node_modules`
  */
-function projectWith(files: Record<string, string | object>, besides: Record<string, string> = {}) {
+function createProject(files: Record<string, string | object>, extraPackages: Record<string, string> = {}) {
   const project = mkdtempSync(join(folder, 'project-'));
   install(project, packed);
-  for (const [name, from] of Object.entries(besides))
+  for (const [name, from] of Object.entries(extraPackages))
     symlinkSync(join(modules, from), join(project, 'node_modules', name), 'dir');
   for (const [name, text] of Object.entries({ 'package.json': {}, ...files }))
     writeFileSync(join(project, name), typeof text === 'string' ? text : JSON.stringify(text));
@@ -43,18 +43,18 @@ describe('optional packages', () => {
   it.each(['ws-7', 'ws-8.18'])('opening a WebSocket transport with %s fails with an upgrade hint', (ws) => {
     const program = `import { openWebSocketTransport } from 'quorate/transport/websocket/node';
       openWebSocketTransport({ id: 'a', cluster: 'test', listen: null }).catch((error) => console.log(error.message));`;
-    expect(projectWith({ 'main.mjs': program }, { ws }).node('main.mjs')).toMatch(/older than 8\.23.*ws@latest/);
+    expect(createProject({ 'main.mjs': program }, { ws }).node('main.mjs')).toMatch(/older than 8\.23.*ws@latest/);
   });
 
   it('reading a YAML file with yaml 1 fails with an upgrade hint', () => {
-    const { node } = projectWith({ 'main.mjs': READ_YAML, 'a.yaml': 'port: 1' }, { yaml: 'yaml-1' });
+    const { node } = createProject({ 'main.mjs': READ_YAML, 'a.yaml': 'port: 1' }, { yaml: 'yaml-1' });
     expect(node('main.mjs')).toMatch(/older than 2.*yaml@latest/);
   });
 });
 
 it('Vite builds a page that imports a module whose optional package is missing', () => {
   const page = `<script type="module">import * as all from 'quorate/quorum/analysis'; console.log(all);</script>`;
-  const { node } = projectWith({ 'index.html': page });
+  const { node } = createProject({ 'index.html': page });
   expect(node(resolve('node_modules/vite/bin/vite.js'), 'build')).toContain('built in');
 });
 
@@ -62,7 +62,7 @@ it('TypeScript 5 with "module": "commonjs" finds the types of every import', { t
   const compilerOptions = { module: 'commonjs', target: 'ES2022', strict: true, noEmit: true, skipLibCheck: true };
   const wrong = `import { majority } from 'quorate/quorum';\n// @ts-expect-error\nmajority(3);\n`;
   const files = { 'tsconfig.json': { compilerOptions }, 'main.ts': IMPORT_ALL + wrong };
-  expect(projectWith(files).node(join(modules, 'typescript/bin/tsc'))).toBe('');
+  expect(createProject(files).node(join(modules, 'typescript/bin/tsc'))).toBe('');
 });
 
 describe('a bundle of every entry point, without optional packages', () => {
@@ -70,7 +70,7 @@ describe('a bundle of every entry point, without optional packages', () => {
   const expected = /install it beside quorate: npm install yaml/;
 
   it.each(['esm', 'cjs'] as const)('runs and names the missing package when built by esbuild as %s', async (format) => {
-    const { project, node } = projectWith(files);
+    const { project, node } = createProject(files);
     const outfile = join(project, format === 'esm' ? 'bundle.mjs' : 'bundle.cjs');
     const entryPoints = [join(project, 'main.mjs')];
     const { warnings } = await build({ entryPoints, outfile, format, bundle: true, platform: 'node' });
@@ -82,7 +82,7 @@ describe('a bundle of every entry point, without optional packages', () => {
   it('runs and names the missing package when built by webpack', () => {
     const pack = `require('webpack')({ mode: 'none', target: 'node20', entry: './main.mjs' }, (error, stats) =>
       console.log(error ?? stats.compilation.errors.join('\\n')));`;
-    const { project, node } = projectWith({ ...files, 'pack.cjs': pack }, { webpack: 'webpack' });
+    const { project, node } = createProject({ ...files, 'pack.cjs': pack }, { webpack: 'webpack' });
     expect(node('pack.cjs')).toBe('\n');
     rmSync(join(project, 'node_modules'), { recursive: true });
     expect(node('dist/main.js')).toMatch(expected);
@@ -109,13 +109,17 @@ describe('Jest, configured as in the guide', { timeout: 300_000 }, () => {
   const passed = { success: true, numPassedTests: 2 };
 
   it('runs a test of a store and a transport as ES modules', () => {
-    const { node } = projectWith({ 'package.json': { type: 'module' }, 'a.test.js': test });
+    const { node } = createProject({ 'package.json': { type: 'module' }, 'a.test.js': test });
     expect(JSON.parse(node('--experimental-vm-modules', ...jest))).toMatchObject(passed);
   });
 
   it('runs a test of a store and a transport through Babel', () => {
     const presets = [[join(modules, '@babel/preset-env'), { targets: { node: 'current' } }]];
-    const { node } = projectWith({ 'jest.config.json': setting!, 'babel.config.json': { presets }, 'a.test.js': test });
+    const { node } = createProject({
+      'jest.config.json': setting!,
+      'babel.config.json': { presets },
+      'a.test.js': test,
+    });
     expect(JSON.parse(node(...jest))).toMatchObject(passed);
   });
 
@@ -126,6 +130,6 @@ describe('Jest, configured as in the guide', { timeout: 300_000 }, () => {
       'tsconfig.json': { compilerOptions: { ...compilerOptions, esModuleInterop: true } },
       'a.test.ts': test,
     };
-    expect(JSON.parse(projectWith(files, { 'ts-jest': 'ts-jest' }).node(...jest))).toMatchObject(passed);
+    expect(JSON.parse(createProject(files, { 'ts-jest': 'ts-jest' }).node(...jest))).toMatchObject(passed);
   });
 });

@@ -18,7 +18,7 @@ import { installFrameworks } from './install.js';
 installFrameworks();
 const { AggregatorRegistry, Counter, Gauge, Registry } = await import('prom-client');
 
-const of = (...shown: Metric[]) => collector((): unknown => 0, shown);
+const collectorOf = (...shown: Metric[]) => collector((): unknown => 0, shown);
 const seriesOf = (text: string): string[] =>
   text
     .split('\n')
@@ -33,7 +33,7 @@ function setUp(contentType: string = Registry.PROMETHEUS_CONTENT_TYPE) {
   waits.add(0.7);
   const metrics = new Metrics({ labels: { worker: '1' }, onError: () => {} });
   metrics.add(cacheMetrics(new Cache()), { cache: 'a"\\\n' });
-  metrics.add(of(histogram('wait_seconds', 'Waits.', ['queue'], () => [['mail', waits.status()]])));
+  metrics.add(collectorOf(histogram('wait_seconds', 'Waits.', ['queue'], () => [['mail', waits.status()]])));
   const unregister = registerMetrics(metrics, registry);
   return { registry, metrics, unregister };
 }
@@ -45,12 +45,12 @@ describe.each([Registry.PROMETHEUS_CONTENT_TYPE, Registry.OPENMETRICS_CONTENT_TY
       const { registry, metrics } = setUp(type);
       metrics.add(cacheMetrics(new Cache()), { cache: 'b' });
       metrics.add(
-        of(
+        collectorOf(
           gauge('jobs', 'Now.', () => 1),
           counter('jobs_total', 'Ever.', () => 2),
         ),
       );
-      metrics.add(of(histogram('skew_seconds', 'Skew.', () => new Histogram([-1, 1]).status())));
+      metrics.add(collectorOf(histogram('skew_seconds', 'Skew.', () => new Histogram([-1, 1]).status())));
       const { body } = metrics.render(type);
       for (const text of [await registry.metrics(), await registry.metrics()]) {
         expect(seriesOf(text)).toEqual(seriesOf(`${body}orders_total 1`));
@@ -61,12 +61,12 @@ describe.each([Registry.PROMETHEUS_CONTENT_TYPE, Registry.OPENMETRICS_CONTENT_TY
     it('includes a collector from when it is added until it is removed', async () => {
       const { registry, metrics, unregister } = setUp(type);
       await registry.metrics();
-      const remove = metrics.add(of(counter('late_total', 'Late.', () => 1)));
+      const remove = metrics.add(collectorOf(counter('late_total', 'Late.', () => 1)));
       expect(await registry.metrics()).toContain('late_total{worker="1"} 1');
       remove();
       expect(await registry.metrics()).not.toContain('late');
       unregister();
-      metrics.add(of(gauge('later', 'Later.', () => 1)));
+      metrics.add(collectorOf(gauge('later', 'Later.', () => 1)));
       expect(seriesOf(await registry.metrics())).toEqual(['orders_total 1']);
     });
 
@@ -88,7 +88,7 @@ describe.each([Registry.PROMETHEUS_CONTENT_TYPE, Registry.OPENMETRICS_CONTENT_TY
       async (metric) => {
         const { registry, metrics, unregister } = setUp(type);
         const before = await registry.metrics();
-        const both = of(
+        const both = collectorOf(
           gauge('harmless', 'A.', () => 1),
           metric,
         );
@@ -108,7 +108,7 @@ describe('a prom-client registry', () => {
     const { registry, metrics } = setUp();
     let reads = 0;
     metrics.add(collector(() => ++reads, [gauge('a', 'A.', (n) => n), gauge('b', 'B.', (n) => n)]));
-    metrics.add(of(gauge('c', 'C.', () => 'many' as never)));
+    metrics.add(collectorOf(gauge('c', 'C.', () => 'many' as never)));
     await registry.metrics();
     expect(seriesOf(await registry.metrics())).toEqual(
       expect.arrayContaining(['a{worker="1"} 2', 'b{worker="1"} 2', 'quorate_metrics_errors_total{worker="1"} 2']),
@@ -128,7 +128,7 @@ describe('a prom-client registry', () => {
     const { registry, metrics, unregister } = setUp();
     registry.clear();
     registerMetrics(metrics, registry);
-    metrics.add(of(gauge('late', 'Late.', () => 1)));
+    metrics.add(collectorOf(gauge('late', 'Late.', () => 1)));
     expect(await registry.metrics()).toContain('late{worker="1"} 1');
     registry.clear();
     new Gauge({ name: 'late', help: 'Its own.', registers: [registry] }).set(2);

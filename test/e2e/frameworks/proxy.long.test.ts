@@ -14,7 +14,7 @@ describe.each(['express', 'express-4'])('the proxy in %s', (name) => {
   const json = { method: 'POST', headers: { 'content-type': 'application/json' }, body: '{ "a": 1 }' };
 
   /** Mounts the proxy at `/api`, behind the given middleware. The upstream server echoes the path and the body. */
-  async function behind(...middleware: RequestHandler[]): Promise<{ url: string; errors: unknown[] }> {
+  async function mountBehind(...middleware: RequestHandler[]): Promise<{ url: string; errors: unknown[] }> {
     const server = await SmallServer.http((request, response) => {
       response.setHeader('access-control-allow-origin', '*').write(`${request.url} `);
       request.pipe(response);
@@ -27,12 +27,12 @@ describe.each(['express', 'express-4'])('the proxy in %s', (name) => {
   }
 
   it('forwards the body and the path relative to the mount point', async () => {
-    const { url } = await behind();
+    const { url } = await mountBehind();
     expect(await (await fetch(url, json)).text()).toBe('/users?a=1 { "a": 1 }');
   });
 
   it('forwards the full path if a middleware restores `originalUrl`', async () => {
-    const { url } = await behind((request, _, next) => {
+    const { url } = await mountBehind((request, _, next) => {
       request.url = request.originalUrl;
       next();
     });
@@ -40,14 +40,14 @@ describe.each(['express', 'express-4'])('the proxy in %s', (name) => {
   });
 
   it('fails with a helpful error only if express.json() has consumed the body', async () => {
-    const { url, errors } = await behind(express.json());
+    const { url, errors } = await mountBehind(express.json());
     expect((await fetch(url, json)).status).toBe(503);
     expect(await (await fetch(url, { method: 'POST', body: 'text' })).text()).toBe('/users?a=1 text');
     expect(errors).toMatchObject([{ message: expect.stringContaining('before any body parser') }]);
   });
 
   it("prefers the allowed origin set by cors() to the upstream server's", async () => {
-    const { url } = await behind(cors({ origin: 'https://shop.example' }));
+    const { url } = await mountBehind(cors({ origin: 'https://shop.example' }));
     expect((await fetch(url)).headers.get('access-control-allow-origin')).toBe('https://shop.example');
   });
 });

@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, describe } from 'vitest';
 import { isInstalled } from '../../support/servers/installed.js';
 import { startRedis } from '../../support/servers/redis.js';
-import { temporaryDirectory } from '../../io/storage/temporary-place.js';
+import { temporaryDirectory } from '../../io/storage/temporary-journal.js';
 import { freePorts } from '../process/free-ports.js';
 import { startDatabase } from '../../services/transaction/databases.js';
-import { lifecycleOfApp } from './app.js';
+import { describeAppLifecycle } from './app.js';
 
 const SERVERS = {
   postgres: () => startDatabase('postgres'),
@@ -21,14 +21,14 @@ for (const name of ['postgres', 'mariadb', 'redis'] as const)
     let apps = 0;
     beforeAll(async () => void (server = await SERVERS[name]()));
     afterAll(() => server.stop());
-    lifecycleOfApp(name, async () => {
+    describeAppLifecycle(name, async () => {
       const url = `${server.address}?prefix=shop${++apps}`;
       return { argumentsOf: () => [url, { poolSize: 4 }] }; // ten pools of the default size would exceed the server's default connection limit
     });
   });
 
 // Not a quick test: the last member to stop cannot release its leases, so the second start waits until they expire.
-lifecycleOfApp('members', async () => {
+describeAppLifecycle('members', async () => {
   const [folder, ports] = [await temporaryDirectory(), await freePorts(10)];
   // The URL names the members, so each keeps its address through a deploy.
   const addressOf = (id: string) => `127.0.0.1:${ports['abcdefghij'.indexOf(id)]}`;

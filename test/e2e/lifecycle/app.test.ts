@@ -1,7 +1,7 @@
-import { temporaryDirectory } from '../../io/storage/temporary-place.js';
-import { lifecycleOfApp } from './app.js';
+import { temporaryDirectory } from '../../io/storage/temporary-journal.js';
+import { describeAppLifecycle } from './app.js';
 
-lifecycleOfApp('SQLite', async () => {
+describeAppLifecycle('SQLite', async () => {
   const url = `sqlite:${await temporaryDirectory()}/shop.db`;
   return { argumentsOf: () => [url] };
 });

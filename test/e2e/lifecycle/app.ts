@@ -4,10 +4,10 @@ import { Mutex } from 'quorate/coordination';
 import { saga } from 'quorate/transaction';
 import { budget } from '../../support/budget.js';
 import { INITIAL, type Deployment, type Instance } from './deployment.js';
-import { lifecycleOf } from './scenarios.js';
+import { describeLifecycle } from './scenarios.js';
 
 /** The storage backend that an app's processes share. */
-interface Hosting {
+interface Backend {
   /** The arguments of `openApp` for a process. */
   argumentsOf(id: string): readonly [url: string, options?: AppOptions];
   /** Defined only if the processes form a Raft cluster themselves. */
@@ -31,7 +31,7 @@ const checkoutOf = (app: App, version: number) =>
  * A shop: an order takes its number under a lock, its saga appends a record, a consumer adds a job, and a worker mails.
  * The model: numbers have no gaps, tokens rise, each saga commits, and each order is mailed once.
  */
-function deploy(hosting: Hosting): Deployment {
+function deploy(backend: Backend): Deployment {
   const running = new Map<string, { app: App; checkout?: ReturnType<typeof checkoutOf> }>();
   let listed: readonly Instance[] = INITIAL;
   /** Requests go to the newest process that discovery has announced. */
@@ -47,7 +47,7 @@ function deploy(hosting: Hosting): Deployment {
 
   return {
     async start({ id, version }) {
-      const [url, options] = hosting.argumentsOf(id);
+      const [url, options] = backend.argumentsOf(id);
       // Silence the expected log lines about stopped peers and about locks on Redis.
       const app = await openApp(url, { ...options, log: () => {} });
       mails(app).work(({ input }) => void mailed.push(input));
@@ -59,7 +59,7 @@ function deploy(hosting: Hosting): Deployment {
     },
     async stop(id) {
       // Without a majority, the last member could not store the result of a running job, so that job would run again.
-      if (hosting.addressOf !== undefined && running.size === 2)
+      if (backend.addressOf !== undefined && running.size === 2)
         await expect.poll(() => mails(newest().app).counts()).toMatchObject({ done: placed.length });
       await stop(id);
     },
@@ -70,7 +70,7 @@ function deploy(hosting: Hosting): Deployment {
       const { member } = newest().app;
       for (const { id } of missing(instances, listed)) await member?.changeMembers({ type: 'remove', member: id });
       for (const { id } of missing(listed, instances))
-        await member?.changeMembers({ type: 'add', member: { id, address: hosting.addressOf!(id) }, role: 'voter' });
+        await member?.changeMembers({ type: 'add', member: { id, address: backend.addressOf!(id) }, role: 'voter' });
       listed = [...instances];
     },
     async work() {
@@ -105,8 +105,8 @@ function deploy(hosting: Hosting): Deployment {
 }
 
 /** Defines the lifecycle tests for an app, except the scenarios that cannot run on real sockets, files and clocks. */
-export function lifecycleOfApp(engine: string, host: () => Promise<Hosting>): void {
-  lifecycleOf(`an app on ${engine}`, async () => deploy(await host()), {
+export function describeAppLifecycle(engine: string, createBackend: () => Promise<Backend>): void {
+  describeLifecycle(`an app on ${engine}`, async () => deploy(await createBackend()), {
     'a partition of six hours, with a restart on each side': 'its engine runs on the real clock',
     'a month of steady load': 'its engine runs on the real clock',
     'a restore from backup': 'databases have their own tools, and outgrowing.long.test.ts restores members',

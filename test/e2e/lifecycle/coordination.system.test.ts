@@ -1,11 +1,11 @@
 import { vi } from 'vitest';
 import { connectStore, openStore } from 'quorate/coordination/node';
-import { temporaryDirectory } from '../../io/storage/temporary-place.js';
+import { temporaryDirectory } from '../../io/storage/temporary-journal.js';
 import { freePorts } from '../process/free-ports.js';
-import { deploy, type Hosting } from './coordination.js';
-import { lifecycleOf } from './scenarios.js';
+import { deploy, type StoreBackend } from './coordination.js';
+import { describeLifecycle } from './scenarios.js';
 
-async function overTcp(): Promise<Hosting> {
+async function overTcp(): Promise<StoreBackend> {
   const members = { store: `127.0.0.1:${(await freePorts(1))[0]}` };
   const member = await openStore({ id: 'store', members, directory: await temporaryDirectory() });
   return {
@@ -16,8 +16,12 @@ async function overTcp(): Promise<Hosting> {
   };
 }
 
-lifecycleOf('a registry, settings, an election and shards over TCP', async (world) => deploy(world, await overTcp()), {
-  'a partition of six hours, with a restart on each side': 'the store runs on the real clock',
-  'a month of steady load': 'the store runs on the real clock',
-  'a restore from backup': 'outgrowing.long.test.ts restores members',
-});
+describeLifecycle(
+  'a registry, settings, an election and shards over TCP',
+  async (world) => deploy(world, await overTcp()),
+  {
+    'a partition of six hours, with a restart on each side': 'the store runs on the real clock',
+    'a month of steady load': 'the store runs on the real clock',
+    'a restore from backup': 'outgrowing.long.test.ts restores members',
+  },
+);

@@ -2,16 +2,16 @@ import { expect, it } from 'vitest';
 import { createStore, unavailableError, type StoreEngine } from 'quorate/coordination';
 import { MemoryEngine } from '../../../src/services/coordination/memory-engine.js';
 import { clientOf } from '../../services/coordination/owners.js';
-import { deploy, type Hosting } from './coordination.js';
+import { deploy, type StoreBackend } from './coordination.js';
 import { INITIAL, World } from './deployment.js';
-import { lifecycleOf } from './scenarios.js';
+import { describeLifecycle } from './scenarios.js';
 
 /** One process's connection to a shared engine. */
-function connect(engine: StoreEngine, isCut: () => boolean): StoreEngine {
+function connect(engine: StoreEngine, isPartitioned: () => boolean): StoreEngine {
   const remote =
     <Args extends unknown[], Result>(call: (...args: Args) => Promise<Result>) =>
     (...args: Args) =>
-      isCut() ? Promise.reject(unavailableError('memory', 'no route')) : call(...args);
+      isPartitioned() ? Promise.reject(unavailableError('memory', 'no route')) : call(...args);
   return {
     ...engine,
     get: remote(engine.get.bind(engine)),
@@ -19,7 +19,7 @@ function connect(engine: StoreEngine, isCut: () => boolean): StoreEngine {
     delete: remote(engine.delete.bind(engine)),
     list: remote(engine.list.bind(engine)),
     subscribe: (prefix, push, gap) =>
-      remote(() => engine.subscribe!(prefix, (change) => (isCut() ? gap() : push(change)), gap))(),
+      remote(() => engine.subscribe!(prefix, (change) => (isPartitioned() ? gap() : push(change)), gap))(),
     openSession: remote(async (ttlMs: number) => {
       const session = await engine.openSession(ttlMs);
       return { id: session.id, ttlMs, renew: remote(session.renew.bind(session)), end: remote(() => session.end()) };
@@ -27,21 +27,21 @@ function connect(engine: StoreEngine, isCut: () => boolean): StoreEngine {
   };
 }
 
-function inMemory(world: World): Hosting {
+function inMemory(world: World): StoreBackend {
   const { clock, scale } = world;
   // Retries have fixed timers, so the whole clock is slowed down.
   const after: typeof clock.after = (ms, call) => clock.after(ms * scale, call);
   const slow = { now: () => clock.now() / scale, wall: () => clock.wall() / scale, after };
   const engine = clientOf(new MemoryEngine(slow), slow);
   return {
-    connect: (isCut) => createStore(connect(engine, isCut), { log() {} }),
+    connect: (isPartitioned) => createStore(connect(engine, isPartitioned), { log() {} }),
     settle: (promise) => world.settle(promise),
     eventually: (check) => world.pass(40_000).then(check),
     async [Symbol.asyncDispose]() {},
   };
 }
 
-lifecycleOf('a registry, settings, an election and shards', (world) => deploy(world, inMemory(world)), {
+describeLifecycle('a registry, settings, an election and shards', (world) => deploy(world, inMemory(world)), {
   'a restore from backup': 'the engine in memory has no backup',
 });
 

@@ -5,18 +5,21 @@ import { openShards } from 'quorate/shards';
 import type { Deployment, Instance, World } from './deployment.js';
 
 /** The store that the processes share, with helpers that wait on its real or virtual clock. */
-export interface Hosting extends AsyncDisposable {
-  connect(isCut: () => boolean): CoordinationStore | Promise<CoordinationStore>;
+export interface StoreBackend extends AsyncDisposable {
+  connect(isPartitioned: () => boolean): CoordinationStore | Promise<CoordinationStore>;
   settle<Result>(promise: Promise<Result>): Promise<Result>;
   eventually(check: () => Promise<void>): Promise<void>;
 }
 
 const SHARDS = 12;
-const first = z.object({ price: z.number() });
-const second = first.extend({ shipping: z.number().default(5) });
+const schemaV1 = z.object({ price: z.number() });
+const schemaV2 = schemaV1.extend({ shipping: z.number().default(5) });
 
 const settingsOf = (store: CoordinationStore, version: number) =>
-  new Settings(store, 'shop', { initial: { price: 0 }, check: (value) => (version > 1 ? second : first).parse(value) });
+  new Settings(store, 'shop', {
+    initial: { price: 0 },
+    check: (value) => (version > 1 ? schemaV2 : schemaV1).parse(value),
+  });
 
 /** One grant of the leadership or of a shard. */
 type Term = Pick<Grant, 'token' | 'signal'> & { readonly id: string };
@@ -53,10 +56,10 @@ class Model {
   readonly terms = new Map<number | 'leader', Term>();
   readonly overlaps: string[] = [];
 
-  grant(what: number | 'leader', id: string, { token, signal }: Omit<Term, 'id'>): void {
-    const last = this.terms.get(what);
-    if (last && (!last.signal.aborted || last.token >= token)) this.overlaps.push(`${what}: ${last.id} and ${id}`);
-    this.terms.set(what, { id, token, signal });
+  grant(resource: number | 'leader', id: string, { token, signal }: Omit<Term, 'id'>): void {
+    const last = this.terms.get(resource);
+    if (last && (!last.signal.aborted || last.token >= token)) this.overlaps.push(`${resource}: ${last.id} and ${id}`);
+    this.terms.set(resource, { id, token, signal });
   }
 }
 
@@ -64,8 +67,8 @@ class Model {
  * The model: exactly the reachable servers are registered and have the latest settings. One server leads, the shards
  * are spread evenly, and no two terms overlap.
  */
-export async function deploy(world: World, hosting: Hosting): Promise<Deployment> {
-  const admin = await hosting.connect(() => false);
+export async function deploy(world: World, backend: StoreBackend): Promise<Deployment> {
+  const admin = await backend.connect(() => false);
   const running = new Map<string, Instance & { end(isCrash: boolean): Promise<void> }>();
   /** Servers that could not start because the store was unreachable. They are retried, as a supervisor would. */
   const waiting = new Set<Instance>();
@@ -76,13 +79,13 @@ export async function deploy(world: World, hosting: Hosting): Promise<Deployment
     if (world.isolated.has(instance.id)) return void waiting.add(instance);
     waiting.delete(instance);
     let isDead = false;
-    const store = await hosting.connect(() => isDead || world.isolated.has(instance.id));
-    const shutDown = await hosting.settle(serve(store, instance, model));
+    const store = await backend.connect(() => isDead || world.isolated.has(instance.id));
+    const shutDown = await backend.settle(serve(store, instance, model));
     const end = async (isCrash: boolean) => {
       running.delete(instance.id);
       isDead = isCrash;
-      if (!isCrash) await hosting.settle(shutDown());
-      await hosting.settle(store.close());
+      if (!isCrash) await backend.settle(shutDown());
+      await backend.settle(store.close());
     };
     running.set(instance.id, { ...instance, end });
   }
@@ -95,7 +98,7 @@ export async function deploy(world: World, hosting: Hosting): Promise<Deployment
     expect([held.length, model.overlaps]).toEqual([SHARDS + 1, []]);
     for (const { id, version } of servers) {
       expect(model.settings.get(id)).toEqual(version > 1 ? { price, shipping: 5 } : { price });
-      const owned = held.filter(([what, term]) => what !== 'leader' && term.id === id);
+      const owned = held.filter(([resource, term]) => resource !== 'leader' && term.id === id);
       expect(Math.abs(owned.length - SHARDS / servers.length)).toBeLessThan(1);
     }
   }
@@ -110,12 +113,12 @@ export async function deploy(world: World, hosting: Hosting): Promise<Deployment
       await settingsOf(admin, 1).set({ price: ++price });
       keys = (await admin.list('')).entries.length;
     },
-    verify: () => hosting.eventually(compare),
+    verify: () => backend.eventually(compare),
     verifyBounds: () => expect(keys).toBeLessThan(25 + SHARDS + 3 * running.size), // 20 previous versions of the settings are kept
     async [Symbol.asyncDispose]() {
       for (const server of running.values()) await server.end(false);
       await admin.close();
-      await hosting[Symbol.asyncDispose]();
+      await backend[Symbol.asyncDispose]();
     },
   };
 }

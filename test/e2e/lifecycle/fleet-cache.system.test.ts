@@ -4,7 +4,7 @@ import type { Transport } from 'quorate/core';
 import { openTcpTransport } from 'quorate/transport/tcp';
 import { freePorts } from '../process/free-ports.js';
 import type { Deployment, Instance, World } from './deployment.js';
-import { lifecycleOf } from './scenarios.js';
+import { describeLifecycle } from './scenarios.js';
 
 interface Server {
   readonly transport: Transport;
@@ -66,7 +66,7 @@ async function deploy({ clock }: World): Promise<Deployment> {
   };
 }
 
-lifecycleOf('FleetCache over TCP', deploy, {
+describeLifecycle('FleetCache over TCP', deploy, {
   'a partition of six hours, with a restart on each side': 'loopback has none; test/traffic/cache cuts members off',
   'a restore from backup': 'it stores nothing',
 });

@@ -3,7 +3,7 @@ import type { Transport } from 'quorate/core';
 import { Heartbeats } from 'quorate/detector/heartbeats';
 import type { Deployment, Instance, World } from './deployment.js';
 import { networkOf } from './network.js';
-import { lifecycleOf } from './scenarios.js';
+import { describeLifecycle } from './scenarios.js';
 
 /** One monitor watches workers, which report their version. */
 function deploy(world: World): Deployment {
@@ -66,4 +66,4 @@ function deploy(world: World): Deployment {
   };
 }
 
-lifecycleOf('Heartbeats', deploy, { 'a restore from backup': 'it stores nothing' });
+describeLifecycle('Heartbeats', deploy, { 'a restore from backup': 'it stores nothing' });

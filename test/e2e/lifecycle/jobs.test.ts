@@ -4,18 +4,18 @@ import { memoryStore } from 'quorate/coordination';
 import { Jobs, openSchedule, type JobEngine } from 'quorate/jobs';
 import { memoryJobs } from 'quorate/jobs/embedded';
 import { World, type Deployment } from './deployment.js';
-import { lifecycleOf } from './scenarios.js';
+import { describeLifecycle } from './scenarios.js';
 
 const MINUTE = 60_000;
 
 /** One process's connection to a shared engine. */
-function connect(engine: JobEngine, isCut = () => false): JobEngine {
+function connect(engine: JobEngine, isPartitioned = () => false): JobEngine {
   return new Proxy(engine, {
     get(_, name: keyof JobEngine) {
       const member = engine[name];
       if (typeof member !== 'function') return member;
       if (name === 'close') return async () => {};
-      if (name.startsWith('watch') || !isCut()) return member.bind(engine);
+      if (name.startsWith('watch') || !isPartitioned()) return member.bind(engine);
       return () => Promise.reject(new QuorateError('unavailable', 'no route'));
     },
   });
@@ -30,7 +30,7 @@ function deploy(world: World): Deployment {
   const web = memoryJobs(settings);
   const running = new Map<string, { jobs: Jobs; cut(): void }>();
   const [mails, slots] = [[] as unknown[], [] as number[]];
-  let [sent, deployed, lastInput, kept] = [0, 1, 0, 0];
+  let [sent, deployed, lastInput, retainedJobs] = [0, 1, 0, 0];
   return {
     async start({ id, version }) {
       let isDead = false;
@@ -56,7 +56,7 @@ function deploy(world: World): Deployment {
     discover: async () => {},
     async work() {
       await world.settle(web.queue('mails').add(sent++, { key: 'ann' }));
-      kept = (await web.queue('mails').counts()).done;
+      retainedJobs = (await web.queue('mails').counts()).done;
     },
     async verify() {
       await world.pass(3 * MINUTE);
@@ -64,7 +64,7 @@ function deploy(world: World): Deployment {
       expect(slots).toEqual(slots.map((_, at) => slots[0]! + at * 10_000));
       expect(lastInput).toBe(deployed);
     },
-    verifyBounds: () => expect(kept).toBeLessThan(200),
+    verifyBounds: () => expect(retainedJobs).toBeLessThan(200),
     async [Symbol.asyncDispose]() {
       await world.settle(Promise.all([...running.values()].map(({ jobs }) => jobs.close())));
       await world.settle(web.close());
@@ -72,7 +72,7 @@ function deploy(world: World): Deployment {
   };
 }
 
-lifecycleOf('a queue with a schedule', deploy, {
+describeLifecycle('a queue with a schedule', deploy, {
   'a restore from backup': 'the memory engine has no backups',
 });
 

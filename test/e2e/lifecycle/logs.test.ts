@@ -7,7 +7,7 @@ import { RaftNode, seedNewCluster } from 'quorate/raft';
 import { MemoryJournal, MemoryStore } from 'quorate/storage/memory';
 import { INITIAL, type Deployment, type Instance, type World } from './deployment.js';
 import { networkOf } from './network.js';
-import { lifecycleOf } from './scenarios.js';
+import { describeLifecycle } from './scenarios.js';
 
 const members = Object.fromEntries(INITIAL.map(({ id, address }) => [id, address]));
 const SMALL_LOG = { snapshotEveryEntries: 20, trailingEntries: 5 };
@@ -128,7 +128,7 @@ function deploy(Protocol: typeof RaftNode | typeof MultiPaxosNode, world: World)
   };
 }
 
-lifecycleOf('Raft', (world) => deploy(RaftNode, world));
-lifecycleOf('Multi-Paxos', (world) => deploy(MultiPaxosNode, world), {
+describeLifecycle('Raft', (world) => deploy(RaftNode, world));
+describeLifecycle('Multi-Paxos', (world) => deploy(MultiPaxosNode, world), {
   'a restore from backup': 'seedNewCluster cannot seed a Multi-Paxos log',
 });

@@ -4,7 +4,7 @@ import { expect, vi } from 'vitest';
 import { openMembership, type GroupMember } from 'quorate/membership/node';
 import { freePorts } from '../process/free-ports.js';
 import type { Deployment } from './deployment.js';
-import { lifecycleOf } from './scenarios.js';
+import { describeLifecycle } from './scenarios.js';
 
 /** Real sockets. The seed is one DNS name with a record for each member, newest first, like a headless Service. */
 async function deploy(): Promise<Deployment> {
@@ -49,7 +49,7 @@ async function deploy(): Promise<Deployment> {
   };
 }
 
-lifecycleOf('openMembership', deploy, {
+describeLifecycle('openMembership', deploy, {
   'a partition of six hours, with a restart on each side': 'it needs virtual time: see membership.test.ts',
   'a month of steady load': 'it needs virtual time: see membership.test.ts',
   'a restore from backup': 'it stores nothing',

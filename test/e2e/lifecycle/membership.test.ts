@@ -2,7 +2,7 @@ import { expect } from 'vitest';
 import { Membership } from 'quorate/membership';
 import { INITIAL, type Deployment, type Instance, type World } from './deployment.js';
 import { networkOf } from './network.js';
-import { lifecycleOf } from './scenarios.js';
+import { describeLifecycle } from './scenarios.js';
 
 /** The model: each member lists exactly the running members on its side of a partition, with their versions. */
 function deploy(world: World): Deployment {
@@ -45,4 +45,4 @@ function deploy(world: World): Deployment {
   };
 }
 
-lifecycleOf('Membership', deploy, { 'a restore from backup': 'it stores nothing' });
+describeLifecycle('Membership', deploy, { 'a restore from backup': 'it stores nothing' });

@@ -5,7 +5,7 @@ import { openMergeReplica, type MergeReplica } from 'quorate/merge/replica';
 import { MemoryJournal } from 'quorate/storage/memory';
 import { INITIAL, type Deployment, type Instance, type World } from './deployment.js';
 import { networkOf } from './network.js';
-import { lifecycleOf } from './scenarios.js';
+import { describeLifecycle } from './scenarios.js';
 
 const shape = { sales: counter(), logins: set<number>(), hits: map(counter()) };
 
@@ -88,4 +88,4 @@ function deploy(world: World): Deployment {
   };
 }
 
-lifecycleOf('MergeReplica', deploy, { 'a restore from backup': 'replicas restore each other' });
+describeLifecycle('MergeReplica', deploy, { 'a restore from backup': 'replicas restore each other' });

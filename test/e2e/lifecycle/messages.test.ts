@@ -10,9 +10,9 @@ import {
   type Relay,
   type RelayOptions,
 } from 'quorate/transaction';
-import { cut, intercept } from '../../services/transaction/intercept.js';
+import { connectionReset, intercept } from '../../services/transaction/intercept.js';
 import type { Deployment, World } from './deployment.js';
-import { lifecycleOf } from './scenarios.js';
+import { describeLifecycle } from './scenarios.js';
 
 /** The second version of the program adds a field. */
 type Body = { readonly order: number; readonly currency?: string };
@@ -23,14 +23,14 @@ interface Sender {
   clean?(): Promise<unknown>;
 }
 
-interface Part {
+interface Component {
   readonly table: string;
   /** Orders with the same key must arrive in order. */
   keyOf(order: number): string;
   open(database: Database): Promise<Sender>;
 }
 
-const outbox: Part = {
+const outbox: Component = {
   table: 'quorate_outbox',
   keyOf: (order) => `customer-${order % 5}`,
   async open(database) {
@@ -44,7 +44,7 @@ const outbox: Part = {
   },
 };
 
-const notifications: Part = {
+const notifications: Component = {
   table: 'quorate_notifications',
   keyOf: String,
   async open(database) {
@@ -68,25 +68,25 @@ async function openReceiver({ clock }: World) {
     const isFirst = !seen.has(id);
     seen.add(id);
     await new Promise<void>((resolve) => clock.after(200, resolve));
-    if (isFirst && order % 11 === 0) throw cut();
+    if (isFirst && order % 11 === 0) throw connectionReset();
     await inbox.run({ consumer: 'stock', id }, () => handled.push(order));
-    if (isFirst && order % 7 === 0) throw cut();
+    if (isFirst && order % 7 === 0) throw connectionReset();
   }
   return { handled, deliver };
 }
 
 /** Servers share a database. Each takes orders and runs a relay. */
-async function deploy(part: Part, world: World): Promise<Deployment> {
+async function deploy(component: Component, world: World): Promise<Deployment> {
   const { clock, scale } = world;
   const sqlite = new Sqlite(':memory:');
   const shared = sqliteDatabase(sqlite, { clock });
-  const tables = [part.table, `${part.table}_owners`];
+  const tables = [component.table, `${component.table}_owners`];
   const { handled, deliver } = await openReceiver(world);
   const running = new Map<string, { version: number; database: Database; sender: Sender; relay: Relay }>();
   const crashed = new Set<Database>();
   let committed: number[] = [];
   let orders = 0;
-  const byKey = (list: number[]) => [...list].sort((a, b) => part.keyOf(a).localeCompare(part.keyOf(b)));
+  const byKey = (list: number[]) => [...list].sort((a, b) => component.keyOf(a).localeCompare(component.keyOf(b)));
 
   async function stop(id: string): Promise<void> {
     const { relay } = running.get(id)!;
@@ -97,9 +97,13 @@ async function deploy(part: Part, world: World): Promise<Deployment> {
   return {
     async start({ id, version }) {
       let hasOpened = false;
-      const isCut = (): boolean => hasOpened && (world.isolated.has(id) || crashed.has(database));
-      const database: Database = intercept(shared, (_, run) => (isCut() ? Promise.reject(cut()) : run()), clock);
-      const sender = await world.settle(part.open(database));
+      const isPartitioned = (): boolean => hasOpened && (world.isolated.has(id) || crashed.has(database));
+      const database: Database = intercept(
+        shared,
+        (_, run) => (isPartitioned() ? Promise.reject(connectionReset()) : run()),
+        clock,
+      );
+      const sender = await world.settle(component.open(database));
       hasOpened = true;
       const timers = scale > 1 && { pollMs: 1000 * scale, ttlMs: 10_000 * scale };
       running.set(id, { version, database, sender, relay: sender.relay(deliver, { ...timers, log() {} }) });
@@ -139,5 +143,5 @@ async function deploy(part: Part, world: World): Promise<Deployment> {
   };
 }
 
-lifecycleOf('Outbox and Inbox', (world) => deploy(outbox, world));
-lifecycleOf('Notifications', (world) => deploy(notifications, world));
+describeLifecycle('Outbox and Inbox', (world) => deploy(outbox, world));
+describeLifecycle('Notifications', (world) => deploy(notifications, world));

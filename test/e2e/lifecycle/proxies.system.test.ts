@@ -8,10 +8,10 @@ import { balancedFetch } from 'quorate/http';
 import { reverseProxy, type ReverseProxy } from 'quorate/http/node';
 import { freePorts } from '../process/free-ports.js';
 import { INITIAL, type Deployment, type Instance, type World } from './deployment.js';
-import { lifecycleOf } from './scenarios.js';
+import { describeLifecycle } from './scenarios.js';
 
 type Pool = Pick<ReverseProxy, 'setServers' | 'status' | 'close'>;
-type Open = (options: {
+type OpenBalancer = (options: {
   servers: string[];
   clock: Clock;
 }) => Promise<{ pool: Pool; post(path: string): Promise<Response>; front?: Server }>;
@@ -22,7 +22,7 @@ const POST = { method: 'POST', body: 'order' };
  * Uses real sockets and a virtual clock. The model: each POST runs exactly once, and every reachable server receives
  * traffic.
  */
-async function deploy(open: Open, world: World): Promise<Deployment> {
+async function deploy(open: OpenBalancer, world: World): Promise<Deployment> {
   const [spare, ports] = [await freePorts(12), new Map<string, number>()];
   const portOf = ({ address }: Instance) => ports.get(address) ?? ports.set(address, spare.pop()!).get(address)!;
   const hostOf = (instance: Instance) => `127.0.0.1:${portOf(instance)}`;
@@ -41,7 +41,7 @@ async function deploy(open: Open, world: World): Promise<Deployment> {
   }
 
   /** Sends one order, and resolves with the id and version of the server that handled it. */
-  async function order(): Promise<string> {
+  async function sendOrder(): Promise<string> {
     const response = await client.post(`/${++sent}`);
     expect(response.status).toBe(200);
     return response.text();
@@ -70,12 +70,12 @@ async function deploy(open: Open, world: World): Promise<Deployment> {
       listed = instances.length;
       client.pool.setServers(instances.map(hostOf));
     },
-    work: async () => void (await (requests = applyPartition().then(() => Promise.all([order(), order()])))),
+    work: async () => void (await (requests = applyPartition().then(() => Promise.all([sendOrder(), sendOrder()])))),
     async verify() {
       await world.clock.run(600_000); // let ejections expire
       const reachable = [...running.values()].filter(({ id }) => !world.isolated.has(id));
       const answered = new Set<string>();
-      for (let i = 0; i < 200 && answered.size < reachable.length; i++) answered.add(await order());
+      for (let i = 0; i < 200 && answered.size < reachable.length; i++) answered.add(await sendOrder());
       expect(answered).toEqual(new Set(reachable.map(({ id, version }) => `${id}${version}`)));
       expect([handled.length, new Set(handled).size]).toEqual([sent, sent]);
       await expect.poll(() => client.pool.status().filter(({ inFlight }) => inFlight > 0)).toEqual([]);
@@ -89,26 +89,26 @@ async function deploy(open: Open, world: World): Promise<Deployment> {
   };
 }
 
-async function behind(front: Server, pool: Pool): ReturnType<Open> {
+async function listenWith(front: Server, pool: Pool): ReturnType<OpenBalancer> {
   await once(front.listen(0, '127.0.0.1'), 'listening');
   const { port } = front.address() as AddressInfo;
   return { pool, front, post: (path) => fetch(`http://127.0.0.1:${port}${path}`, POST) };
 }
 
-const PARTS: Record<string, Open> = {
+const BALANCERS: Record<string, OpenBalancer> = {
   async balancedFetch(options) {
     const pool = balancedFetch(options);
     return { pool, post: (path) => pool.fetch(path, POST) };
   },
   reverseProxy(options) {
     const proxy = reverseProxy(options);
-    return behind(createServer(proxy), proxy);
+    return listenWith(createServer(proxy), proxy);
   },
   tcpProxy(options) {
     const proxy = tcpProxy(options);
-    return behind(createTcpServer(proxy), proxy);
+    return listenWith(createTcpServer(proxy), proxy);
   },
 };
 
-for (const [name, open] of Object.entries(PARTS))
-  lifecycleOf(name, (world) => deploy(open, world), { 'a restore from backup': 'it stores nothing' });
+for (const [name, open] of Object.entries(BALANCERS))
+  describeLifecycle(name, (world) => deploy(open, world), { 'a restore from backup': 'it stores nothing' });

@@ -5,7 +5,7 @@ import { nextTurn } from '../../support/next-turn.js';
 import { freePorts } from '../process/free-ports.js';
 import type { World } from './deployment.js';
 import { deployBroadcast, deployRegisters, deployState, type Network } from './replication.js';
-import { lifecycleOf } from './scenarios.js';
+import { describeLifecycle } from './scenarios.js';
 
 /**
  * A network of real sockets on a virtual clock. The clock advances in small steps so that the sockets are read in
@@ -40,14 +40,14 @@ async function tcp(world: World): Promise<Network> {
   };
 }
 
-const SIMULATED = 'it needs the simulated network of replication.test.ts';
+const SKIP_REASON = 'it needs the simulated network of replication.test.ts';
 const parts = { CausalBroadcast: deployBroadcast, RegisterNode: deployRegisters, 'a replicated state': deployState };
 
 for (const [name, deploy] of Object.entries(parts)) {
-  lifecycleOf(`${name} over TCP`, async (world) => deploy(world, await tcp(world)), {
-    'scaling from 3 to 10 to 2, with late discovery': SIMULATED,
-    'a partition of six hours, with a restart on each side': SIMULATED,
-    'a month of steady load': SIMULATED,
+  describeLifecycle(`${name} over TCP`, async (world) => deploy(world, await tcp(world)), {
+    'scaling from 3 to 10 to 2, with late discovery': SKIP_REASON,
+    'a partition of six hours, with a restart on each side': SKIP_REASON,
+    'a month of steady load': SKIP_REASON,
     'a restore from backup': 'the transport has no part in it',
   });
 }

@@ -1,18 +1,18 @@
 import type { World } from './deployment.js';
 import { networkOf } from './network.js';
 import { deployBroadcast, deployRegisters, deployState, type Network } from './replication.js';
-import { lifecycleOf } from './scenarios.js';
+import { describeLifecycle } from './scenarios.js';
 
 const simulated = (world: World): Network => ({ connect: networkOf(world), addressOf: ({ address }) => address });
 
-lifecycleOf('CausalBroadcast', (world) => deployBroadcast(world, simulated(world)), {
+describeLifecycle('CausalBroadcast', (world) => deployBroadcast(world, simulated(world)), {
   'a restore from backup': 'it stores nothing',
 });
-lifecycleOf('RegisterNode', (world) => deployRegisters(world, simulated(world)), {
+describeLifecycle('RegisterNode', (world) => deployRegisters(world, simulated(world)), {
   'scaling from 3 to 10 to 2, with late discovery': 'its members never change',
   'a restore from backup': 'a node recovers from its peers, never from a copy',
 });
-lifecycleOf('a replicated state', (world) => deployState(world, simulated(world)), {
+describeLifecycle('a replicated state', (world) => deployState(world, simulated(world)), {
   'a month of steady load': 'its upkeep timers cannot be stretched',
   'a restore from backup': 'it is restored as its Raft log is, which logs.test.ts covers',
 });

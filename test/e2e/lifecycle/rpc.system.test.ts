@@ -20,7 +20,7 @@ import { httpClient, httpHandler } from 'quorate/rpc/http';
 import { openTcpTransport } from 'quorate/transport/tcp';
 import { freePorts } from '../process/free-ports.js';
 import type { Deployment, Instance, World } from './deployment.js';
-import { lifecycleOf } from './scenarios.js';
+import { describeLifecycle } from './scenarios.js';
 
 const shop = defineService(
   'shop',
@@ -119,6 +119,6 @@ async function deploy({ serve, connect }: Transport, world: World): Promise<Depl
 }
 
 for (const [name, transport] of Object.entries(TRANSPORTS))
-  lifecycleOf(`RPC over ${name}`, (world) => deploy(transport, world), {
+  describeLifecycle(`RPC over ${name}`, (world) => deploy(transport, world), {
     'a restore from backup': 'a restored store forgets keys, as the guide says',
   });

@@ -10,7 +10,7 @@ import {
   type Saga,
 } from 'quorate/transaction';
 import type { Deployment, World } from './deployment.js';
-import { lifecycleOf } from './scenarios.js';
+import { describeLifecycle } from './scenarios.js';
 
 const DAY = 86_400_000;
 
@@ -35,11 +35,11 @@ function deploy(world: World): Deployment {
       },
       { version },
     );
-  const storeFor = (isCut: () => boolean) =>
+  const storeFor = (isPartitioned: () => boolean) =>
     new Proxy(store, {
       get: (_, name: 'get') =>
         name in store
-          ? (...given: [string]) => (isCut() ? Promise.reject(new Error('unreachable')) : store[name](...given))
+          ? (...args: [string]) => (isPartitioned() ? Promise.reject(new Error('unreachable')) : store[name](...args))
           : undefined,
     });
   const web = openCoordinator({ ...settings, store: storeFor(() => false) });
@@ -47,9 +47,9 @@ function deploy(world: World): Deployment {
   let deployed = 1;
   return {
     async start({ id, version }) {
-      const isCut = (): boolean => world.isolated.has(id) || (isOpen && running.get(id) !== worker);
+      const isPartitioned = (): boolean => world.isolated.has(id) || (isOpen && running.get(id) !== worker);
       let isOpen = false;
-      const worker = openCoordinator({ ...settings, store: storeFor(isCut) });
+      const worker = openCoordinator({ ...settings, store: storeFor(isPartitioned) });
       running.set(id, worker);
       [isOpen, deployed] = [true, version];
       worker.work([accountOf(version)]);
@@ -88,7 +88,7 @@ function deploy(world: World): Deployment {
   };
 }
 
-lifecycleOf('a saga', deploy);
+describeLifecycle('a saga', deploy);
 
 it('a subscription charges each month once, for three years and through five releases', async () => {
   const clock = new VirtualClock();

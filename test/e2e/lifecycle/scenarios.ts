@@ -6,79 +6,79 @@ const HOUR_MS = 3_600_000;
 const [a, b, c] = INITIAL as [Instance, Instance, Instance];
 
 /** Does one unit of work per simulated second. */
-async function load(part: Deployment, world: World, seconds: number): Promise<void> {
+async function runLoad(deployment: Deployment, world: World, seconds: number): Promise<void> {
   for (let second = 0; second < seconds; second++) {
-    await part.work();
+    await deployment.work();
     await world.pass(1000);
   }
 }
 
 /** Each scenario starts with three servers that have done some work, and ends with a comparison against the model. */
 const SCENARIOS = {
-  async 'a second start, at first without one server'(part, world) {
-    for (const { id } of INITIAL) await part.stop(id);
-    for (const instance of [a, b]) await part.start(instance);
-    await load(part, world, 10);
-    await part.verify();
-    await part.start(c);
+  async 'a second start, at first without one server'(deployment, world) {
+    for (const { id } of INITIAL) await deployment.stop(id);
+    for (const instance of [a, b]) await deployment.start(instance);
+    await runLoad(deployment, world, 10);
+    await deployment.verify();
+    await deployment.start(c);
   },
 
-  async 'a rolling deploy, its rollback, and the deploy again'(part, world) {
+  async 'a rolling deploy, its rollback, and the deploy again'(deployment, world) {
     const instances = [...INITIAL];
     for (const [round, version] of [2, 1, 2].entries()) {
       for (const [at, { id }] of INITIAL.entries()) {
-        await Promise.all([part.work(), part.stop(id)]);
-        await part.start((instances[at] = { id, version, address: `${id}.${round + 1}:1` }));
-        await load(part, world, 3);
-        await part.discover(instances);
-        await load(part, world, 3);
+        await Promise.all([deployment.work(), deployment.stop(id)]);
+        await deployment.start((instances[at] = { id, version, address: `${id}.${round + 1}:1` }));
+        await runLoad(deployment, world, 3);
+        await deployment.discover(instances);
+        await runLoad(deployment, world, 3);
       }
-      await part.verify();
+      await deployment.verify();
     }
   },
 
-  async 'scaling from 3 to 10 to 2, with late discovery'(part, world) {
+  async 'scaling from 3 to 10 to 2, with late discovery'(deployment, world) {
     const added = [...'defghij'].map((id) => ({ id, version: 1, address: `${id}.0:1` }));
     const instances = [...INITIAL, ...added];
-    for (const instance of added) await part.start(instance);
-    await load(part, world, 3);
-    await part.discover(instances);
-    await part.verify();
+    for (const instance of added) await deployment.start(instance);
+    await runLoad(deployment, world, 3);
+    await deployment.discover(instances);
+    await deployment.verify();
     while (instances.length > 2) {
       const minority = instances.splice(0, Math.floor((instances.length - 1) / 2));
-      for (const { id } of minority) await part.stop(id);
-      await load(part, world, 3);
-      await part.discover(instances);
+      for (const { id } of minority) await deployment.stop(id);
+      await runLoad(deployment, world, 3);
+      await deployment.discover(instances);
     }
   },
 
-  async 'a partition of six hours, with a restart on each side'(part, world) {
+  async 'a partition of six hours, with a restart on each side'(deployment, world) {
     world.isolated.add(a.id);
     for (const instance of [a, b]) {
-      await load(part, world, 30);
+      await runLoad(deployment, world, 30);
       await world.clock.run(3 * HOUR_MS);
-      await part.crash(instance.id);
-      await part.start(instance);
+      await deployment.crash(instance.id);
+      await deployment.start(instance);
     }
-    await part.verify();
+    await deployment.verify();
     world.isolated.clear();
   },
 
-  async 'a month of steady load'(part, world) {
+  async 'a month of steady load'(deployment, world) {
     while (world.clock.now() < 30 * 24 * HOUR_MS) {
-      await load(part, world, 24);
-      part.verifyBounds();
+      await runLoad(deployment, world, 24);
+      deployment.verifyBounds();
     }
   },
 
-  async 'a restore from backup'(part, world) {
-    const restore = await part.backUp!();
-    await load(part, world, 5);
-    for (const { id } of INITIAL) await part.crash(id);
+  async 'a restore from backup'(deployment, world) {
+    const restore = await deployment.backUp!();
+    await runLoad(deployment, world, 5);
+    for (const { id } of INITIAL) await deployment.crash(id);
     await restore();
-    for (const instance of INITIAL) await part.start(instance);
+    for (const instance of INITIAL) await deployment.start(instance);
   },
-} satisfies Record<string, (part: Deployment, world: World) => Promise<void>>;
+} satisfies Record<string, (deployment: Deployment, world: World) => Promise<void>>;
 
 type Scenario = keyof typeof SCENARIOS;
 
@@ -94,7 +94,7 @@ const TIMEOUT_MS = budget(120_000, HOUR_MS);
  * Defines a test for each lifecycle scenario of a component.
  * @param skipped - the reason for each scenario that does not apply
  */
-export function lifecycleOf(
+export function describeLifecycle(
   name: string,
   deploy: (world: World) => Deployment | Promise<Deployment>,
   skipped: Partial<Record<Scenario, string>> = {},
@@ -103,14 +103,14 @@ export function lifecycleOf(
   describe(name, () => {
     it.each(scenarios)('stays correct through %s', { timeout: TIMEOUT_MS }, async (scenario) => {
       const world = new World(SCALES[scenario] ?? 1);
-      await using part = await deploy(world);
-      for (const instance of INITIAL) await part.start(instance);
-      await part.discover(INITIAL);
-      await load(part, world, 30);
-      await SCENARIOS[scenario](part, world);
-      await load(part, world, 10);
-      await part.verify();
-      part.verifyBounds();
+      await using deployment = await deploy(world);
+      for (const instance of INITIAL) await deployment.start(instance);
+      await deployment.discover(INITIAL);
+      await runLoad(deployment, world, 30);
+      await SCENARIOS[scenario](deployment, world);
+      await runLoad(deployment, world, 10);
+      await deployment.verify();
+      deployment.verifyBounds();
     });
   });
 }

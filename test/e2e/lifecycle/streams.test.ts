@@ -1,7 +1,7 @@
 import { expect } from 'vitest';
 import { memoryStreams, Projection, Streams } from 'quorate/stream';
 import type { Deployment, World } from './deployment.js';
-import { lifecycleOf } from './scenarios.js';
+import { describeLifecycle } from './scenarios.js';
 
 const KEYS = ['ann', 'bob', 'cy'];
 
@@ -51,7 +51,7 @@ function deploy(world: World): Deployment {
   };
 }
 
-lifecycleOf('a consumer group with a projection', deploy, {
+describeLifecycle('a consumer group with a projection', deploy, {
   'a partition of six hours, with a restart on each side': 'the engine in memory has no network to cut',
   'a month of steady load': 'readers poll at a fixed interval, which cannot be scaled',
   'a restore from backup': 'the engine in memory has no backup; see services/stream/restored-engine.test.ts',

@@ -35,7 +35,7 @@ it(
     reminders.work(() => void ran.reminders++);
     for (; day < 365; day++) {
       await using sagas = openCoordinator({ store: app.transactions, transactions: [checkout], clock, log });
-      await cluster.pass(1000); // a new coordinator runs its cleanup immediately
+      await cluster.sleep(1000); // a new coordinator runs its cleanup immediately
       for (let order = day * SECONDS; order < (day + 1) * SECONDS; order++) {
         await Promise.all([
           sagas.run(checkout, idOf(order), order),
@@ -46,7 +46,7 @@ it(
       }
       const repeated = Math.max(day - 6, 0) * SECONDS;
       expect(await sagas.run(checkout, idOf(repeated), repeated)).toBe(repeated);
-      await cluster.pass(1000);
+      await cluster.sleep(1000);
     }
     expect(ran).toEqual({ steps: 3 * 365 * SECONDS, jobs: 10 * 365 * SECONDS, reminders: 0 });
     expect([...cluster.errors, ...log.mock.calls]).toEqual([]);

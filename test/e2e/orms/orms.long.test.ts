@@ -12,8 +12,8 @@ import {
   saga,
 } from 'quorate/transaction';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { onEachDatabase, serversHere } from '../../services/transaction/databases.js';
-import { Moment } from '../../services/transaction/moment.js';
+import { onEachDatabase, availableServers } from '../../services/transaction/databases.js';
+import { Latch } from '../../services/transaction/latch.js';
 import { installOrms } from './install.js';
 import type { Orm } from './orms.js';
 
@@ -22,7 +22,7 @@ const { orms } = await import('./orms.js');
 
 const ignore = (): void => {};
 const refuse = () => Promise.reject(new Error('refused'));
-const ODD = `it's "odd" \\ $1 ?`;
+const SPECIAL_CHARS = `it's "odd" \\ $1 ?`;
 
 function catchWarnings() {
   const spy = vi.spyOn(process, 'emitWarning').mockImplementation(ignore);
@@ -42,14 +42,14 @@ it('the recipes type-check', { timeout: 300_000 }, () => {
 
 onEachDatabase(
   'ORMs and drivers',
-  (here) => {
-    const run = (text: string) => here.database.connection((query) => query(text));
+  (fixture) => {
+    const run = (text: string) => fixture.database.connection((query) => query(text));
     const money = async () => (await run('SELECT money FROM accounts ORDER BY id')).map((row) => row['money']);
     const keys = async () => (await run('SELECT message_key FROM quorate_outbox')).map((row) => row['message_key']);
     let outbox: Outbox, inbox: Inbox, fence: BranchFence;
     beforeAll(async () => {
-      outbox = new Outbox(here.database, { notify: here.dialect === 'postgres' });
-      [inbox, fence] = [new Inbox(here.database), new BranchFence(here.database)];
+      outbox = new Outbox(fixture.database, { notify: fixture.dialect === 'postgres' });
+      [inbox, fence] = [new Inbox(fixture.database), new BranchFence(fixture.database)];
       for (const table of [outbox, inbox, fence]) await table.createTable();
       await run('CREATE TABLE accounts (id integer PRIMARY KEY, money integer NOT NULL CHECK (money >= 0))');
     });
@@ -59,9 +59,9 @@ onEachDatabase(
       await run('INSERT INTO accounts VALUES (1, 100), (2, 100)');
     });
 
-    describe.each(Object.entries(orms[here.dialect]!))('%s', (name, open) => {
+    describe.each(Object.entries(orms[fixture.dialect]!))('%s', (name, open) => {
       let orm: Orm;
-      beforeAll(() => void (orm = open(here.address)));
+      beforeAll(() => void (orm = open(fixture.address)));
       afterAll(() => orm.close());
 
       it('commits and rolls back with an inbox transaction, and reports affected rows', async () => {
@@ -75,11 +75,11 @@ onEachDatabase(
       });
 
       it('uses savepoints for nested ORM transactions', async () => {
-        await here.database.transaction(async (query) => {
+        await fixture.database.transaction(async (query) => {
           await orm.nested(query, (pay) => pay(1, 5));
           await orm.nested(query, (pay) => pay(2, 5).then(() => pay(2, -500))).catch(ignore);
         });
-        await here.database.transaction((query) => orm.nested(query, (pay) => pay(2, 5)).then(refuse)).catch(ignore);
+        await fixture.database.transaction((query) => orm.nested(query, (pay) => pay(2, 5)).then(refuse)).catch(ignore);
         expect(await money()).toEqual([105, 100]);
       });
 
@@ -91,9 +91,9 @@ onEachDatabase(
       });
 
       it('applies each update exactly once despite a deadlock', async () => {
-        const paid = [new Moment(), new Moment()];
+        const paid = [new Latch(), new Latch()];
         const cross = (id: number) =>
-          here.database.transaction((query) =>
+          fixture.database.transaction((query) =>
             orm.nested(query, async (pay) => {
               await pay(id, 1);
               paid[id - 1]!.come();
@@ -106,7 +106,7 @@ onEachDatabase(
       });
 
       it('rejects queries after the transaction has ended', async () => {
-        const pay = await here.database.transaction((query) => orm.payIn(query));
+        const pay = await fixture.database.transaction((query) => orm.payIn(query));
         await expect(pay(1, 5)).rejects.toThrow();
         expect(await money()).toEqual([100, 100]);
       });
@@ -115,24 +115,28 @@ onEachDatabase(
         const verdicts: unknown[] = [];
         const handle = (end: () => unknown) =>
           orm.transaction(async (query, pay) => {
-            verdicts.push(await fence.enter(query, { transaction: ODD, branch: 'a', operation: 'run' }));
-            if (!(await inbox.enter(query, { consumer: 'bank', id: ODD }))) return;
+            verdicts.push(await fence.enter(query, { transaction: SPECIAL_CHARS, branch: 'a', operation: 'run' }));
+            if (!(await inbox.enter(query, { consumer: 'bank', id: SPECIAL_CHARS }))) return;
             await pay(1, 5);
-            await outbox.add(query, { key: ODD, body: ODD });
+            await outbox.add(query, { key: SPECIAL_CHARS, body: SPECIAL_CHARS });
             await end();
           });
         await expect(handle(refuse)).rejects.toThrow('refused');
         for (let i = 0; i < 2; i++) await handle(ignore);
-        expect([verdicts, await money(), await keys()]).toEqual([['first', 'first', 'repeated'], [105, 100], [ODD]]);
+        expect([verdicts, await money(), await keys()]).toEqual([
+          ['first', 'first', 'repeated'],
+          [105, 100],
+          [SPECIAL_CHARS],
+        ]);
       });
 
       it("enqueues a job inside the ORM's transaction, and a rollback discards both job and update", async () => {
-        await using app = await openApp(here.database);
+        await using app = await openApp(fixture.database);
         const mails = app.jobs.queue(name);
         const order = (end: () => unknown) =>
           orm.transaction((query, pay) =>
             pay(1, 5)
-              .then(() => mails.add(ODD, { query }))
+              .then(() => mails.add(SPECIAL_CHARS, { query }))
               .then(end),
           );
         await expect(order(refuse)).rejects.toThrow('refused');
@@ -141,13 +145,13 @@ onEachDatabase(
       });
     });
 
-    if (here.dialect === 'postgres') {
+    if (fixture.dialect === 'postgres') {
       it.each([
         ['postgres', 0],
         ['postgres-3.4', 1],
       ])("`connectionOf` exposes the transaction's %s connection, with %d warnings", async (name, times) => {
         const warnings = catchWarnings();
-        const sql = ((await import(name)) as typeof import('postgres')).default(here.address);
+        const sql = ((await import(name)) as typeof import('postgres')).default(fixture.address);
         onTestFinished(() => sql.end());
         const database = postgresDatabase(sql);
         const { late } = await database.transaction(async (query) => {
@@ -164,7 +168,7 @@ onEachDatabase(
 
     it('`connectionOf` exposes a mariadb connection that cannot commit the outer transaction', async () => {
       const { createPool } = await import('mariadb');
-      const pool = createPool({ host: '127.0.0.1', port: here.server!.port, user: 'root', database: 'test' });
+      const pool = createPool({ host: '127.0.0.1', port: fixture.server!.port, user: 'root', database: 'test' });
       onTestFinished(() => pool.end());
       const ended = mysqlDatabase(pool).transaction(async (query) => {
         const own = connectionOf<import('mariadb').PoolConnection>(query);
@@ -181,12 +185,12 @@ onEachDatabase(
     it.each(['mysql2', 'mysql2-3.14'])('%s stores strings unchanged under NO_BACKSLASH_ESCAPES', async (name) => {
       catchWarnings();
       const { createPool } = (await import(`${name}/promise`)) as typeof import('mysql2/promise');
-      const pool = createPool(here.address);
+      const pool = createPool(fixture.address);
       onTestFinished(() => pool.end());
       pool.pool.on('connection', (connection) => connection.query("SET sql_mode = 'NO_BACKSLASH_ESCAPES'"));
-      await mysqlDatabase(pool).transaction((query) => outbox.add(query, { key: ODD, body: 1 }));
-      expect(await keys()).toEqual([ODD]);
+      await mysqlDatabase(pool).transaction((query) => outbox.add(query, { key: SPECIAL_CHARS, body: 1 }));
+      expect(await keys()).toEqual([SPECIAL_CHARS]);
     });
   },
-  serversHere,
+  availableServers,
 );

@@ -41,7 +41,7 @@ const payByKysely =
     return Number((await update.where('id', '=', id).executeTakeFirstOrThrow()).numUpdatedRows);
   };
 
-function byKysely(db: Kysely<Tables>, join: (query: Query) => Kysely<Tables>): Orm {
+function kyselyOrm(db: Kysely<Tables>, join: (query: Query) => Kysely<Tables>): Orm {
   return {
     payIn: (query) => payByKysely(join(query)),
     nested: (query, work) =>
@@ -53,7 +53,7 @@ function byKysely(db: Kysely<Tables>, join: (query: Query) => Kysely<Tables>): O
   };
 }
 
-function byKnex(db: Knex, join: typeof knexRecipe.withKnex): Orm {
+function knexOrm(db: Knex, join: typeof knexRecipe.withKnex): Orm {
   const payBy =
     (tx: Knex): Pay =>
     async (id, amount) =>
@@ -108,14 +108,14 @@ function prismaWithPg(url: string): Orm {
       (await tx.account.updateMany({ where: { id }, data: { money: { increment } } })).count;
   return {
     payIn: (query) => payBy(prisma.prismaIn(query)),
-    nested: (query, work) => prisma.prismaIn(query).$transaction((tx) => work(payBy(tx)), PATIENT),
-    transaction: (work) => db.$transaction((tx) => work(prisma.queryOf(tx), payBy(tx)), PATIENT),
+    nested: (query, work) => prisma.prismaIn(query).$transaction((tx) => work(payBy(tx)), LONG_TIMEOUTS),
+    transaction: (work) => db.$transaction((tx) => work(prisma.queryOf(tx), payBy(tx)), LONG_TIMEOUTS),
     close: () => db.$disconnect(),
   };
 }
 
 /** Prisma's default timeouts of a few seconds are too short for a busy machine. */
-const PATIENT = { maxWait: 60_000, timeout: 60_000 };
+const LONG_TIMEOUTS = { maxWait: 60_000, timeout: 60_000 };
 
 /** ORM factories, by SQL dialect and ORM name. */
 export const orms: Readonly<Record<string, Readonly<Record<string, (url: string) => Orm>>>> = {
@@ -123,17 +123,17 @@ export const orms: Readonly<Record<string, Readonly<Record<string, (url: string)
     Drizzle: drizzleWithPg,
     Kysely(url) {
       const dialect = new PostgresDialect({ pool: new pg.Pool({ connectionString: url }) });
-      return byKysely(new Kysely({ dialect }), kysely.kyselyIn);
+      return kyselyOrm(new Kysely({ dialect }), kysely.kyselyIn);
     },
-    Knex: (url) => byKnex(knex({ client: 'pg', connection: url }), knexRecipe.withKnex),
+    Knex: (url) => knexOrm(knex({ client: 'pg', connection: url }), knexRecipe.withKnex),
     Prisma: prismaWithPg,
   },
   mysql: {
     Drizzle: drizzleWithMysql,
     Kysely(url) {
       const dialect = new MysqlDialect({ pool: createPool(url).pool as unknown as MysqlPool });
-      return byKysely(new Kysely({ dialect }), mysql.kyselyIn);
+      return kyselyOrm(new Kysely({ dialect }), mysql.kyselyIn);
     },
-    Knex: (url) => byKnex(knex({ client: 'mysql2', connection: url }), mysql.withKnex),
+    Knex: (url) => knexOrm(knex({ client: 'mysql2', connection: url }), mysql.withKnex),
   },
 };

@@ -13,7 +13,7 @@ function waitFor(run: Run, condition: () => boolean): void {
 }
 
 /** The user actions that each tour step asks for, by step title. */
-const deeds: Readonly<Record<string, (run: Run) => void>> = {
+const userActions: Readonly<Record<string, (run: Run) => void>> = {
   'Stop the leader'(run) {
     waitFor(run, () => run.cluster.lastLeader !== null);
     stopLeader(run);
@@ -53,7 +53,7 @@ it.each([opening as Step, ...tour].map((step, i, all) => ({ title: step.title, s
   ({ title, step, before }) => {
     const run = step.begin(before?.begin(opening.begin()) ?? opening.begin());
     expect(step.reached(run)).toBe(false);
-    deeds[title]!(run);
+    userActions[title]!(run);
     waitFor(run, () => step.reached(run));
     expect(step.reached(run)).toBe(true);
   },

@@ -1,5 +1,5 @@
 import { describe, it } from 'vitest';
-import { endsByItself } from '../../io/transport/ends-by-itself.js';
+import { expectExit } from '../../io/transport/expect-exit.js';
 
 /** Sets up in-process nodes without sockets: each message is delivered by a system clock timer. */
 const NETWORK = `
@@ -80,6 +80,6 @@ const programs = {
 
 describe('awaited calls', () => {
   it.each(Object.entries(programs))('%s keeps the process alive until it settles, and no longer', (_name, program) =>
-    endsByItself(NETWORK + program),
+    expectExit(NETWORK + program),
   );
 });

@@ -11,7 +11,7 @@ import { filesOfThePage } from '../../../scripts/files-of-the-page.js';
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url));
 
 /** Matches the `.ts` in `new URL('./name.ts', import.meta.url)`, which a program uses to start a sibling program. */
-const BESIDE = /(?<=new URL\('\.\/[\w-]+)\.ts(?=', import\.meta\.url\))/g;
+const SIBLING_EXTENSION = /(?<=new URL\('\.\/[\w-]+)\.ts(?=', import\.meta\.url\))/g;
 
 /** Options for {@link bundle}. */
 export interface BundleOptions {
@@ -47,7 +47,7 @@ export async function bundle(
           // libsql loads a native binary from its own folder, so it cannot be bundled.
           onResolve({ filter: /^libsql$/ }, ({ path }) => ({ path: import.meta.resolve(path), external: true }));
           onLoad({ filter: /\.ts$/ }, async ({ path }) => ({
-            contents: change(await readFile(path, 'utf8'), path).replace(BESIDE, '.mjs'),
+            contents: change(await readFile(path, 'utf8'), path).replace(SIBLING_EXTENSION, '.mjs'),
             loader: 'ts',
           }));
         },

@@ -12,7 +12,7 @@ import { KvClients } from './kv-clients.js';
 import { Network } from './network.js';
 
 /** The result of a run. */
-export interface CutReport {
+export interface PartitionRunReport {
   /**
    * The initial leader, the leader after a partition from the other servers, and the leader after a partition from
    * servers and clients.
@@ -47,34 +47,34 @@ async function start(): Promise<{ network: Network; addresses: Record<NodeId, st
   return { network, addresses };
 }
 
-async function run(): Promise<CutReport> {
+async function run(): Promise<PartitionRunReport> {
   const { network, addresses } = await start();
-  say('up');
+  printJson('up');
   const clients = await KvClients.open(addresses);
   const others = (id: NodeId): NodeId[] => ids.filter((other) => other !== id);
   /**
    * Partitions the leader until a new leader accepts writes, then heals the partition and waits for the old leader to
    * follow.
    */
-  const cutLeader = async (term: number, from: (leader: NodeId) => string[]): Promise<[NodeId, number]> => {
+  const partitionLeader = async (term: number, from: (leader: NodeId) => string[]): Promise<[NodeId, number]> => {
     const old = await clients.leaderAfter(term);
-    network.cut(old.node, from(old.node));
+    network.partition(old.node, from(old.node));
     const next = await clients.leaderAfter(old.term);
-    await clients.morePuts(50);
+    await clients.waitForPuts(50);
     network.heal(old.node, from(old.node));
     await clients.follower(old.node, next);
     return [old.node, next.term];
   };
-  await clients.morePuts(50);
-  const [first, term] = await cutLeader(0, others);
-  const [second, last] = await cutLeader(term - 1, (leader) => [CLIENTS, ...others(leader)]);
+  await clients.waitForPuts(50);
+  const [first, term] = await partitionLeader(0, others);
+  const [second, last] = await partitionLeader(term - 1, (leader) => [CLIENTS, ...others(leader)]);
   const third = await clients.leaderAfter(last - 1);
-  await clients.morePuts(50);
+  await clients.waitForPuts(50);
   const { linearizable, checked } = await clients.finish();
   return { leaders: [first, second, third.node], linearizable, checked };
 }
 
-function say(line: string | CutReport): void {
+function printJson(line: string | PartitionRunReport): void {
   process.stdout.write(`${JSON.stringify(line)}\n`);
 }
 
@@ -85,6 +85,6 @@ function fail(error: unknown): void {
 
 process.stdin.resume().once('end', () => process.exit(1));
 run().then((report) => {
-  say(report);
+  printJson(report);
   process.exit(0);
 }, fail);

@@ -3,13 +3,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll } from 'vitest';
 import { bundleExample } from './bundle.js';
-import { startDemo, type Running } from './demo-process.js';
+import { startDemo, type DemoProcess } from './demo-process.js';
 
 /**
  * Bundles an example and its child program in `beforeAll`. Returns a function that starts the example with a fresh
  * temporary folder.
  */
-export function exampleForTests(name: string, child: string): (...args: readonly string[]) => Running {
+export function exampleForTests(name: string, child: string): (...args: readonly string[]) => DemoProcess {
   let work: string;
   let started = 0;
   beforeAll(async () => {

@@ -5,7 +5,7 @@ import { createInterface } from 'node:readline';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { openFileJournal, type FileJournal } from '../../../src/entries/storage/file.js';
 import { budget } from '../../support/budget.js';
-import { journalOptions, temporaryDirectory } from '../../io/storage/temporary-place.js';
+import { journalOptions, temporaryDirectory } from '../../io/storage/temporary-journal.js';
 import { bundledForTests } from './bundle.js';
 
 const program = bundledForTests(['test/e2e/process/file-journal-writer.ts']);
@@ -38,7 +38,7 @@ class Writer {
   }
 
   /** Resolves when the writer has printed `count` lines. */
-  async printed(count: number): Promise<void> {
+  async waitForLines(count: number): Promise<void> {
     while (this.lines.length < count) {
       await new Promise<void>((resolve) => (this.#wake = resolve));
       if (this.#process.exitCode !== null && this.lines.length < count) throw new Error('the writer ended early');
@@ -77,7 +77,7 @@ describe('a file journal in a child process', () => {
     let last = 0;
     for (const lines of budget([100, 333], [100, 1200, 333])) {
       const writer = new Writer(directory);
-      await writer.printed(lines);
+      await writer.waitForLines(lines);
       await writer.kill();
       const found = await checkJournal(directory, writer.acknowledged);
       expect(found).toBeGreaterThan(last);
@@ -88,7 +88,7 @@ describe('a file journal in a child process', () => {
   it('stays locked while the process is running or suspended, and is unlocked once it dies', async () => {
     const directory = join(await temporaryDirectory(), 'journal');
     const writer = new Writer(directory);
-    await writer.printed(1);
+    await writer.waitForLines(1);
     const open = openFileJournal(journalOptions(directory));
     await expect(open).rejects.toMatchObject({ code: 'journal-locked' });
     writer.signal('SIGSTOP');
@@ -106,7 +106,7 @@ describe('a file journal in a child process', () => {
     expect(writer.lines.at(-1)).toBe('journal-failed');
     const last = await checkJournal(directory, writer.acknowledged);
     const next = new Writer(directory);
-    await next.printed(10);
+    await next.waitForLines(10);
     await next.kill();
     expect(await checkJournal(directory, next.acknowledged)).toBeGreaterThan(last);
   });

@@ -19,7 +19,7 @@ export interface HeartbeatsProcessOptions {
 }
 
 const { id, port, intervalMs, peer, address } = JSON.parse(process.argv[2]!) as HeartbeatsProcessOptions;
-const say = (line: object): void => void process.stdout.write(`${JSON.stringify(line)}\n`);
+const printJson = (line: object): void => void process.stdout.write(`${JSON.stringify(line)}\n`);
 const listen = { host: '127.0.0.1', port };
 const transport = await openTcpTransport({ id, cluster: 'test', listen, reconnectMinMs: 10, reconnectMaxMs: 100 });
 const heartbeats = new Heartbeats({ transport, gpid: localGpid({ ip: '127.0.0.1', port }), intervalMs });
@@ -31,7 +31,7 @@ for (const event of [
   'paused',
   'error',
 ] satisfies (keyof HeartbeatsEvents)[])
-  heartbeats.on(event, (value: unknown) => say({ event, value }));
+  heartbeats.on(event, (value: unknown) => printJson({ event, value }));
 transport.setAddress(peer, address);
 heartbeats.watch(peer);
 heartbeats.beatTo(peer);
@@ -41,11 +41,11 @@ input.on('line', (line) => {
   const file = line.slice('block '.length);
   while (!existsSync(file));
 });
-const end = (): Promise<void> => heartbeats.close().then(() => transport.close());
-input.once('close', () => void end());
+const close = (): Promise<void> => heartbeats.close().then(() => transport.close());
+input.once('close', () => void close());
 process.once('SIGTERM', () => {
   void heartbeats
     .stop()
-    .then(end)
+    .then(close)
     .then(() => input.close());
 });

@@ -16,49 +16,50 @@ const program = bundledForTests(['test/e2e/process/heartbeats-process.ts']);
 /** With the default detector a process is suspected after two and a half seconds of silence. */
 const INTERVAL_MS = 500;
 /** A generous timeout for every wait in this file. */
-const BOUND_MS = 30_000;
+const TIMEOUT_MS = 30_000;
 
 /** An event from the local monitor or from the child process. */
-interface Said {
+interface LoggedEvent {
   readonly event: string;
   readonly value: { readonly peer?: string; readonly run?: string; readonly reason?: string };
 }
 
 /** Records events, and lets a test wait for them. */
-class Notes {
-  readonly all: Said[] = [];
+class EventLog {
+  readonly all: LoggedEvent[] = [];
   readonly #watchers = new Set<() => void>();
 
-  add(said: Said): void {
-    this.all.push(said);
-    this.look();
+  add(entry: LoggedEvent): void {
+    this.all.push(entry);
+    this.notify();
   }
 
   /** Re-evaluates the conditions of all waiters. */
-  look(): void {
-    for (const look of this.#watchers) look();
+  notify(): void {
+    for (const check of this.#watchers) check();
   }
 
   /** Resolves once the condition holds. It is checked on every event. */
   until(what: string, holds: () => boolean): Promise<void> {
     return new Promise((resolve, reject) => {
-      const bound = AbortSignal.timeout(BOUND_MS);
+      const timeout = AbortSignal.timeout(TIMEOUT_MS);
       const end = (settle: () => void): void => {
-        this.#watchers.delete(look);
-        bound.removeEventListener('abort', late);
+        this.#watchers.delete(check);
+        timeout.removeEventListener('abort', onTimeout);
         settle();
       };
-      const look = (): void => (holds() ? end(resolve) : undefined);
-      const late = (): void => end(() => reject(new Error(`${what}: not within ${BOUND_MS} ms; ${this.toString()}`)));
-      this.#watchers.add(look);
-      bound.addEventListener('abort', late);
-      look();
+      const check = (): void => (holds() ? end(resolve) : undefined);
+      const onTimeout = (): void =>
+        end(() => reject(new Error(`${what}: not within ${TIMEOUT_MS} ms; ${this.toString()}`)));
+      this.#watchers.add(check);
+      timeout.addEventListener('abort', onTimeout);
+      check();
     });
   }
 
   /** Resolves with the first event of this name at index `from` or later. */
-  async event(event: string, from = 0): Promise<Said['value']> {
-    const find = (): Said | undefined => this.all.slice(from).find((said) => said.event === event);
+  async event(event: string, from = 0): Promise<LoggedEvent['value']> {
+    const find = (): LoggedEvent | undefined => this.all.slice(from).find((entry) => entry.event === event);
     await this.until(event, () => find() !== undefined);
     return find()!.value;
   }
@@ -75,7 +76,7 @@ class Notes {
 
 interface Monitor {
   readonly heartbeats: Heartbeats;
-  readonly notes: Notes;
+  readonly notes: EventLog;
   readonly address: string;
 }
 
@@ -83,16 +84,16 @@ interface Monitor {
 async function startMonitor({ onTestFinished }: TestContext): Promise<Monitor> {
   const listen = { host: '127.0.0.1', port: 0 };
   const transport = await openTcpTransport({ id: 'monitor', cluster: 'test', listen });
-  const notes = new Notes();
+  const notes = new EventLog();
   const watched = {
-    channel: (name: string): Channel => lookingOn(transport.channel(name), () => notes.look()),
+    channel: (name: string): Channel => observeChannel(transport.channel(name), () => notes.notify()),
   };
   const gpid = localGpid({ ip: '127.0.0.1' });
-  const pauseToleranceMs = BOUND_MS; // a busy machine may pause this process briefly
+  const pauseToleranceMs = TIMEOUT_MS; // a busy machine may pause this process briefly
   const heartbeats = new Heartbeats({ transport: watched, gpid, intervalMs: INTERVAL_MS, pauseToleranceMs });
   const events: (keyof HeartbeatsEvents)[] = ['trusted', 'suspected', 'restarted', 'stopped', 'paused', 'error'];
   for (const event of events)
-    heartbeats.on(event, (value: unknown) => notes.add({ event, value: value as Said['value'] }));
+    heartbeats.on(event, (value: unknown) => notes.add({ event, value: value as LoggedEvent['value'] }));
   heartbeats.watch('child');
   heartbeats.beatTo('child');
   onTestFinished(async () => {
@@ -103,7 +104,7 @@ async function startMonitor({ onTestFinished }: TestContext): Promise<Monitor> {
 }
 
 /** Wraps a channel to call `onMessage` after each message. */
-function lookingOn(channel: Channel, look: () => void): Channel {
+function observeChannel(channel: Channel, onMessage: () => void): Channel {
   return {
     name: channel.name,
     supports: channel.supports,
@@ -112,7 +113,7 @@ function lookingOn(channel: Channel, look: () => void): Channel {
       channel.listen({
         message(from, message) {
           listener.message(from, message);
-          look();
+          onMessage();
         },
         peer: (id, up) => listener.peer?.(id, up),
       }),
@@ -121,7 +122,7 @@ function lookingOn(channel: Channel, look: () => void): Channel {
 
 /** The monitored process. It is killed when the test ends. */
 class Child {
-  readonly notes = new Notes();
+  readonly notes = new EventLog();
   readonly process: ChildProcess;
   readonly ended: Promise<unknown>;
 
@@ -130,7 +131,9 @@ class Child {
     const args = [program('heartbeats-process'), JSON.stringify(options)];
     this.process = spawn(process.execPath, args, { stdio: ['pipe', 'pipe', 'inherit'] });
     this.ended = new Promise((resolve) => this.process.once('close', (code, signal) => resolve(code ?? signal)));
-    createInterface({ input: this.process.stdout! }).on('line', (line) => this.notes.add(JSON.parse(line) as Said));
+    createInterface({ input: this.process.stdout! }).on('line', (line) =>
+      this.notes.add(JSON.parse(line) as LoggedEvent),
+    );
     onTestFinished(() => this.kill());
   }
 
@@ -138,7 +141,7 @@ class Child {
     this.process.kill(signal);
   }
 
-  say(line: string): void {
+  send(line: string): void {
     this.process.stdin!.write(`${line}\n`);
   }
 
@@ -149,14 +152,14 @@ class Child {
 }
 
 /** Resolves after `more` additional heartbeats have arrived. */
-function moreBeats({ heartbeats, notes }: Monitor, more: number): Promise<void> {
+function waitForBeats({ heartbeats, notes }: Monitor, more: number): Promise<void> {
   const beats = (): number => heartbeats.peer('child')!.heartbeats;
   const enough = beats() + more;
   return notes.until(`${more} heartbeats`, () => beats() >= enough);
 }
 
 /** Starts a process that spins the CPU, at a slightly lower priority than the tests. */
-function burn({ onTestFinished }: TestContext): void {
+function startCpuLoad({ onTestFinished }: TestContext): void {
   const burner = spawn(process.execPath, ['-e', 'for (;;);'], { stdio: 'ignore' });
   setPriority(burner.pid!, constants.priority.PRIORITY_BELOW_NORMAL);
   onTestFinished(() => void burner.kill('SIGKILL'));
@@ -179,7 +182,7 @@ describe.concurrent('heartbeats of a real process', () => {
     // The child was paused for longer than its own detector's timeout, but must not suspect the monitor because of
     // that.
     await child.notes.event('paused');
-    await moreBeats(monitor, 8);
+    await waitForBeats(monitor, 8);
     expect(child.notes.names).toEqual(['trusted']);
 
     const before = notes.all.length;
@@ -202,14 +205,14 @@ describe.concurrent('heartbeats of a real process', () => {
     const directory = mkdtempSync(join(tmpdir(), 'quorate-heartbeats-'));
     context.onTestFinished(() => rmSync(directory, { recursive: true }));
     const go = join(directory, 'go');
-    child.say(`block ${go}`);
+    child.send(`block ${go}`);
     expect(await notes.event('suspected')).toMatchObject({ reason: 'silence' });
     writeFileSync(go, '');
     await notes.until('trusted again', () => notes.names.length === 3);
 
     setPriority(child.process.pid!, constants.priority.PRIORITY_BELOW_NORMAL);
-    for (let burners = 0; burners < 4; burners++) burn(context);
-    await moreBeats(monitor, 12);
+    for (let burners = 0; burners < 4; burners++) startCpuLoad(context);
+    await waitForBeats(monitor, 12);
     expect(notes.names).toEqual(['trusted', 'suspected', 'trusted']);
     expect(monitor.heartbeats.peer('child')).toMatchObject({ condition: 'trusted' });
   });

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { openFileJournal } from '../../../src/entries/storage/file.js';
 import { entry } from '../../io/storage/records.js';
-import { journalOptions, temporaryDirectory, withJournal } from '../../io/storage/temporary-place.js';
+import { journalOptions, temporaryDirectory, withJournal } from '../../io/storage/temporary-journal.js';
 import { freePorts } from './free-ports.js';
 import { journalPrograms } from './journal-servers.js';
 
@@ -54,9 +54,9 @@ describe('`quorate journal backup` and `restore`', () => {
     const backup = join(root, 'backup');
     const taken = quorate('journal', 'backup', old, backup);
     let written = 30;
-    let underWay = true;
-    void taken.then(() => (underWay = false));
-    while (underWay) await first.ask(`line ${(written += 1)}`);
+    let isBackingUp = true;
+    void taken.then(() => (isBackingUp = false));
+    while (isBackingUp) await first.ask(`line ${(written += 1)}`);
     expect((await taken).code).toBe(0);
     await first.kill();
 

@@ -19,7 +19,7 @@ export interface ServerOptions {
   readonly snapshotEveryEntries?: number;
 }
 
-const say = (line: object): void => void process.stdout.write(`${JSON.stringify(line)}\n`);
+const printJson = (line: object): void => void process.stdout.write(`${JSON.stringify(line)}\n`);
 const codeOf = (error: unknown): string => (isQuorateError(error) ? error.code : String(error));
 
 const {
@@ -35,14 +35,14 @@ const journal = await openFileJournal({ directory, cluster, node: id, segmentByt
 const lines = new Lines();
 const options = { transport, journal, stateMachine: lines, members, electionTimeoutMs: 300, snapshotEveryEntries };
 const node = await RaftNode.open<number>(options);
-node.on('leader', (leader) => say({ leader }));
-node.on('failed', (error) => say({ failed: codeOf(error), message: (error as Error).message }));
-say({ leader: node.status().leader, admitted: node.status().admitted });
+node.on('leader', (leader) => printJson({ leader }));
+node.on('failed', (error) => printJson({ failed: codeOf(error), message: (error as Error).message }));
+printJson({ leader: node.status().leader, admitted: node.status().admitted });
 
 const input = createInterface({ input: process.stdin });
 input.on('line', (line) => {
-  const done = line === 'read' ? node.read().then(() => say({ lines: lines.lines })) : propose(line);
-  done.catch((error: unknown) => say({ error: codeOf(error) }));
+  const done = line === 'read' ? node.read().then(() => printJson({ lines: lines.lines })) : propose(line);
+  done.catch((error: unknown) => printJson({ error: codeOf(error) }));
 });
 input.once('close', () => {
   void node
@@ -52,5 +52,5 @@ input.once('close', () => {
 });
 
 async function propose(line: string): Promise<void> {
-  say({ stored: await node.propose(new TextEncoder().encode(line)) });
+  printJson({ stored: await node.propose(new TextEncoder().encode(line)) });
 }

@@ -11,7 +11,7 @@ export interface JournalPrograms {
   /** Starts a Raft server process, which is killed when the test ends. */
   start(options: ServerOptions): Server;
   /** Runs the `quorate` CLI as a process. */
-  quorate(...args: readonly string[]): Promise<Run>;
+  quorate(...args: readonly string[]): Promise<CliResult>;
 }
 
 /** Bundles the server and the CLI. Call it at the top level of a test file. */
@@ -36,23 +36,23 @@ export class Server {
     this.#ended = new Promise((resolve) => this.#process.once('close', resolve));
     createInterface({ input: this.#process.stdout! }).on('line', (line) => {
       this.lines.push(JSON.parse(line) as Line);
-      for (const look of this.#watchers) look();
+      for (const check of this.#watchers) check();
     });
     onTestFinished(() => this.kill());
   }
 
   /** Resolves with the first matching output line at index `from` or later. Only the test's timeout limits the wait. */
-  async line(fits: (line: Line) => boolean, from = 0): Promise<Line> {
+  async line(matches: (line: Line) => boolean, from = 0): Promise<Line> {
     return new Promise((resolve, reject) => {
-      const look = (): void => {
-        const found = this.lines.slice(from).find(fits);
+      const check = (): void => {
+        const found = this.lines.slice(from).find(matches);
         if (found === undefined) return;
-        this.#watchers.delete(look);
+        this.#watchers.delete(check);
         resolve(found);
       };
-      this.#watchers.add(look);
+      this.#watchers.add(check);
       void this.#ended.then(() => reject(new Error(`the server ended; it said ${JSON.stringify(this.lines)}`)));
-      look();
+      check();
     });
   }
 
@@ -81,13 +81,13 @@ export class Server {
 }
 
 /** The exit code and output of a `quorate` CLI run. */
-export interface Run {
+export interface CliResult {
   readonly code: number | null;
   readonly out: string;
   readonly error: string;
 }
 
-function run(program: string, args: readonly string[]): Promise<Run> {
+function run(program: string, args: readonly string[]): Promise<CliResult> {
   const child = spawn(process.execPath, [program, ...args], { stdio: ['ignore', 'pipe', 'pipe'] });
   onTestFinished(() => void child.kill('SIGKILL'));
   let [out, error] = ['', ''];

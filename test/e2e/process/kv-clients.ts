@@ -1,6 +1,6 @@
 import { KvClient } from '../../../examples/replicated-kv/client.js';
 import { CONTENDED_KEYS, Contention } from '../../../examples/replicated-kv/contention.js';
-import { noted, type Call, type History, type Return } from '../../../examples/replicated-kv/history.js';
+import { recordCall, type Call, type History, type Return } from '../../../examples/replicated-kv/history.js';
 import { CLUSTER, KV_CHANNEL, type GetReply, type StatusReply } from '../../../examples/replicated-kv/protocol.js';
 import { RecordedHistory, type Consistency } from '../../../examples/replicated-kv/recorded-history.js';
 import { systemClock, type Cancel, type NodeId } from '../../../src/entries/core.js';
@@ -8,17 +8,17 @@ import { openRequests, type Requests } from '../../../src/entries/host.js';
 import { openTcpTransport, type TcpTransport } from '../../../src/entries/transport/tcp.js';
 
 /** A generous timeout for every wait in this file. */
-const BOUND_MS = 10_000;
+const TIMEOUT_MS = 10_000;
 /** The read timeout. It is longer than any pause or partition in the tests. */
-const READ_MS = 20_000;
+const READ_TIMEOUT_MS = 20_000;
 const READ_EVERY_MS = 50;
-const STATUS_MS = 250;
-const STATUS_PAUSE_MS = 20;
+const STATUS_TIMEOUT_MS = 250;
+const STATUS_POLL_MS = 20;
 /** The expected number of calls: low enough that the history keeps every call. */
 const CALLS = 10_000;
 
 /** Counts the puts that were acknowledged. */
-class Puts implements History {
+class PutCounter implements History {
   acknowledged = 0;
   readonly #open = new Set<number>();
   readonly #watchers = new Set<() => void>();
@@ -33,7 +33,7 @@ class Puts implements History {
   returned(id: number, { outcome }: Return): void {
     if (!this.#open.delete(id) || outcome !== 'ok') return;
     this.acknowledged++;
-    for (const look of this.#watchers) look();
+    for (const check of this.#watchers) check();
   }
 
   close(): void {}
@@ -41,17 +41,18 @@ class Puts implements History {
   /** Resolves when `count` puts have been acknowledged. */
   reached(count: number): Promise<void> {
     return new Promise((resolve, reject) => {
-      const bound = AbortSignal.timeout(BOUND_MS);
+      const timeout = AbortSignal.timeout(TIMEOUT_MS);
       const end = (settle: () => void): void => {
-        this.#watchers.delete(look);
-        bound.removeEventListener('abort', late);
+        this.#watchers.delete(check);
+        timeout.removeEventListener('abort', onTimeout);
         settle();
       };
-      const look = (): void => (this.acknowledged >= count ? end(resolve) : undefined);
-      const late = (): void => end(() => reject(new Error(`${count} puts: only ${this.acknowledged} acknowledged`)));
-      this.#watchers.add(look);
-      bound.addEventListener('abort', late);
-      look();
+      const check = (): void => (this.acknowledged >= count ? end(resolve) : undefined);
+      const onTimeout = (): void =>
+        end(() => reject(new Error(`${count} puts: only ${this.acknowledged} acknowledged`)));
+      this.#watchers.add(check);
+      timeout.addEventListener('abort', onTimeout);
+      check();
     });
   }
 }
@@ -63,24 +64,24 @@ class Puts implements History {
  */
 export class KvClients {
   readonly #ids: readonly NodeId[];
-  readonly #following: KvClient;
+  readonly #leaderClient: KvClient;
   readonly #transport: TcpTransport;
   readonly #requests: Requests;
-  readonly #puts = new Puts();
+  readonly #puts = new PutCounter();
   readonly #history = new RecordedHistory(this.#puts, CALLS);
   readonly #contention: Contention;
   readonly #contending: Promise<void>;
   #stopReading: Cancel = () => {};
-  readonly #waiting: Map<NodeId, Set<Promise<void>>>;
+  readonly #pendingReads: Map<NodeId, Set<Promise<void>>>;
   #processes = Contention.processes;
 
-  private constructor(ids: readonly NodeId[], following: KvClient, transport: TcpTransport) {
+  private constructor(ids: readonly NodeId[], leaderClient: KvClient, transport: TcpTransport) {
     this.#ids = ids;
-    this.#following = following;
+    this.#leaderClient = leaderClient;
     this.#transport = transport;
-    this.#requests = openRequests(transport.channel(KV_CHANNEL), { clock: systemClock, timeoutMs: READ_MS });
-    this.#waiting = new Map(ids.map((id) => [id, new Set()]));
-    this.#contention = new Contention(following, this.#history, 0);
+    this.#requests = openRequests(transport.channel(KV_CHANNEL), { clock: systemClock, timeoutMs: READ_TIMEOUT_MS });
+    this.#pendingReads = new Map(ids.map((id) => [id, new Set()]));
+    this.#contention = new Contention(leaderClient, this.#history, 0);
     this.#contending = this.#contention.run();
     this.#contending.catch(() => {}); // `finish` reports the error
     this.#readEverywhere();
@@ -93,25 +94,28 @@ export class KvClients {
   }
 
   /** Resolves when `count` more puts have been acknowledged. */
-  morePuts(count: number): Promise<void> {
+  waitForPuts(count: number): Promise<void> {
     return this.#puts.reached(this.#puts.acknowledged + count);
   }
 
   /** Resolves once a server is leader in a term after `term`. */
   leaderAfter(term: number): Promise<StatusReply> {
-    return this.#status(`a leader after term ${term}`, (status) => status.role === 'leader' && status.term > term);
+    return this.#waitForStatus(
+      `a leader after term ${term}`,
+      (status) => status.role === 'leader' && status.term > term,
+    );
   }
 
   /** Resolves once the server is a follower in `term` or later, and has applied the log up to `commitIndex`. */
   follower(id: NodeId, { term, commitIndex }: StatusReply): Promise<StatusReply> {
     const follows = (status: StatusReply): boolean =>
       status.node === id && status.role === 'follower' && status.term >= term && status.appliedIndex >= commitIndex;
-    return this.#status(`${id} as a follower in term ${term} with entry ${commitIndex}`, follows);
+    return this.#waitForStatus(`${id} as a follower in term ${term} with entry ${commitIndex}`, follows);
   }
 
   /** The pending reads to a server. Each resolves when the read succeeds or fails. */
-  waitingFor(id: NodeId): readonly Promise<void>[] {
-    return [...this.#waiting.get(id)!];
+  pendingReads(id: NodeId): readonly Promise<void>[] {
+    return [...this.#pendingReads.get(id)!];
   }
 
   /** Stops the workload and checks the history for linearizability. */
@@ -128,25 +132,27 @@ export class KvClients {
   async close(): Promise<void> {
     this.#stopReading();
     this.#contention.stop();
-    await this.#following.close();
+    await this.#leaderClient.close();
     await this.#requests.close();
     await this.#transport.close();
   }
 
-  async #status(what: string, holds: (status: StatusReply) => boolean): Promise<StatusReply> {
-    const giveUpAt = performance.now() + BOUND_MS;
+  async #waitForStatus(what: string, holds: (status: StatusReply) => boolean): Promise<StatusReply> {
+    const giveUpAt = performance.now() + TIMEOUT_MS;
     while (performance.now() < giveUpAt) {
-      const asked = this.#ids.map((id) => this.#requests.request(id, { op: 'status' }, { timeoutMs: STATUS_MS }));
-      for (const reply of await Promise.allSettled(asked)) {
+      const requests = this.#ids.map((id) =>
+        this.#requests.request(id, { op: 'status' }, { timeoutMs: STATUS_TIMEOUT_MS }),
+      );
+      for (const reply of await Promise.allSettled(requests)) {
         if (reply.status === 'fulfilled' && holds(reply.value as StatusReply)) return reply.value as StatusReply;
       }
-      await new Promise<void>((resolve) => systemClock.after(STATUS_PAUSE_MS, resolve)); // poll: the servers push no events
+      await new Promise<void>((resolve) => systemClock.after(STATUS_POLL_MS, resolve)); // poll: the servers push no events
     }
-    throw new Error(`there was not, within ${BOUND_MS} ms: ${what}`);
+    throw new Error(`there was not, within ${TIMEOUT_MS} ms: ${what}`);
   }
 
   #readEverywhere(): void {
-    for (const [id, waiting] of this.#waiting) {
+    for (const [id, waiting] of this.#pendingReads) {
       const read = this.#read(id).finally(() => waiting.delete(read));
       waiting.add(read);
     }
@@ -159,7 +165,7 @@ export class KvClients {
    */
   async #read(id: NodeId): Promise<void> {
     const key = CONTENDED_KEYS[this.#processes % CONTENDED_KEYS.length]!;
-    await noted(
+    await recordCall(
       this.#history,
       { op: 'get', process: this.#processes++, key },
       {

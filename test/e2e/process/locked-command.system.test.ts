@@ -6,7 +6,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import type { CoordinationStore } from '../../../src/entries/coordination.js';
 import { openStore } from '../../../src/entries/coordination/node.js';
 import { accessOf } from '../../../src/services/coordination/embedded/access.js';
-import { temporaryDirectory } from '../../io/storage/temporary-place.js';
+import { temporaryDirectory } from '../../io/storage/temporary-journal.js';
 import { bundledForTests } from './bundle.js';
 import { freePorts } from './free-ports.js';
 

@@ -3,7 +3,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { openStore } from '../../../src/entries/coordination/node.js';
 import { isQuorateError } from '../../../src/entries/core.js';
 import { budget } from '../../support/budget.js';
-import { temporaryDirectory } from '../../io/storage/temporary-place.js';
+import { temporaryDirectory } from '../../io/storage/temporary-journal.js';
 import { SharedDocument } from '../../services/coordination/histories/document.js';
 import { bundledForTests } from './bundle.js';
 import { freePorts } from './free-ports.js';
@@ -17,25 +17,24 @@ class PausingServer {
   readonly document = new SharedDocument();
   /** The outcomes of the writes by owners that had been paused. */
   readonly late: string[] = [];
-  #stopped: { readonly owner: ChildProcess; readonly version: number; readonly goOn: () => Promise<void> } | null =
-    null;
+  #paused: { readonly owner: ChildProcess; readonly version: number; readonly goOn: () => Promise<void> } | null = null;
 
   async answer(owner: ChildProcess, request: DocumentRequest): Promise<void> {
     const isWrite = request.seen !== undefined;
-    const wasStopped = this.#stopped?.owner === owner;
-    const outcome = this.#carryOut(request);
+    const wasStopped = this.#paused?.owner === owner;
+    const outcome = this.#execute(request);
     if (isWrite && wasStopped) {
       this.late.push(typeof outcome === 'string' ? outcome : 'accepted');
-      this.#stopped = null;
+      this.#paused = null;
     }
-    if (!isWrite && this.#stopped === null) {
-      this.#stopped = { owner, version: this.document.version, goOn: await pause(owner.pid!) };
+    if (!isWrite && this.#paused === null) {
+      this.#paused = { owner, version: this.document.version, goOn: await pause(owner.pid!) };
     }
     if (owner.connected) owner.send(outcome);
-    if (this.#stopped !== null && this.document.version > this.#stopped.version + 2) await this.#stopped.goOn();
+    if (this.#paused !== null && this.document.version > this.#paused.version + 2) await this.#paused.goOn();
   }
 
-  #carryOut(request: DocumentRequest): DocumentAnswer {
+  #execute(request: DocumentRequest): DocumentAnswer {
     try {
       if (request.seen === undefined) return this.document.read(request);
       this.document.write(request.seen, request);
@@ -48,7 +47,7 @@ class PausingServer {
 
   /** Resumes the paused owner, if any. */
   async close(): Promise<void> {
-    await this.#stopped?.goOn();
+    await this.#paused?.goOn();
   }
 }
 

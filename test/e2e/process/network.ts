@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 
 /** Each veth interface is named after the process it leads to, such as `to-n1`. */
-const end = (other: string): string => `to-${other}`;
+const interfaceTo = (other: string): string => `to-${other}`;
 
 /** `ip` is often only on root's PATH. */
 const env = { ...process.env, PATH: `${process.env.PATH}:/usr/sbin:/sbin` };
@@ -28,7 +28,7 @@ export class Network {
     const names = [...pids.keys()];
     for (const [name, pid] of pids) ip(pid, 'link set lo up', `address add ${this.address(name)}/32 dev lo`);
     for (const [i, a] of names.entries()) {
-      for (const b of names.slice(i + 1)) this.#lay(a, b);
+      for (const b of names.slice(i + 1)) this.#addLink(a, b);
     }
   }
 
@@ -38,26 +38,26 @@ export class Network {
   }
 
   /** Partitions a process from the others. It sees its links go down; the others only stop receiving packets. */
-  cut(name: string, others: readonly string[]): void {
-    ip(this.#pids.get(name)!, ...others.map((other) => `link set ${end(other)} down`));
+  partition(name: string, others: readonly string[]): void {
+    ip(this.#pids.get(name)!, ...others.map((other) => `link set ${interfaceTo(other)} down`));
   }
 
-  /** Undoes {@link cut}. */
+  /** Undoes {@link partition}. */
   heal(name: string, others: readonly string[]): void {
     for (const other of others) this.#connect(name, other);
   }
 
-  #lay(a: string, b: string): void {
-    const [ofA, ofB] = [this.#pids.get(a)!, this.#pids.get(b)!];
-    ip(ofA, `link add ${end(b)} type veth peer name ${end(a)} netns ${ofB}`);
+  #addLink(a: string, b: string): void {
+    const [pidA, pidB] = [this.#pids.get(a)!, this.#pids.get(b)!];
+    ip(pidA, `link add ${interfaceTo(b)} type veth peer name ${interfaceTo(a)} netns ${pidB}`);
     this.#connect(a, b);
     this.#connect(b, a);
   }
 
   /** Brings a link up and adds its route again: the kernel deletes the routes of a link that goes down. */
   #connect(name: string, other: string): void {
-    const way = `${this.address(other)}/32 dev ${end(other)} src ${this.address(name)}`;
-    ip(this.#pids.get(name)!, `link set ${end(other)} up`, `route add ${way}`);
+    const route = `${this.address(other)}/32 dev ${interfaceTo(other)} src ${this.address(name)}`;
+    ip(this.#pids.get(name)!, `link set ${interfaceTo(other)} up`, `route add ${route}`);
   }
 }
 
@@ -73,14 +73,14 @@ const COMMANDS = [
 ];
 
 /** Probes for the features that {@link Network} needs: creating namespaces and veth pairs, and entering a namespace. */
-const NEEDED = 'unshare --net true && ip link add va type veth peer name vb && nsenter --target $$ --net true';
+const PROBE = 'unshare --net true && ip link add va type veth peer name vb && nsenter --target $$ --net true';
 
 /** Detects whether and how this machine can create network namespaces. */
-export function isolation(): Isolation {
+export function detectIsolation(): Isolation {
   const reasons = new Set<string>();
   for (const command of COMMANDS) {
     const [program, ...args] = command;
-    const { status, stderr, error } = spawnSync(program!, [...args, 'sh', '-c', NEEDED], { encoding: 'utf8', env });
+    const { status, stderr, error } = spawnSync(program!, [...args, 'sh', '-c', PROBE], { encoding: 'utf8', env });
     if (status === 0) return { command };
     reasons.add(error?.message ?? stderr.trim().replaceAll('\n', ', '));
   }

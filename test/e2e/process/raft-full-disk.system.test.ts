@@ -6,7 +6,7 @@ import { openFileJournal, type FileJournalOptions } from '../../../src/entries/s
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
 import { isThorough } from '../../support/budget.js';
 import { MAY_MOUNT, SMALL_DISK, smallDisk, type SmallDisk } from '../../io/storage/small-disk.js';
-import { journalOptions, temporaryDirectory } from '../../io/storage/temporary-place.js';
+import { journalOptions, temporaryDirectory } from '../../io/storage/temporary-journal.js';
 import { KvClients } from './kv-clients.js';
 import { kvClusters } from './kv-cluster.js';
 import { Lines } from './lines.js';
@@ -79,17 +79,17 @@ it.runIf(isThorough && !skipped)(
     const clients = await KvClients.open(cluster.addresses);
     onTestFinished(() => clients.close());
     const old = await clients.leaderAfter(0);
-    await clients.morePuts(50);
+    await clients.waitForPuts(50);
 
     await fill(disks.get(old.node)!);
     expect(await ended).toEqual({ id: old.node, message: expect.stringContaining('make room') });
     const next = await clients.leaderAfter(old.term);
-    await clients.morePuts(50);
+    await clients.waitForPuts(50);
 
     await disks.get(old.node)!.free();
     await cluster.restart(old.node);
     await clients.follower(old.node, await clients.leaderAfter(next.term - 1));
-    await clients.morePuts(50);
+    await clients.waitForPuts(50);
     const { linearizable, checked } = await clients.finish();
     expect({ linearizable, enough: checked > 200 }).toEqual({ linearizable: true, enough: true });
   },

@@ -1,13 +1,16 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { temporaryDirectory } from '../../io/storage/temporary-place.js';
+import { temporaryDirectory } from '../../io/storage/temporary-journal.js';
 import { bundledForTests } from './bundle.js';
-import type { CutReport } from './cut-run.js';
-import { isolation } from './network.js';
+import type { PartitionRunReport } from './cut-run.js';
+import { detectIsolation } from './network.js';
 
-const place = isolation();
-const skipped = 'reason' in place ? ` (skipped: this machine allows no network namespaces: ${place.reason})` : '';
+const namespaceSupport = detectIsolation();
+const skipped =
+  'reason' in namespaceSupport
+    ? ` (skipped: this machine allows no network namespaces: ${namespaceSupport.reason})`
+    : '';
 
 /** Servers must listen on all interfaces to be reachable from other namespaces. */
 const [LISTEN, EVERYWHERE] = ['listen: { host: HOST, port }', "listen: { host: '0.0.0.0', port }"];
@@ -24,7 +27,7 @@ const program = bundledForTests(['test/e2e/process/cut-run.ts', 'examples/replic
  * Starts the run in a new namespace. `close` fires only after its servers have exited too, since they share its stderr.
  */
 async function start(): Promise<{ child: ChildProcess; said: { output: string; errors: string } }> {
-  const [command, ...args] = 'command' in place ? place.command : [];
+  const [command, ...args] = 'command' in namespaceSupport ? namespaceSupport.command : [];
   const child = spawn(command!, [...args, process.execPath, program('cut-run'), await temporaryDirectory()]);
   const closed = once(child, 'close');
   onTestFinished(async () => {
@@ -42,7 +45,7 @@ describe.runIf(!skipped)(`three servers, each in a network namespace${skipped}`,
     const { child, said } = await start();
     await once(child, 'close');
     expect(said.errors).toBe('');
-    const { leaders, linearizable, checked } = JSON.parse(said.output.split('\n')[1]!) as CutReport;
+    const { leaders, linearizable, checked } = JSON.parse(said.output.split('\n')[1]!) as PartitionRunReport;
     expect({ linearizable, enough: checked > 200 }).toEqual({ linearizable: true, enough: true });
     expect(leaders[1]).not.toBe(leaders[0]);
     expect(leaders[2]).not.toBe(leaders[1]);

@@ -4,12 +4,12 @@ import { isQuorateError } from '../../../src/entries/core.js';
 import { RaftNode, type RaftNodeEvents } from '../../../src/entries/raft.js';
 import { openFileJournal, type FileJournal } from '../../../src/entries/storage/file.js';
 import { openTcpTransport, type TcpTransport } from '../../../src/entries/transport/tcp.js';
-import { temporaryDirectory } from '../../io/storage/temporary-place.js';
+import { temporaryDirectory } from '../../io/storage/temporary-journal.js';
 import { line, Notebook } from '../../replication/raft/node-cluster.js';
 
 const IDS = ['a', 'b', 'c'];
 /** A generous timeout for every wait in this file. */
-const BOUND_MS = 15_000;
+const TIMEOUT_MS = 15_000;
 
 interface Member {
   readonly node: RaftNode<string>;
@@ -21,19 +21,19 @@ interface Member {
 /** Resolves once the condition holds. It is checked immediately and after each event. */
 function untilEvent(members: readonly Member[], name: keyof RaftNodeEvents, holds: () => boolean): Promise<void> {
   return new Promise((resolve, reject) => {
-    const look = (): void => {
+    const check = (): void => {
       if (holds()) end(resolve);
     };
-    const bound = AbortSignal.timeout(BOUND_MS);
-    const late = (): void => end(() => reject(new Error(`no event ${name} that was waited for`)));
+    const timeout = AbortSignal.timeout(TIMEOUT_MS);
+    const onTimeout = (): void => end(() => reject(new Error(`no event ${name} that was waited for`)));
     const end = (settle: () => void): void => {
-      for (const { node } of members) node.off(name, look);
-      bound.removeEventListener('abort', late);
+      for (const { node } of members) node.off(name, check);
+      timeout.removeEventListener('abort', onTimeout);
       settle();
     };
-    for (const { node } of members) node.on(name, look);
-    bound.addEventListener('abort', late);
-    look();
+    for (const { node } of members) node.on(name, check);
+    timeout.addEventListener('abort', onTimeout);
+    check();
   });
 }
 
@@ -49,7 +49,7 @@ async function start(id: string, directory: string, transport: TcpTransport, add
     snapshotEveryEntries: 20,
     trailingEntries: 2,
     maxTrailingEntries: 2,
-    callTimeoutMs: BOUND_MS,
+    callTimeoutMs: TIMEOUT_MS,
   });
   return { node, notebook, journal, transport };
 }
@@ -75,12 +75,12 @@ function listenOn(id: string, address = '127.0.0.1:0'): Promise<TcpTransport> {
 
 /** The leader on which all members agree. */
 async function leaderOf(members: readonly Member[]): Promise<Member> {
-  const one = (): Member | undefined => {
+  const agreedLeader = (): Member | undefined => {
     const leaders = new Set(members.map(({ node }) => node.status().leader));
     return leaders.size === 1 ? members.find(({ node }) => node.status().id === [...leaders][0]) : undefined;
   };
-  await untilEvent(members, 'leader', () => one() !== undefined);
-  return one()!;
+  await untilEvent(members, 'leader', () => agreedLeader() !== undefined);
+  return agreedLeader()!;
 }
 
 /** Runs `act` on the leader, and retries on the next leader if it failed without taking effect. */

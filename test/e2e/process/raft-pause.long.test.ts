@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { temporaryDirectory } from '../../io/storage/temporary-place.js';
+import { temporaryDirectory } from '../../io/storage/temporary-journal.js';
 import { kvClusters } from './kv-cluster.js';
 import { KvClients } from './kv-clients.js';
 import { pause } from './pause.js';
@@ -11,20 +11,20 @@ it('a leader paused by SIGSTOP is replaced, then resumes as a follower with no s
   const clients = await KvClients.open(cluster.addresses);
   onTestFinished(() => clients.close());
   const old = await clients.leaderAfter(0);
-  await clients.morePuts(50);
+  await clients.waitForPuts(50);
 
-  const goOn = await pause(cluster.pids[old.node]!);
-  onTestFinished(goOn);
+  const resume = await pause(cluster.pids[old.node]!);
+  onTestFinished(resume);
   const next = await clients.leaderAfter(old.term);
   expect(next.node).not.toBe(old.node);
-  await clients.morePuts(50);
+  await clients.waitForPuts(50);
   // The latest of these reads started after puts that the new leader has acknowledged.
-  const waiting = clients.waitingFor(old.node);
+  const waiting = clients.pendingReads(old.node);
   expect(waiting.length).toBeGreaterThan(20);
-  await goOn();
+  await resume();
   await Promise.all(waiting);
   await clients.follower(old.node, next);
-  await clients.morePuts(50);
+  await clients.waitForPuts(50);
 
   const { linearizable, checked } = await clients.finish();
   expect({ linearizable, enough: checked > 200 }).toEqual({ linearizable: true, enough: true });

@@ -11,12 +11,12 @@ import { MemoryJournal } from '../../../src/entries/storage/memory.js';
 import { parseRecording, RecordingTransport, VirtualClock, type Recording } from '../../../src/entries/testing.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
 import { isThorough } from '../../support/budget.js';
-import { temporaryDirectory } from '../../io/storage/temporary-place.js';
+import { temporaryDirectory } from '../../io/storage/temporary-journal.js';
 import { bundledForTests } from './bundle.js';
 import { Lines } from './lines.js';
 
 /** A generous limit on the lifetime of each child process. */
-const BOUND_MS = 30_000;
+const TIMEOUT_MS = 30_000;
 const SERVER = fileURLToPath(new URL('./raft-server.ts', import.meta.url));
 const program = bundledForTests([SERVER, 'test/support/commands/replay.ts']);
 const OPTIONS = {
@@ -99,15 +99,15 @@ async function record(seed: number): Promise<RecordingTransport> {
  * Whether `a` stayed a follower and received no pre-vote close to its election timeout. Near that timeout, a fresh
  * server could legitimately answer differently.
  */
-function isSuitable(recording: Recording): boolean {
+function isReplayable(recording: Recording): boolean {
   const sent = typesOf(recording, 'send');
-  let heardAt = -Infinity;
+  let lastContactAt = -Infinity;
   let leastSilence = Infinity;
   for (const event of recording.events) {
     if (event.type !== 'receive') continue;
     const { type } = event.message as { type: string };
-    if (type === 'appendEntries' || type === 'installSnapshot') heardAt = event.at;
-    if (type === 'preVote') leastSilence = Math.min(leastSilence, event.at - heardAt);
+    if (type === 'appendEntries' || type === 'installSnapshot') lastContactAt = event.at;
+    if (type === 'preVote') leastSilence = Math.min(leastSilence, event.at - lastContactAt);
   }
   return !sent.has('appendEntries') && !sent.has('requestVote') && leastSilence > 1.3 * OPTIONS.electionTimeoutMs;
 }
@@ -121,7 +121,7 @@ function typesOf({ events }: Recording, type: 'send' | 'receive'): Set<string> {
 function start(name: string, args: readonly string[]): ChildProcess {
   const child = spawn(process.execPath, [program(name), ...args], {
     stdio: 'pipe',
-    timeout: BOUND_MS,
+    timeout: TIMEOUT_MS,
     killSignal: 'SIGKILL',
   });
   const ended = new Promise((done) => child.once('close', done));
@@ -143,13 +143,13 @@ async function startServer(directory: string): Promise<{ child: ChildProcess; ad
   return { child, address };
 }
 
-interface Replayed {
+interface ReplayOutcome {
   readonly code: number | null;
   readonly result: { readonly mismatch: string | null; readonly compared: number };
 }
 
 /** Replays a recording against a server whose journal is in `directory`, and waits for both processes to exit. */
-async function replayed(recording: string, directory: string): Promise<Replayed> {
+async function runReplay(recording: string, directory: string): Promise<ReplayOutcome> {
   const path = join(directory, 'run.jsonl');
   writeFileSync(path, recording);
   const server = await startServer(directory);
@@ -157,14 +157,14 @@ async function replayed(recording: string, directory: string): Promise<Replayed>
     path,
     ...['--connect', server.address, '--rules', 'raft', '--pace', 'both', '--json'],
   ]);
-  const said = { output: '', errors: '' };
-  child.stdout!.on('data', (data: Buffer) => (said.output += data.toString()));
-  child.stderr!.on('data', (data: Buffer) => (said.errors += data.toString()));
+  const captured = { output: '', errors: '' };
+  child.stdout!.on('data', (data: Buffer) => (captured.output += data.toString()));
+  child.stderr!.on('data', (data: Buffer) => (captured.errors += data.toString()));
   const code = await exitCodeOf(child);
-  if (said.output === '') throw new Error(said.errors);
+  if (captured.output === '') throw new Error(captured.errors);
   server.child.stdin!.end();
   expect(await exitCodeOf(server.child)).toBe(0);
-  return { code, result: JSON.parse(said.output) };
+  return { code, result: JSON.parse(captured.output) };
 }
 
 function exitCodeOf(child: ChildProcess): Promise<number | null> {
@@ -176,7 +176,7 @@ let text: string;
 beforeAll(async () => {
   for (let seed = 1; seed < 50 && text === undefined; seed++) {
     const recorder = await record(seed);
-    if (isSuitable(recorder.recording())) text = recorder.toText();
+    if (isReplayable(recorder.recording())) text = recorder.toText();
   }
 });
 
@@ -190,7 +190,7 @@ describe('the recording of a Raft server', () => {
   });
 
   it('replays over TCP against a fresh server with a real clock and disk', async () => {
-    const { code, result } = await replayed(text, await temporaryDirectory());
+    const { code, result } = await runReplay(text, await temporaryDirectory());
     expect(result).toMatchObject({ node: 'a', mismatch: null });
     expect(result.compared).toBeGreaterThan(50);
     expect(code).toBe(0);
@@ -199,8 +199,8 @@ describe('the recording of a Raft server', () => {
   it.runIf(isThorough)('reports a mismatch when replayed against a server with an existing journal', async () => {
     const directory = await temporaryDirectory();
     const election = text.slice(0, text.indexOf('appendEntries')).replace(/.*$/, '');
-    await replayed(election, directory);
-    const { code, result } = await replayed(text, directory);
+    await runReplay(election, directory);
+    const { code, result } = await runReplay(text, directory);
     expect(result.mismatch).toMatch(
       /message 1 to . on channel raft, stream preVoteReply .*at \.term: expected 1, saw \d/,
     );

@@ -7,7 +7,7 @@ import { openTcpTransport, type TcpTransport } from '../../../src/entries/transp
 import { Notebook } from '../../replication/log/log-cluster.js';
 
 /** A generous timeout for every wait in this file. */
-const PATIENCE = { timeout: 60_000, interval: 5 };
+const WAIT_OPTIONS = { timeout: 60_000, interval: 5 };
 
 /** Opens one consensus group, with a node on each transport. */
 function openAll(open: (options: object) => Promise<ReplicatedLog>, transports: readonly TcpTransport[]) {
@@ -27,9 +27,9 @@ async function remove(nodes: readonly ReplicatedLog[], member: string): Promise<
   await vi.waitFor(async () => {
     const leader = nodes.find((node) => node.status().leader === node.status().id);
     await leader!.changeMembers({ type: 'remove', member });
-  }, PATIENCE);
+  }, WAIT_OPTIONS);
   const others = nodes.filter((node) => node.status().id !== member);
-  await vi.waitFor(() => expect(others.map((node) => node.status().members.length)).toEqual([2, 2]), PATIENCE);
+  await vi.waitFor(() => expect(others.map((node) => node.status().members.length)).toEqual([2, 2]), WAIT_OPTIONS);
 }
 
 it('a removed member stays connected, and is dialed until every group has removed it', async () => {
@@ -48,9 +48,9 @@ it('a removed member stays connected, and is dialed until every group has remove
   await remove(raft, 'c');
   expect(dialed()).toEqual([c.address, c.address]);
   await remove(paxos, 'c');
-  await vi.waitFor(() => expect(dialed()).toEqual([null, null]), PATIENCE);
+  await vi.waitFor(() => expect(dialed()).toEqual([null, null]), WAIT_OPTIONS);
   expect(a.status().peers.find(({ id }) => id === 'c')).toMatchObject({ connected: true });
   expect(c.status().peers).toMatchObject([{ address: a.address }, { address: b.address }]); // `c` may still need to contact them
   await c.close();
-  await vi.waitFor(() => expect(dialed()).toEqual([undefined, undefined]), PATIENCE);
+  await vi.waitFor(() => expect(dialed()).toEqual([undefined, undefined]), WAIT_OPTIONS);
 });

@@ -40,10 +40,10 @@ afterAll(async () => {
 /** Runs the command and returns its exit code and output. */
 function replay(...args: readonly string[]): Promise<{ code: number | null; stdout: string; stderr: string }> {
   const child = spawn(process.execPath, [program('replay'), ...args]);
-  const said = { stdout: '', stderr: '' };
-  child.stdout.on('data', (data: Buffer) => (said.stdout += data.toString()));
-  child.stderr.on('data', (data: Buffer) => (said.stderr += data.toString()));
-  return new Promise((done) => child.on('close', (code) => done({ code, ...said })));
+  const output = { stdout: '', stderr: '' };
+  child.stdout.on('data', (data: Buffer) => (output.stdout += data.toString()));
+  child.stderr.on('data', (data: Buffer) => (output.stderr += data.toString()));
+  return new Promise((done) => child.on('close', (code) => done({ code, ...output })));
 }
 
 describe('npm run replay', () => {

@@ -91,7 +91,7 @@ class Replicas {
 }
 
 /** Filters engine names to those available on this machine. */
-export function enginesHere(...names: readonly string[]): string[] {
+export function installedEngines(...names: readonly string[]): string[] {
   return names.filter((name) => name === 'embedded' || isInstalled(name as 'redis'));
 }
 

@@ -12,10 +12,10 @@ import { openTcpTransport, type ConnectionRefusedError } from '../../../src/entr
 import { budget, isThorough } from '../../support/budget.js';
 import { Authority } from '../../io/transport/certificates.js';
 import { bundleExample } from './bundle.js';
-import { startDemo, type Ended, type Running } from './demo-process.js';
+import { startDemo, type DemoResult, type DemoProcess } from './demo-process.js';
 
 const TIMEOUT_MS = 120_000;
-const STAYS = 'in another terminal';
+const READY_TEXT = 'in another terminal';
 
 let work: string;
 let folders = 0;
@@ -36,12 +36,12 @@ function newFolder(): string {
   return folder;
 }
 
-function start(folder: string, ...args: readonly string[]): Running {
+function start(folder: string, ...args: readonly string[]): DemoProcess {
   return startDemo(work, folder, args);
 }
 
 /** Runs a demo command to completion, as a user would in another terminal. */
-function demo(folder: string, ...args: readonly string[]): Promise<Ended> {
+function demo(folder: string, ...args: readonly string[]): Promise<DemoResult> {
   return start(folder, ...args).ended;
 }
 
@@ -59,12 +59,12 @@ async function statusOf(folder: string): Promise<ServerLine[]> {
 }
 
 /** The directory through which other terminals find the cluster. */
-function placeIn(folder: string): string {
-  const place = readdirSync(folder).find((name) => name.startsWith('quorate-demo-'));
-  return join(folder, place ?? 'nowhere');
+function stateDirIn(folder: string): string {
+  const path = readdirSync(folder).find((name) => name.startsWith('quorate-demo-'));
+  return join(folder, path ?? 'nowhere');
 }
 
-async function listenSomewhere(): Promise<{ server: Server; port: number }> {
+async function listenOnFreePort(): Promise<{ server: Server; port: number }> {
   const server = createServer().listen(0, '127.0.0.1');
   await once(server, 'listening');
   return { server, port: (server.address() as AddressInfo).port };
@@ -74,12 +74,12 @@ async function listenSomewhere(): Promise<{ server: Server; port: number }> {
 // certificates.
 describe.runIf(isThorough).concurrent('a demo cluster started with `--keep`', () => {
   let folder: string;
-  let cluster: Running;
+  let cluster: DemoProcess;
 
   beforeAll(async () => {
     folder = newFolder();
     cluster = start(folder, '--keep', '--ops', '20', '--json');
-    await cluster.said(STAYS);
+    await cluster.waitForStderr(READY_TEXT);
   }, TIMEOUT_MS);
 
   afterAll(async () => {
@@ -123,9 +123,9 @@ describe.runIf(isThorough).concurrent('a demo cluster started with `--keep`', ()
   });
 
   it.sequential('makes its files accessible only to the current user', () => {
-    const place = placeIn(folder);
-    expect(statSync(place).mode & 0o777).toBe(0o700);
-    expect(statSync(join(place, 'cluster.json')).mode & 0o777).toBe(0o600);
+    const path = stateDirIn(folder);
+    expect(statSync(path).mode & 0o777).toBe(0o700);
+    expect(statSync(join(path, 'cluster.json')).mode & 0o777).toBe(0o600);
   });
 
   it.sequential(
@@ -133,7 +133,7 @@ describe.runIf(isThorough).concurrent('a demo cluster started with `--keep`', ()
     { timeout: TIMEOUT_MS },
     async () => {
       const leader = (await statusOf(folder)).find(({ role }) => role === 'leader')!;
-      const back = cluster.said(`${leader.node} is back, as process`);
+      const back = cluster.waitForStderr(`${leader.node} is back, as process`);
       process.kill(leader.pid, 'SIGKILL');
       expect(await demo(folder, 'put', 'after', '1')).toMatchObject({ code: 0, stderr: '' });
       expect(await demo(folder, 'get', 'after')).toMatchObject({ code: 0, stdout: '1\n' });
@@ -150,11 +150,11 @@ describe.runIf(isThorough).concurrent('a demo cluster started with `--keep`', ()
     expect(readdirSync(folder)).toEqual([]);
     const { code, stdout } = await cluster.ended;
     expect({ code, result: JSON.parse(stdout) as object }).toMatchObject({ code: 0, result: { lost: 0 } });
-    for (const { address } of servers) await expect(dialed(address)).rejects.toThrow('ECONNREFUSED');
+    for (const { address } of servers) await expect(dial(address)).rejects.toThrow('ECONNREFUSED');
   });
 });
 
-async function dialed(address: string): Promise<void> {
+async function dial(address: string): Promise<void> {
   const [host, port] = address.split(':');
   const socket = connect(Number(port), host);
   await once(socket, 'connect').finally(() => socket.destroy());
@@ -163,10 +163,14 @@ async function dialed(address: string): Promise<void> {
 describe.runIf(isThorough).concurrent('starting and stopping a `--keep` cluster', () => {
   it('listens on the port given by `--port`, and exits on Ctrl-C', { timeout: TIMEOUT_MS }, async () => {
     const folder = newFolder();
-    const { server, port } = await listenSomewhere();
+    const { server, port } = await listenOnFreePort();
     server.close();
     await once(server, 'close');
-    const { child, said, ended } = start(folder, '--keep', '--nodes', '1', '--ops', '10', '--port', `${port}`);
+    const {
+      child,
+      waitForStderr: said,
+      ended,
+    } = start(folder, '--keep', '--nodes', '1', '--ops', '10', '--port', `${port}`);
     await said(`n1 at 127.0.0.1:${port}`);
     child.kill('SIGINT');
     expect(await ended).toMatchObject({ code: 0, stdout: expect.stringMatching(/replicas equal +│ yes/) });
@@ -175,7 +179,7 @@ describe.runIf(isThorough).concurrent('starting and stopping a `--keep` cluster'
 
   it('reports a port that is in use, and suggests a fix', { timeout: TIMEOUT_MS }, async () => {
     const folder = newFolder();
-    const { server, port } = await listenSomewhere();
+    const { server, port } = await listenOnFreePort();
     const { code, stderr } = await demo(folder, '--keep', '--nodes', '1', '--ops', '10', '--port', `${port}`);
     server.close();
     expect({ code, stderr }).toEqual({
@@ -187,7 +191,7 @@ describe.runIf(isThorough).concurrent('starting and stopping a `--keep` cluster'
 
   it('rejects `get` but accepts `stop` while the initial workload is running', { timeout: TIMEOUT_MS }, async () => {
     const folder = newFolder();
-    const { said, ended, child } = start(folder, '--keep', '--ops', '1000000');
+    const { waitForStderr: said, ended, child } = start(folder, '--keep', '--ops', '1000000');
     await said('are up');
     const early = `the cluster of process ${child.pid} is still busy with its run\n`;
     expect(await demo(folder, 'get', 'a')).toEqual({ code: 1, stdout: '', stderr: early });
@@ -202,11 +206,11 @@ describe.runIf(isThorough).concurrent('starting and stopping a `--keep` cluster'
 
   it('detects the files left by a killed cluster, and `stop` removes them', { timeout: TIMEOUT_MS }, async () => {
     const folder = newFolder();
-    const { said, ended, child } = start(folder, '--keep', '--nodes', '1', '--ops', '10');
-    await said(STAYS);
+    const { waitForStderr: said, ended, child } = start(folder, '--keep', '--nodes', '1', '--ops', '10');
+    await said(READY_TEXT);
     child.kill('SIGKILL');
     await ended; // also waits for the servers
-    const died = `the cluster of process ${child.pid} died and left ${placeIn(folder)} behind; npm run demo -- stop removes it\n`;
+    const died = `the cluster of process ${child.pid} died and left ${stateDirIn(folder)} behind; npm run demo -- stop removes it\n`;
     expect(await demo(folder, 'get', 'a')).toEqual({ code: 1, stdout: '', stderr: died });
     expect(await demo(folder, '--keep', '--ops', '10')).toEqual({ code: 2, stdout: '', stderr: died });
     expect(await demo(folder, 'stop')).toMatchObject({ code: 0, stderr: '' });
@@ -217,23 +221,23 @@ describe.runIf(isThorough).concurrent('starting and stopping a `--keep` cluster'
 describe.concurrent('a cluster with certificates', () => {
   it("accepts only clients with a certificate from the cluster's CA", { timeout: TIMEOUT_MS }, async () => {
     const folder = newFolder();
-    const { said, ended } = start(folder, '--keep', '--secure', '--ops', '20', '--json');
-    await said(STAYS);
+    const { waitForStderr: said, ended } = start(folder, '--keep', '--secure', '--ops', '20', '--json');
+    await said(READY_TEXT);
     expect(await demo(folder, 'put', 'a', '1')).toMatchObject({ code: 0, stderr: '' });
     expect(await demo(folder, 'get', 'a')).toMatchObject({ code: 0, stdout: '1\n' });
     const [{ node, address }] = (await statusOf(folder)) as [ServerLine];
-    const place = join(placeIn(folder), 'control');
-    const { ok: own } = (await askControl(place, { op: 'certificate', id: 'x' })) as { ok: Identity };
+    const path = join(stateDirIn(folder), 'control');
+    const { ok: own } = (await askControl(path, { op: 'certificate', id: 'x' })) as { ok: Identity };
     const foreign = await (await Authority.create('another authority')).issue('x');
-    expect(await meeting(node, address, own)).toBe('connected');
-    expect(await meeting(node, address, { ...foreign, ca: own.ca })).toBe('refused-by-peer');
+    expect(await tryConnect(node, address, own)).toBe('connected');
+    expect(await tryConnect(node, address, { ...foreign, ca: own.ca })).toBe('refused-by-peer');
     expect(await demo(folder, 'stop')).toMatchObject({ code: 0 });
     expect(await ended).toMatchObject({ code: 0 });
     expect(readdirSync(folder)).toEqual([]);
   });
 
   /** Dials a server with the given certificate. Resolves with 'connected' or the refusal reason. */
-  async function meeting(node: string, address: string, tls: Identity): Promise<string> {
+  async function tryConnect(node: string, address: string, tls: Identity): Promise<string> {
     const options = { id: 'x', cluster: CLUSTER, listen: null, addresses: { [node]: address }, tls };
     let refuse: (reason: string) => void;
     const refused = new Promise<string>((resolve) => (refuse = resolve));
@@ -255,13 +259,13 @@ describe.concurrent("the demo's client commands", () => {
 
   it.runIf(isThorough)('refuses a state directory that other users can access', { timeout: TIMEOUT_MS }, async () => {
     const folder = newFolder();
-    const place = join(folder, `quorate-demo-${process.getuid!()}`);
-    mkdirSync(place, { mode: 0o755 });
-    writeFileSync(join(place, 'cluster.json'), '{}');
-    const stderr = `${place} is no folder of yours alone; remove it, or set TMPDIR to a folder of your own\n`;
+    const path = join(folder, `quorate-demo-${process.getuid!()}`);
+    mkdirSync(path, { mode: 0o755 });
+    writeFileSync(join(path, 'cluster.json'), '{}');
+    const stderr = `${path} is no folder of yours alone; remove it, or set TMPDIR to a folder of your own\n`;
     expect(await demo(folder, 'stop')).toEqual({ code: 2, stdout: '', stderr });
     expect(await demo(folder, '--keep', '--ops', '10')).toEqual({ code: 2, stdout: '', stderr });
-    expect(readdirSync(place)).toEqual(['cluster.json']);
+    expect(readdirSync(path)).toEqual(['cluster.json']);
   });
 
   it.runIf(isThorough)('exits with code 2 and explains a usage error', { timeout: TIMEOUT_MS }, async () => {

@@ -8,7 +8,7 @@ import { fileRecords } from '../../../examples/replicated-kv/workload.js';
 import { checkLinearizability, keyValueModel, parseKeyValueHistory } from '../../../src/entries/testing.js';
 import { budget, isThorough } from '../../support/budget.js';
 import { bundleExample } from './bundle.js';
-import { startDemo, type Running } from './demo-process.js';
+import { startDemo, type DemoProcess } from './demo-process.js';
 
 const TIMEOUT_MS = budget(60_000, 300_000);
 
@@ -26,12 +26,12 @@ afterAll(() => {
 let started = 0;
 
 /** Starts the unmodified demo in a fresh folder, so that several can run concurrently. */
-function start(...args: readonly string[]): Running {
+function start(...args: readonly string[]): DemoProcess {
   return startIn(work, args);
 }
 
 /** Starts the demo that is bundled in a folder. */
-function startIn(folder: string, args: readonly string[]): Running {
+function startIn(folder: string, args: readonly string[]): DemoProcess {
   const temporary = join(work, `run-${++started}`);
   mkdirSync(temporary);
   return startDemo(folder, temporary, args);
@@ -236,7 +236,7 @@ describe.concurrent('interrupting the replicated-kv example', () => {
     '%s stops all processes and leaves no files behind',
     { timeout: TIMEOUT_MS },
     async (signal, exitCode) => {
-      const { child, said, ended, temporary } = start('--ops', '1000000');
+      const { child, waitForStderr: said, ended, temporary } = start('--ops', '1000000');
       await said('are up');
       expect(readdirSync(temporary)).toHaveLength(1);
       child.kill(signal);
@@ -247,7 +247,7 @@ describe.concurrent('interrupting the replicated-kv example', () => {
   );
 
   it.runIf(isThorough)('SIGKILL of the main process also stops its servers', { timeout: TIMEOUT_MS }, async () => {
-    const { child, said, ended } = start('--ops', '1000000');
+    const { child, waitForStderr: said, ended } = start('--ops', '1000000');
     await said('are up');
     child.kill('SIGKILL');
     expect((await ended).code).toBe('SIGKILL');

@@ -6,8 +6,8 @@ import { createServer } from 'node:net';
 import { ClosedError } from '../../../src/entries/core.js';
 import { stopOnSignals } from '../../../src/entries/state/node.js';
 
-const has = (word: string): boolean => process.argv.includes(word);
-const say = (line: string): void => void process.stdout.write(`${line}\n`);
+const hasFlag = (flag: string): boolean => process.argv.includes(flag);
+const print = (line: string): void => void process.stdout.write(`${line}\n`);
 /** Resolves when the test closes stdin. */
 const released = new Promise((resolve) => process.stdin.resume().on('end', resolve));
 /** Keeps the process alive. */
@@ -15,36 +15,36 @@ const server = createServer().listen(0, '127.0.0.1');
 
 /** Simulates a request that is still running after all components have stopped. */
 async function finishRequests(): Promise<void> {
-  say('handler');
+  print('handler');
   await released;
-  say('request finished');
+  print('request finished');
   server.close();
 }
 
-if (has('once')) process.once('SIGTERM', () => void finishRequests());
-stopOnSignals(() => say('store'));
-stopOnSignals(() => say('removed'))();
+if (hasFlag('once')) process.once('SIGTERM', () => void finishRequests());
+stopOnSignals(() => print('store'));
+stopOnSignals(() => print('removed'))();
 stopOnSignals(
   async () => {
-    say('worker begins');
-    if (has('throws')) throw new Error('the worker is stuck');
-    if (has('closed')) void Promise.reject(new ClosedError('the store'));
-    await (has('hangs') ? released : new Promise(setImmediate));
-    say('worker ends');
+    print('worker begins');
+    if (hasFlag('throws')) throw new Error('the worker is stuck');
+    if (hasFlag('closed')) void Promise.reject(new ClosedError('the store'));
+    await (hasFlag('hangs') ? released : new Promise(setImmediate));
+    print('worker ends');
   },
   {
-    ...(has('limit') && { timeoutMs: 1 }),
-    ...(has('onError') && { onError: (error) => say(`onError: ${(error as Error).name}`) }),
-    ...(has('log') && { log: (level, event) => say(`${level}: ${event}`) }),
+    ...(hasFlag('limit') && { timeoutMs: 1 }),
+    ...(hasFlag('onError') && { onError: (error) => print(`onError: ${(error as Error).name}`) }),
+    ...(hasFlag('log') && { log: (level, event) => print(`${level}: ${event}`) }),
   },
 );
-stopOnSignals(() => say('server'));
-if (has('on')) process.on('SIGTERM', () => void finishRequests());
-if (has('raises')) {
+stopOnSignals(() => print('server'));
+if (hasFlag('on')) process.on('SIGTERM', () => void finishRequests());
+if (hasFlag('raises')) {
   process.on('SIGTERM', function raise() {
     process.off('SIGTERM', raise).kill(process.pid, 'SIGTERM');
-    setImmediate(() => setImmediate(say, 'raised')); // after the signal has been delivered
+    setImmediate(() => setImmediate(print, 'raised')); // after the signal has been delivered
   });
 }
-if (has('exit')) process.on('exit', () => say('flushed'));
-say(`ready as ${process.pid}`);
+if (hasFlag('exit')) process.on('exit', () => print('flushed'));
+print(`ready as ${process.pid}`);

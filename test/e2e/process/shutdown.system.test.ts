@@ -11,8 +11,8 @@ const IN_ORDER = ['server', 'worker begins', 'worker ends', 'store'];
 const UNSHARE = ['unshare', '--user', '--map-root-user', '--pid', '--fork', '--kill-child'];
 const canUnshare = spawnSync(UNSHARE[0]!, [...UNSHARE.slice(1), 'true']).status === 0;
 
-async function start(words: readonly string[] = [], wrapper: readonly string[] = []) {
-  const [command, ...args] = [...wrapper, process.execPath, program('shutdown-program'), ...words];
+async function start(flags: readonly string[] = [], wrapper: readonly string[] = []) {
+  const [command, ...args] = [...wrapper, process.execPath, program('shutdown-program'), ...flags];
   const child = spawn(command!, args);
   onTestFinished(() => void child.kill('SIGKILL'));
   let [output, errors] = ['', ''];
@@ -84,8 +84,8 @@ describe('stopOnSignals', () => {
     expect(await ended).toEqual({ end: 'SIGTERM', lines: IN_ORDER, errors: '' });
   });
 
-  it.each([[[]], [['once']]])('terminates immediately on a second signal, with the handlers %j', async (words) => {
-    const { child, said, ended } = await start(['hangs', ...words]);
+  it.each([[[]], [['once']]])('terminates immediately on a second signal, with the handlers %j', async (flags) => {
+    const { child, said, ended } = await start(['hangs', ...flags]);
     child.kill('SIGTERM');
     await said('worker begins');
     child.kill('SIGTERM');

@@ -21,9 +21,9 @@ import { clientOf } from '../../services/coordination/owners.js';
 
 const engine = clientOf(new MemoryEngine(clock), clock);
 const store = createStore(engine);
-const end = new AbortController();
-const { signal } = end;
-const away = (): Promise<never> => Promise.reject(unavailableError('memory', 'it is away'));
+const controller = new AbortController();
+const { signal } = controller;
+const unavailable = (): Promise<never> => Promise.reject(unavailableError('memory', 'it is away'));
 
 async function readAll(source: AsyncIterable<unknown>): Promise<void> {
   for await (const _ of source);
@@ -35,8 +35,8 @@ function losingSession(): StoreEngine {
   return {
     ...engine,
     openSession: async (ttlMs) =>
-      sessions++ > 0 ? away() : { ...(await engine.openSession(ttlMs)), ttlMs: 20, renew: away },
-    put: away,
+      sessions++ > 0 ? unavailable() : { ...(await engine.openSession(ttlMs)), ttlMs: 20, renew: unavailable },
+    put: unavailable,
   };
 }
 
@@ -48,7 +48,7 @@ const waits: Readonly<Record<string, () => Promise<unknown>>> = {
   'a watch of a service': () => readAll(new Registry(store).watch('a', { signal })),
   'a watch of settings': () => readAll(new Settings(store, 'a', { initial: 1 }).watch({ signal })),
   'an observer in an outage': () =>
-    readAll(new Election(createStore({ ...engine, list: away }), 'a').observe({ signal })),
+    readAll(new Election(createStore({ ...engine, list: unavailable }), 'a').observe({ signal })),
   'the end of a key': () =>
     createStore({ ...engine, untilGone: async () => void (await once(signal, 'abort')) }).untilGone('a'),
   'an answer': () =>
@@ -57,7 +57,7 @@ const waits: Readonly<Record<string, () => Promise<unknown>>> = {
   'a watch of its own memory': async () => void readAll(memoryStore().watch('')),
 };
 
-clock.after(200, () => end.abort());
+clock.after(200, () => controller.abort());
 await waits[process.argv[2]!]!().catch((error: unknown) => {
   if (!signal.aborted) throw error;
 });

@@ -9,13 +9,13 @@ function setUp() {
 }
 
 it('keeps the timeout raised while requests stay slow', async () => {
-  const taking = setUp();
-  await taking(5000);
-  await taking(8000);
-  for (let count = 0; count < 20; count++) expect(await taking(7000)).toBe(16_000);
+  const request = setUp();
+  await request(5000);
+  await request(8000);
+  for (let count = 0; count < 20; count++) expect(await request(7000)).toBe(16_000);
 });
 
 it('at most doubles the timeout after a long process pause', async () => {
-  const taking = setUp();
-  expect([await taking(900_000), await taking(1), await taking(1)]).toEqual([5000, 10_000, 10_000]);
+  const request = setUp();
+  expect([await request(900_000), await request(1), await request(1)]).toEqual([5000, 10_000, 10_000]);
 });

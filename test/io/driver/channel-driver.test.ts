@@ -6,13 +6,13 @@ import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
 import { CountingClock } from './counting-clock.js';
 
 /** A machine that records its inputs and requests a wake-up every second. */
-class Listener implements Machine<string, string, never, never, null> {
+class RecordingMachine implements Machine<string, string, never, never, null> {
   wakeAt = -Infinity;
   readonly told: string[] = [];
   #messages: { readonly to: NodeId; readonly message: string; readonly after: number }[] = [];
 
   /** Sends a message with the next input. */
-  say(to: NodeId, message: string): void {
+  queueMessage(to: NodeId, message: string): void {
     this.#messages.push({ to, message, after: 0 });
   }
 
@@ -33,12 +33,12 @@ class Listener implements Machine<string, string, never, never, null> {
   }
 }
 
-function stage() {
+function setUp() {
   const clock = new VirtualClock();
   const counting = new CountingClock(clock);
   const network = new MemoryNetwork({ clock });
   const transport = network.transport('a');
-  const machine = new Listener();
+  const machine = new RecordingMachine();
   const told: string[] = [];
   type Options = ChannelDriverOptions<string, string, never, never, null>;
   const open = (options: Partial<Options> = {}): ChannelDriver<string, string, never, never, null> =>
@@ -57,7 +57,7 @@ function stage() {
 }
 
 it('delivers valid messages to the machine, and counts malformed messages', async () => {
-  const { clock, network, machine, open } = stage();
+  const { clock, network, machine, open } = setUp();
   const driver = open();
   const other = network.transport('b').channel('talk');
   other.send('a', 'hello');
@@ -68,7 +68,7 @@ it('delivers valid messages to the machine, and counts malformed messages', asyn
 });
 
 it('calls `ended` and then `failed`, once each, when the driver fails', async () => {
-  const { clock, counting, machine, told, open } = stage();
+  const { clock, counting, machine, told, open } = setUp();
   const driver = open();
   await clock.run(10);
   driver.fail(new Error('no more paper'));
@@ -89,7 +89,7 @@ it('calls `ended` and then `failed`, once each, when the driver fails', async ()
 });
 
 it('ends pending calls with an unknown outcome on close(), without reporting a failure', async () => {
-  const { told, open } = stage();
+  const { told, open } = setUp();
   const driver = open();
   driver.close();
   driver.close();
@@ -98,7 +98,7 @@ it('ends pending calls with an unknown outcome on close(), without reporting a f
 });
 
 it('leaks no timer when opening fails because the channel is in use', async () => {
-  const { clock, counting, open } = stage();
+  const { clock, counting, open } = setUp();
   open();
   await clock.run(10);
   expect(counting.armed).toBe(1);
@@ -108,12 +108,12 @@ it('leaks no timer when opening fails because the channel is in use', async () =
 });
 
 it('reports messages that the channel drops synchronously', async () => {
-  const { clock, network, machine, open } = stage();
+  const { clock, network, machine, open } = setUp();
   const dropped: string[] = [];
   open({ dropped: (to, message) => dropped.push(`${to}: ${message}`) });
   network.transport('b');
-  machine.say('b', 'there');
-  machine.say('nobody', 'gone');
+  machine.queueMessage('b', 'there');
+  machine.queueMessage('nobody', 'gone');
   await clock.run(1000);
   expect(dropped).toEqual(['nobody: gone']);
 });

@@ -68,9 +68,9 @@ describe('MemberAddresses', () => {
 
   it('does not retain an address on behalf of a closed RaftNode', async () => {
     const { transport: shared, addresses } = transport();
-    const founders = { a: null, b: 'host-b:1' };
+    const initialMembers = { a: null, b: 'host-b:1' };
     const options = { transport: shared, journal: new MemoryJournal(), stateMachine: new Notebook() };
-    await (await RaftNode.open({ ...options, members: founders })).close();
+    await (await RaftNode.open({ ...options, members: initialMembers })).close();
     const group = new MemberAddresses(shared);
     group.add(members('b'));
     group.keep([]);

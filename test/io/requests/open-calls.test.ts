@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { TimeoutError } from '../../../src/entries/core.js';
 import { openCall, OpenCalls, type OpenCall } from '../../../src/entries/host.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
-import { Platform } from '../../base/core/platform.js';
+import { BusyLoopClock } from '../../base/core/busy-loop-clock.js';
 import { CountingClock } from '../driver/counting-clock.js';
 
 /** Numbered calls with a 100 ms timeout. Their results and errors are recorded in `ends`. */
@@ -45,7 +45,7 @@ describe('OpenCalls', () => {
   });
 
   it('does not time out a call whose reply arrived while the event loop was blocked', () => {
-    const platform = new Platform();
+    const platform = new BusyLoopClock();
     const open = new OpenCalls<number, OpenCall<string>>(platform, 'the call', 100);
     const ends: unknown[] = [];
     open.add(1, {
@@ -55,7 +55,7 @@ describe('OpenCalls', () => {
     });
     platform.advance(500);
     platform.soon(() => open.take(1)?.resolve('in time'));
-    platform.rest();
+    platform.drain();
     expect(ends).toEqual(['in time']);
   });
 

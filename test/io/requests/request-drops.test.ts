@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { Channel, ChannelListener, DropReason, NodeId } from '../../../src/entries/core.js';
 import { openRequests, RequestError, type RequestContext, type RequestHandler } from '../../../src/entries/host.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
-import { Platform } from '../../base/core/platform.js';
+import { BusyLoopClock } from '../../base/core/busy-loop-clock.js';
 
 type Sent = { readonly type: string; readonly id: number; readonly run: number } & Readonly<Record<string, unknown>>;
 
@@ -88,21 +88,21 @@ describe('an oversized reply', () => {
 
 describe('a request whose deadline passes while the event loop is blocked', () => {
   it('resolves with a reply that arrived in the meantime', async () => {
-    const [platform, channel] = [new Platform(), new DroppingChannel()];
+    const [platform, channel] = [new BusyLoopClock(), new DroppingChannel()];
     const requests = openRequests(channel, { clock: platform, timeoutMs: 100 });
     const answer = requests.request('b', 1);
     platform.advance(800);
     channel.listener.message('b', { ...channel.sent[0], type: 'reply', body: 'in time' });
-    platform.rest();
+    platform.drain();
     expect(await answer).toBe('in time');
     expect(requests.status().lateReplies).toBe(0);
   });
 
   it('times out if no reply has arrived', async () => {
-    const [platform, channel] = [new Platform(), new DroppingChannel()];
+    const [platform, channel] = [new BusyLoopClock(), new DroppingChannel()];
     const answer = openRequests(channel, { clock: platform, timeoutMs: 100 }).request('b', 1);
     platform.advance(800);
-    platform.rest();
+    platform.drain();
     await expect(answer).rejects.toMatchObject({ code: 'timeout', outcome: 'unknown' });
   });
 });

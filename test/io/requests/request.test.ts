@@ -9,7 +9,7 @@ import { openRequests, RequestError, type Requests, type RequestsOptions } from 
 import type { RequestContext, RequestHandler } from '../../../src/io/requests/serve.js';
 import { CountingClock } from '../driver/counting-clock.js';
 
-interface Scene {
+interface Fixture {
   readonly clock: VirtualClock;
   readonly network: MemoryNetwork;
   readonly server: Requests;
@@ -18,7 +18,7 @@ interface Scene {
 }
 
 /** A server and a client on a network with a latency of 1 ms. */
-async function scene(handler?: RequestHandler, options: Partial<RequestsOptions> = {}): Promise<Scene> {
+async function setUp(handler?: RequestHandler, options: Partial<RequestsOptions> = {}): Promise<Fixture> {
   const clock = new VirtualClock();
   const network = new MemoryNetwork({ latencyMs: 1, clock, codec: messagePackCodec() });
   const transports = { server: network.transport('server'), client: network.transport('client') };
@@ -43,7 +43,7 @@ const never = (): Promise<never> => new Promise(() => {});
 
 describe('Requests', () => {
   it('resolves with the result of a sync or async handler', async () => {
-    const { clock, client } = await scene((body, { from }) =>
+    const { clock, client } = await setUp((body, { from }) =>
       body === 'now' ? { body, from } : Promise.resolve([body]),
     );
     const now = watch(client.request('server', 'now'));
@@ -56,7 +56,7 @@ describe('Requests', () => {
 
   it('ignores a reply from a peer other than the recipient', async () => {
     let asked: RequestContext | undefined;
-    const { clock, network, client } = await scene((_, context) => ((asked = context), never()));
+    const { clock, network, client } = await setUp((_, context) => ((asked = context), never()));
     const other = network.transport('other').channel('requests');
     const request = watch(client.request('server', 1));
     await clock.run(2);
@@ -67,7 +67,7 @@ describe('Requests', () => {
   });
 
   it('lets a handler send its own request on the same channel', async () => {
-    const { clock, network, client } = await scene();
+    const { clock, network, client } = await setUp();
     const both = openRequests(network.transport('both').channel('requests'), {
       clock,
       handler: async (body, { from }) => `${from} asked ${String(body)}, ${String(await both.request('echo', body))}`,
@@ -80,7 +80,7 @@ describe('Requests', () => {
   });
 
   it('resolves to null when the handler returns undefined', async () => {
-    const { clock, client } = await scene(() => undefined);
+    const { clock, client } = await setUp(() => undefined);
     const answer = watch(client.request('server', null));
     await clock.run(2);
     expect(answer.result()).toBeNull();
@@ -89,7 +89,7 @@ describe('Requests', () => {
 
 describe('request failures', () => {
   it('rejects with the code, message, outcome and details that the handler threw', async () => {
-    const { clock, client } = await scene((body) => {
+    const { clock, client } = await setUp((body) => {
       if (body === 'leader') throw new RequestError('not-leader', 'ask c', { details: { leader: 'c' } });
       throw new QuorateError('maybe', 'who knows', { outcome: 'unknown' });
     });
@@ -108,7 +108,7 @@ describe('request failures', () => {
 
   it('hides an unexpected handler error from the caller, and reports it to `onError`', async () => {
     const onError = vi.fn();
-    const { clock, client } = await scene(() => Promise.reject(new Error('secret')), { onError });
+    const { clock, client } = await setUp(() => Promise.reject(new Error('secret')), { onError });
     const answer = watch(client.request('server', 1));
     await clock.run(2);
     expect(answer.result()).toMatchObject({ code: 'internal', outcome: 'unknown' });
@@ -117,7 +117,7 @@ describe('request failures', () => {
   });
 
   it('rejects with `internal` for an unencodable reply, and omits unencodable error details', async () => {
-    const { clock, client } = await scene((body) => {
+    const { clock, client } = await setUp((body) => {
       if (body === 'answer') return new Map();
       throw new RequestError('odd', 'odd details', { details: { at: new Date(0) } });
     });
@@ -129,12 +129,12 @@ describe('request failures', () => {
   });
 
   it.each([undefined, '', 5])('rejects the invalid recipient %j with `invalid-option`', async (to) => {
-    const { client } = await scene();
+    const { client } = await setUp();
     await expect(client.request(to as never, 1)).rejects.toMatchObject({ code: 'invalid-option' });
   });
 
   it('rejects with outcome `failed` if the peer is unreachable or has no handler', async () => {
-    const { clock, client } = await scene();
+    const { clock, client } = await setUp();
     await expect(client.request('nobody', 1)).rejects.toMatchObject({ code: 'unreachable', outcome: 'failed' });
     const unserved = watch(client.request('server', 1));
     await clock.run(2);
@@ -142,7 +142,7 @@ describe('request failures', () => {
   });
 
   it('rejects with `not-served` only until the peer calls serve()', async () => {
-    const { clock, client, server } = await scene();
+    const { clock, client, server } = await setUp();
     const early = watch(client.request('server', 'early'));
     await clock.run(2);
     server.serve((body) => `served ${String(body)}`);
@@ -153,7 +153,7 @@ describe('request failures', () => {
   });
 
   it('rejects immediately with `not-encodable` if the body cannot be encoded', async () => {
-    const { client } = await scene(() => null);
+    const { client } = await setUp(() => null);
     await expect(client.request('server', new Map())).rejects.toMatchObject({ code: 'not-encodable' });
     expect(client.status().pending).toBe(0);
   });
@@ -162,7 +162,7 @@ describe('request failures', () => {
 describe('requests with an unknown outcome', () => {
   it('rejects on timeout, then ignores and counts the late reply', async () => {
     let finish = (_: string): void => {};
-    const { clock, server, client } = await scene(() => new Promise((resolve) => (finish = resolve)));
+    const { clock, server, client } = await setUp(() => new Promise((resolve) => (finish = resolve)));
     const short = watch(client.request('server', 1, { timeoutMs: 10 }));
     await clock.run(9.9);
     expect(short.result()).toBe('pending');
@@ -200,7 +200,7 @@ describe('requests with an unknown outcome', () => {
   });
 
   it('rejects pending requests when the peer disconnects or the client closes', async () => {
-    const { clock, network, client } = await scene(never);
+    const { clock, network, client } = await setUp(never);
     const lost = watch(client.request('server', 1));
     await clock.run(2);
     network.disconnect('client', 'server');
@@ -217,7 +217,7 @@ describe('requests with an unknown outcome', () => {
   });
 
   it('rejects with `connection-lost` when the server closes but its transport stays open', async () => {
-    const { clock, server, client } = await scene(never);
+    const { clock, server, client } = await setUp(never);
     const open = watch(client.request('server', 1));
     await clock.run(2);
     await server.close();
@@ -226,7 +226,7 @@ describe('requests with an unknown outcome', () => {
   });
 
   it('rejects with the abort reason when the signal aborts', async () => {
-    const { clock, server, client } = await scene(never);
+    const { clock, server, client } = await setUp(never);
     const reason = new Error('no longer wanted');
     await expect(client.request('server', 1, { signal: AbortSignal.abort(reason) })).rejects.toBe(reason);
     expect(server.status().served).toBe(0);
@@ -241,7 +241,7 @@ describe('requests with an unknown outcome', () => {
 
   it("aborts the handler's signal on timeout or disconnect", async () => {
     const signals: AbortSignal[] = [];
-    const { clock, network, server, client } = await scene((_body, context: RequestContext) => {
+    const { clock, network, server, client } = await setUp((_body, context: RequestContext) => {
       signals.push(context.signal);
       return never();
     });
@@ -265,7 +265,7 @@ describe('request cleanup', () => {
     ['answered', () => 'done'],
     ['refused', () => Promise.reject(new Error('no'))],
   ])('removes the abort listener once a request is %s', async (_, handler) => {
-    const { clock, client } = await scene(handler);
+    const { clock, client } = await setUp(handler);
     const { signal } = new AbortController();
     watch(client.request('server', 1, { signal }));
     await clock.run(2);
@@ -274,7 +274,7 @@ describe('request cleanup', () => {
 
   it('aborts running handlers when the server closes', async () => {
     let signal: AbortSignal | undefined;
-    const { clock, server, client } = await scene((_, context) => {
+    const { clock, server, client } = await setUp((_, context) => {
       signal = context.signal;
       return never();
     });
@@ -285,13 +285,13 @@ describe('request cleanup', () => {
   });
 
   it('releases the channel on close(), so that it can be reopened', async () => {
-    const { clock, client, transports } = await scene();
+    const { clock, client, transports } = await setUp();
     await client.close();
     expect(() => openRequests(transports.client.channel('requests'), { clock })).not.toThrow();
   });
 
   it('cancels the timer when closed with pending requests', async () => {
-    const { clock, network } = await scene(never);
+    const { clock, network } = await setUp(never);
     const counting = new CountingClock(clock);
     const client = openRequests(network.transport('other').channel('requests'), { clock: counting });
     await clock.run(0);
@@ -303,7 +303,7 @@ describe('request cleanup', () => {
 
 describe('request limits', () => {
   it('rejects with `overloaded` beyond `maxPending`', async () => {
-    const { clock, client } = await scene((body) => body, { maxPending: 3 });
+    const { clock, client } = await setUp((body) => body, { maxPending: 3 });
     const pending = [1, 2, 3].map((n) => watch(client.request('server', n)));
     await expect(client.request('server', 4)).rejects.toMatchObject({ code: 'overloaded', outcome: 'failed' });
     await clock.run(2);
@@ -315,7 +315,7 @@ describe('request limits', () => {
 
   it('rejects with `overloaded` beyond `maxServing`', async () => {
     const finish: (() => void)[] = [];
-    const { clock, server, client } = await scene(() => new Promise((resolve) => finish.push(() => resolve('done'))), {
+    const { clock, server, client } = await setUp(() => new Promise((resolve) => finish.push(() => resolve('done'))), {
       maxServing: 2,
       maxServingPerPeer: 3,
     });
@@ -332,7 +332,7 @@ describe('request limits', () => {
   it('limits concurrent requests per peer, so that other peers are still served', async () => {
     const finish: (() => void)[] = [];
     const handler = (): Promise<unknown> => new Promise((resolve) => finish.push(() => resolve('done')));
-    const { clock, network, client } = await scene(handler, { maxServing: 4 });
+    const { clock, network, client } = await setUp(handler, { maxServing: 4 });
     const other = openRequests(network.transport('other').channel('requests'), { clock });
     await clock.run(2);
     const greedy = [1, 2, 3].map((n) => watch(client.request('server', n)));
@@ -354,7 +354,7 @@ describe('request limits', () => {
 
   it("keeps the serving count correct when a handler's thenable resolves twice", async () => {
     const twice = { then: (resolve: (value: string) => void) => (resolve('first'), resolve('second')) };
-    const { clock, server, client } = await scene((body) => (body === 1 ? never() : twice), { maxServing: 4 });
+    const { clock, server, client } = await setUp((body) => (body === 1 ? never() : twice), { maxServing: 4 });
     const requests = [1, 2, 3].map((n) => watch(client.request('server', n)));
     await clock.run(2);
     expect(requests.map(({ result }) => result())).toEqual(['pending', 'first', 'first']);
@@ -378,7 +378,7 @@ describe('request limits', () => {
 
 describe('incoming messages', () => {
   it('drops and counts malformed envelopes', async () => {
-    const { clock, server, transports } = await scene(() => 'served');
+    const { clock, server, transports } = await setUp(() => 'served');
     const bad = [null, 7, 'text', [], {}, { type: 'request' }, { type: 'request', run: 1, id: -1 }];
     const worse = [
       { type: 'request', run: 0.5, id: 1 },
@@ -425,7 +425,7 @@ describe('incoming messages', () => {
   });
 
   it('ignores a duplicate of a request that is still being served', async () => {
-    const { clock, server, transports } = await scene(() => new Promise(() => {}));
+    const { clock, server, transports } = await setUp(() => new Promise(() => {}));
     for (let i = 0; i < 2; i++) {
       transports.client.channel('requests').send('server', { type: 'request', run: 1, id: 1, body: null });
     }

@@ -14,16 +14,16 @@ import { StoreCluster } from '../../services/coordination/embedded/store-cluster
 import { currentTrace } from '../../../src/io/requests/traced.js';
 
 const TRACEPARENT = '00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01';
-const ends: (() => unknown)[] = [];
+const cleanups: (() => unknown)[] = [];
 
 afterEach(async () => {
-  for (const end of ends.splice(0)) await end();
+  for (const end of cleanups.splice(0)) await end();
 });
 
 /** Subscribes to a tracing channel until the test ends, and returns the list of its events. */
 function listen<Context extends object>(name: string, onStart?: (context: Context) => void): string[] {
-  const told: string[] = [];
-  const add = (event: string) => (context: unknown) => void told.push(`${event} ${JSON.stringify(context)}`);
+  const events: string[] = [];
+  const add = (event: string) => (context: unknown) => void events.push(`${event} ${JSON.stringify(context)}`);
   const subscribers = {
     start: (context: unknown) => {
       onStart?.(context as Context);
@@ -36,17 +36,17 @@ function listen<Context extends object>(name: string, onStart?: (context: Contex
   };
   const channel = tracingChannel(name);
   channel.subscribe(subscribers);
-  ends.push(() => channel.unsubscribe(subscribers));
-  return told;
+  cleanups.push(() => channel.unsubscribe(subscribers));
+  return events;
 }
 
 /** Creates a client for node `b`, which serves requests with `handler`. */
-function asking(handler: RequestHandler): Requests {
+function createClient(handler: RequestHandler): Requests {
   const network = new MemoryNetwork();
   const [a, b] = ['a', 'b'].map((id) => network.transport(id).channel('calls'));
   const served = openRequests(b!, { handler });
   const requests = openRequests(a!);
-  ends.push(
+  cleanups.push(
     () => served.close(),
     () => requests.close(),
   );
@@ -57,7 +57,7 @@ describe('tracing channels', () => {
   it('traces a request on client and server, and propagates its traceparent', async () => {
     const asked = listen<TracedRequest>('quorate:request', (context) => (context.traceparent = TRACEPARENT));
     const served = listen<TracedService>('quorate:serve');
-    expect(await asking((body) => body).request('b', 1)).toBe(1);
+    expect(await createClient((body) => body).request('b', 1)).toBe(1);
     const request = { channel: 'calls', to: 'b', traceparent: TRACEPARENT };
     expect(asked[0]).toBe(`start ${JSON.stringify(request)}`);
     expect(asked[1]).toBe(`asyncEnd ${JSON.stringify({ ...request, result: 1 })}`);
@@ -70,7 +70,7 @@ describe('tracing channels', () => {
     const fail = (): never => {
       throw new TypeError('secret');
     };
-    await expect(asking(fail).request('b', 1)).rejects.toMatchObject({ code: 'internal' });
+    await expect(createClient(fail).request('b', 1)).rejects.toMatchObject({ code: 'internal' });
     expect(asked[1]).toMatch(/^error /);
   });
 
@@ -85,7 +85,7 @@ describe('tracing channels', () => {
 
 it('currentTrace captures the async context for later use while tracing is on', () => {
   const spans = new AsyncLocalStorage<string>();
-  ends.push(() => spans.disable());
+  cleanups.push(() => spans.disable());
   listen('quorate:request');
   const resume = spans.run('caller', currentTrace)!;
   expect(spans.run('other', () => resume(() => spans.getStore()))).toBe('caller');

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
 import { BranchFence, Outbox, TransactionTable, type Database } from '../../../src/entries/transaction.js';
-import type { DatabasesHere } from '../../services/transaction/databases.js';
+import type { DatabaseFixture } from '../../services/transaction/databases.js';
 import { intercept } from '../../services/transaction/intercept.js';
 
-export function creationCases(here: DatabasesHere): void {
+export function creationCases(here: DatabaseFixture): void {
   const createAll = async (database: Database, prefix: string): Promise<void> => {
     await new BranchFence(database, { table: `${prefix}_Fence` }).createTable();
     await new Outbox(database, { table: `${prefix}_outbox`, traces: true }).createTable();

@@ -3,7 +3,7 @@ import { mysqlDatabase, postgresDatabase, sqliteDatabase, TransactionTable } fro
 import { autocommitWrite } from '../../../src/io/sql/autocommit.js';
 import { changedRows, rowsOf, withSnakeCaseColumns } from '../../../src/io/sql/query.js';
 import { afterCommit } from '../../../src/io/sql/statements.js';
-import { cut } from '../../services/transaction/intercept.js';
+import { connectionReset } from '../../services/transaction/intercept.js';
 
 /** Creates mock pg and mysql2 pools that log statements, and whether each connection was kept or closed. */
 function pools(answer: (text: string) => unknown) {
@@ -20,7 +20,7 @@ describe.each(['pg', 'mysql'] as const)('%s pool', (driver) => {
     ['SELECT', 'database-unavailable', 'failed'],
     ['COMMIT', 'commit-unknown', 'unknown'],
   ])('closes a connection lost at %s, and does not retry the transaction', async (at, code, outcome) => {
-    const { log, [driver]: database } = pools((text) => (text === at ? Promise.reject(cut()) : []));
+    const { log, [driver]: database } = pools((text) => (text === at ? Promise.reject(connectionReset()) : []));
     await expect(database.transaction((query) => query('SELECT'))).rejects.toMatchObject({ code, outcome });
     expect([log.filter((text) => text === 'SELECT').length, log.at(-1)]).toEqual([1, 'closed']);
   });
@@ -47,7 +47,7 @@ describe.each(['pg', 'mysql'] as const)('%s pool', (driver) => {
   });
 
   it('does not commit after an unawaited statement fails', async () => {
-    const { log, [driver]: database } = pools((text) => (text === 'UPDATE 2' ? Promise.reject(cut()) : []));
+    const { log, [driver]: database } = pools((text) => (text === 'UPDATE 2' ? Promise.reject(connectionReset()) : []));
     const work = database.transaction((query) => {
       for (const n of [1, 2, 3]) query(`UPDATE ${n}`).catch(() => {});
     });
@@ -56,7 +56,7 @@ describe.each(['pg', 'mysql'] as const)('%s pool', (driver) => {
   });
 
   it('reports an unknown outcome when the reply to a single write is lost', async () => {
-    const store = new TransactionTable(pools(() => Promise.reject(cut()))[driver]);
+    const store = new TransactionTable(pools(() => Promise.reject(connectionReset()))[driver]);
     await expect(store.renew('a', ['t1'], 1000)).rejects.toMatchObject({ code: 'commit-unknown', outcome: 'unknown' });
   });
 });

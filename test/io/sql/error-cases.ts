@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import { faultOf, isPermanent, LOCKED_BY_BRANCH } from '../../../src/io/sql/errors.js';
-import type { DatabasesHere } from '../../services/transaction/databases.js';
+import type { DatabaseFixture } from '../../services/transaction/databases.js';
 
-export function errorCases(here: DatabasesHere): void {
+export function errorCases(here: DatabaseFixture): void {
   it('classifies invalid statements as permanent, even if their values look like transient errors', async () => {
     const { database, dialect } = here;
     await database.connection((query) => query('CREATE TABLE numbers (n integer CHECK (n < 10))'));

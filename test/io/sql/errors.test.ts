@@ -46,7 +46,7 @@ it('treats a read-only SQLite file as a permanent error', () => {
   expect(isPermanent(error({ code: 'ERR_SQLITE_ERROR', errcode: 8 }))).toBe(true);
 });
 
-const byOrm = (cause: Error): Error => new Error(`Failed query: UPDATE ${'x'.repeat(2000)}`, { cause });
+const wrapInOrmError = (cause: Error): Error => new Error(`Failed query: UPDATE ${'x'.repeat(2000)}`, { cause });
 
 it.each([
   [{ code: '40P01' }, 'conflict', false],
@@ -57,18 +57,18 @@ it.each([
   [{ errno: 3819, sqlState: 'HY000' }, 'other', true],
   [{ code: '57P01' }, 'lost', false],
 ])('classifies %o the same whether bare or wrapped twice by an ORM', (fields, fault, permanent) => {
-  for (const found of [error(fields), byOrm(byOrm(error(fields)))])
+  for (const found of [error(fields), wrapInOrmError(wrapInOrmError(error(fields)))])
     expect([faultOf(found), isPermanent(found)]).toEqual([fault, permanent]);
 });
 
 it('does not reclassify the cause of a QuorateError', () => {
   const timeout = new QuorateError('lock-timeout', 'it waited too long', { cause: error({ code: '55P03' }) });
-  expect([faultOf(timeout), faultOf(byOrm(timeout))]).toEqual(['other', 'other']);
+  expect([faultOf(timeout), faultOf(wrapInOrmError(timeout))]).toEqual(['other', 'other']);
 });
 
 it("includes the database's message exactly once, however long the statement is", () => {
   const refused = error({ code: '23514' }, 'violates check constraint');
-  expect(fullReasonOf(byOrm(refused)).slice(0, 1000)).toMatch(/^Failed query: .*: violates check constraint$/);
+  expect(fullReasonOf(wrapInOrmError(refused)).slice(0, 1000)).toMatch(/^Failed query: .*: violates check constraint$/);
   expect(fullReasonOf(new Error(`no: ${refused.message}`, { cause: refused }))).toBe('no: violates check constraint');
 });
 
@@ -78,7 +78,7 @@ it.each([
   ['missing-table', { code: '42P01' }],
 ])('reports %s when an ORM query fails with %o', async (code, fields) => {
   const fence = new BranchFence(new Database({ dialect: 'postgres', connect: () => expect.unreachable() }));
-  const query = () => Promise.reject(byOrm(error(fields, 'the words of the database')));
+  const query = () => Promise.reject(wrapInOrmError(error(fields, 'the words of the database')));
   await expect(fence.enter(query, { transaction: 't1', branch: 'a', operation: 'run' })).rejects.toMatchObject({
     code,
     message: expect.stringContaining('the words of the database') as string,
@@ -159,7 +159,7 @@ it.each([
   [isLockTimeout, { code: '55P03' }, { code: '40P01' }],
   [isLockedByBranch, { code: '55P03', message: LOCKED_BY_BRANCH }, { code: '55P03' }],
 ])('%o is true for %o and false for %o', (holds, yes, no) => {
-  expect([yes, no].map((fields) => holds(byOrm(error(fields))))).toEqual([true, false]);
+  expect([yes, no].map((fields) => holds(wrapInOrmError(error(fields))))).toEqual([true, false]);
 });
 
 it('classifies prepared transaction errors from PostgreSQL and MySQL', () => {

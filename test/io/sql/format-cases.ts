@@ -7,25 +7,25 @@ import { BranchFence, TransactionTable } from '../../../src/entries/transaction.
 import { PositionTable } from '../../../src/services/stream/groups/position-table.js';
 import { MessageTable } from '../../../src/services/transaction/messages/message-table.js';
 import { limitTable, SqlStore } from '../../../src/traffic/resilience/fleet/sql-store.js';
-import type { DatabasesHere } from '../../services/transaction/databases.js';
+import type { DatabaseFixture } from '../../services/transaction/databases.js';
 import { intercept } from '../../services/transaction/intercept.js';
 
 const OPERATION = { transaction: 't', branch: 'b', operation: 'run' };
 
-function closedLater<Part extends { close(): Promise<void> }>(part: Part): Part {
+function closeAfterTest<Part extends { close(): Promise<void> }>(part: Part): Part {
   onTestFinished(() => part.close());
   return part;
 }
 
-export function formatCases(here: DatabasesHere): void {
+export function formatCases(here: DatabaseFixture): void {
   const run = (text: string) => here.database.connection((query) => query(text));
 
   /** For each component, creates an instance and returns calls to test on it. The first call creates its tables. */
   const parts: Record<string, (name: string) => (() => Promise<unknown>)[]> = {
-    store: (prefix) => [() => closedLater(sqlStore({ database: here.database, prefix })).get('a')],
-    streams: (prefix) => [() => closedLater(sqlStreams({ database: here.database, prefix })).createTables()],
+    store: (prefix) => [() => closeAfterTest(sqlStore({ database: here.database, prefix })).get('a')],
+    streams: (prefix) => [() => closeAfterTest(sqlStreams({ database: here.database, prefix })).createTables()],
     jobs(prefix) {
-      const queue = closedLater(sqlJobs({ database: here.database, prefix })).queue('mail');
+      const queue = closeAfterTest(sqlJobs({ database: here.database, prefix })).queue('mail');
       const addWithin = () => here.database.transaction((query) => queue.add(1, { query }));
       return [() => queue.add(1), ...(here.dialect === 'mysql' ? [] : [addWithin])];
     },

@@ -1,10 +1,10 @@
 import { beforeAll, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { HeldBranches, XaBranches, type Query } from '../../../src/entries/transaction.js';
-import type { DatabasesHere } from '../../services/transaction/databases.js';
-import { Moment } from '../../services/transaction/moment.js';
+import type { DatabaseFixture } from '../../services/transaction/databases.js';
+import { Latch } from '../../services/transaction/latch.js';
 
 export const ignore = (): void => {};
-const note = (query: Query, id: number) => query(`INSERT INTO notes VALUES (${id})`);
+const insertNote = (query: Query, id: number) => query(`INSERT INTO notes VALUES (${id})`);
 
 export function muteWarnings() {
   const spy = vi.spyOn(process, 'emitWarning').mockImplementation(ignore);
@@ -12,7 +12,7 @@ export function muteWarnings() {
   return spy;
 }
 
-export function statementCases(here: DatabasesHere): void {
+export function statementCases(here: DatabaseFixture): void {
   const run = (text: string) => here.database.connection((query) => query(text));
   const notes = async () => (await run('SELECT id FROM notes ORDER BY id')).map(({ id }) => id);
   beforeAll(async () => {
@@ -24,10 +24,10 @@ export function statementCases(here: DatabasesHere): void {
 
   it('continues after an error that is rolled back to a savepoint', async () => {
     await here.database.transaction(async (query) => {
-      await note(query, 1);
+      await insertNote(query, 1);
       await query('SAVEPOINT a');
-      await note(query, -1).catch(() => query('ROLLBACK TO SAVEPOINT a'));
-      await note(query, 2);
+      await insertNote(query, -1).catch(() => query('ROLLBACK TO SAVEPOINT a'));
+      await insertNote(query, 2);
     });
     expect(await notes()).toEqual([1, 2]);
   });
@@ -35,9 +35,9 @@ export function statementCases(here: DatabasesHere): void {
   it('rolls back the statements that follow a mid-transaction commit', async () => {
     muteWarnings();
     const ended = here.database.transaction(async (query) => {
-      await note(query, 1);
+      await insertNote(query, 1);
       await query(here.dialect === 'mysql' ? 'CREATE TABLE notes (id integer)' : 'COMMIT').catch(ignore);
-      await note(query, 2);
+      await insertNote(query, 2);
       throw new Error('no');
     });
     await expect(ended).rejects.toThrow('no');
@@ -47,7 +47,7 @@ export function statementCases(here: DatabasesHere): void {
   it('allows the callback to run its own COMMIT and BEGIN', async () => {
     muteWarnings();
     await here.database.transaction(async (query) => {
-      for (const id of [1, 2]) await Promise.all([note(query, id), query('COMMIT'), query('BEGIN')]);
+      for (const id of [1, 2]) await Promise.all([insertNote(query, id), query('COMMIT'), query('BEGIN')]);
     });
     expect(await notes()).toEqual([1, 2]);
   });
@@ -56,7 +56,7 @@ export function statementCases(here: DatabasesHere): void {
     muteWarnings();
     const { query: late } = await here.database.connection(async (query) => ({ query }));
     let noted: Promise<unknown> | undefined;
-    const ended = here.database.transaction(() => ((noted = note(late, 1)), Promise.reject(new Error('no'))));
+    const ended = here.database.transaction(() => ((noted = insertNote(late, 1)), Promise.reject(new Error('no'))));
     await expect(ended).rejects.toThrow('no');
     await noted;
     expect(await notes()).toEqual([1]);
@@ -66,7 +66,7 @@ export function statementCases(here: DatabasesHere): void {
     it('blocks further writes after INSERT OR ROLLBACK fails', async () => {
       const ended = here.database.transaction(async (query) => {
         await query('INSERT OR ROLLBACK INTO notes VALUES (-1)').catch(ignore);
-        await note(query, 1);
+        await insertNote(query, 1);
       });
       await expect(ended).rejects.toThrow(/^CHECK/);
       expect(await notes()).toEqual([]);
@@ -76,12 +76,12 @@ export function statementCases(here: DatabasesHere): void {
 
   const take = (query: Query, id: number) => query(`UPDATE seats SET taken = taken + 1 WHERE id = ${id}`);
   it.each<[string, (query: Query, seat: number) => Promise<unknown>]>([
-    ['are sent concurrently', (query, seat) => Promise.all([take(query, seat), note(query, seat)])],
-    ['have their errors swallowed', (query, seat) => Promise.allSettled([take(query, seat), note(query, seat)])],
-    ['continue after an error', (query, seat) => take(query, seat).then(ignore, ignore).then(() => note(query, seat))], // prettier-ignore
+    ['are sent concurrently', (query, seat) => Promise.all([take(query, seat), insertNote(query, seat)])],
+    ['have their errors swallowed', (query, seat) => Promise.allSettled([take(query, seat), insertNote(query, seat)])],
+    ['continue after an error', (query, seat) => take(query, seat).then(ignore, ignore).then(() => insertNote(query, seat))], // prettier-ignore
   ])('applies writes exactly once after a deadlock when statements %s', async (_, rest) => {
     await run('UPDATE seats SET taken = 0');
-    const taken = [new Moment(), new Moment()];
+    const taken = [new Latch(), new Latch()];
     const cross = (seat: number) =>
       here.database.transaction(async (query) => {
         await take(query, seat);
@@ -96,7 +96,7 @@ export function statementCases(here: DatabasesHere): void {
   it('fails a held branch if one of its statements ends the transaction', async () => {
     const held = new HeldBranches(here.database, { store: { get: async () => null } });
     await held.createTable();
-    const branch = held.branch((query) => Promise.allSettled([query('ROLLBACK'), note(query, 1)]));
+    const branch = held.branch((query) => Promise.allSettled([query('ROLLBACK'), insertNote(query, 1)]));
     const context = { transaction: 't1', branch: 'a', signal: new AbortController().signal };
     await expect(branch.run(context)).rejects.toMatchObject({ code: 'transaction-over' });
     expect(await notes()).toEqual([]);
@@ -109,7 +109,7 @@ export function statementCases(here: DatabasesHere): void {
     const xa = new XaBranches(here.database, { coordinator: 'the-only-coordinator' });
     await xa.createTable();
     const branch = xa.branch((query) =>
-      Promise.allSettled([query('CALL note()'), note(query, -1), note(query, 2)]).then(ignore),
+      Promise.allSettled([query('CALL note()'), insertNote(query, -1), insertNote(query, 2)]).then(ignore),
     );
     const context = { transaction: 't2', branch: 'a', signal: new AbortController().signal };
     await branch.run(context);
@@ -119,7 +119,9 @@ export function statementCases(here: DatabasesHere): void {
 
   it('blocks further writes after a procedure has rolled back', async () => {
     await run("CREATE PROCEDURE refuse() BEGIN ROLLBACK; SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = 'refused'; END");
-    const ended = here.database.transaction((query) => Promise.allSettled([query('CALL refuse()'), note(query, 1)]));
+    const ended = here.database.transaction((query) =>
+      Promise.allSettled([query('CALL refuse()'), insertNote(query, 1)]),
+    );
     await expect(ended).rejects.toThrow(/^refused/);
     expect(await notes()).toEqual([]);
   });
@@ -128,7 +130,7 @@ export function statementCases(here: DatabasesHere): void {
     await run('SET GLOBAL autocommit = 0');
     onTestFinished(() => run('SET GLOBAL autocommit = 1').then(ignore));
     const other = here.open();
-    await other.connection((query) => note(query, 1));
+    await other.connection((query) => insertNote(query, 1));
     const count = async () => (await other.connection((query) => query('SELECT id FROM notes'))).length;
     expect([await notes(), await count()]).toEqual([[1], 1]);
     await run('INSERT INTO notes VALUES (2)');

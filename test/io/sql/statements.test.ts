@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
 import { Database, type Query } from '../../../src/entries/transaction.js';
 import { transactionControlOf, mayEndTransaction } from '../../../src/io/sql/transaction-state.js';
-import { cut } from '../../services/transaction/intercept.js';
+import { connectionReset } from '../../services/transaction/intercept.js';
 import { ignore, muteWarnings } from './statement-cases.js';
 import { MICROS } from '../../../src/io/sql/time.js';
 import { NOW } from '../../../src/services/transaction/store/bulk-writes.js';
@@ -20,7 +20,7 @@ it.each(['postgres', 'mysql'] as const)(
   'sends no more statements to %s once the connection is lost',
   async (dialect) => {
     const sent: string[] = [];
-    const query = (text: string) => (sent.push(text), text === 'SELECT 1' ? Promise.reject(cut()) : []);
+    const query = (text: string) => (sent.push(text), text === 'SELECT 1' ? Promise.reject(connectionReset()) : []);
     const database = new Database({ dialect, connect: () => ({ query, release: ignore }) });
     const ended = database.transaction((run) => Promise.allSettled([run('SELECT 1'), run('SELECT 2')]));
     await expect(ended).rejects.toMatchObject({ code: 'database-unavailable' });

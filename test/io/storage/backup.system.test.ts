@@ -20,7 +20,7 @@ import { systemError } from './faulty-layer.js';
 import { budget, seedsFor } from '../../support/budget.js';
 import { ForgetfulFileLayer } from './forgetful-file-layer.js';
 import { entry, loose, replayed, source } from './records.js';
-import { journalOptions, openForTest, temporaryDirectory, withJournal } from './temporary-place.js';
+import { journalOptions, openForTest, temporaryDirectory, withJournal } from './temporary-journal.js';
 
 const options = (directory: string) => journalOptions(directory, { segmentBytes: 4096 });
 
@@ -48,7 +48,7 @@ async function contentsOf(backup: string): Promise<string[]> {
   return await replayed(opened);
 }
 
-async function refusal(promise: Promise<unknown>): Promise<JournalError> {
+async function rejectionOf(promise: Promise<unknown>): Promise<JournalError> {
   return promise.then(
     () => expect.unreachable('it was not refused'),
     (error: unknown) => error as JournalError,
@@ -101,7 +101,11 @@ describe('inspectFileJournal', () => {
     const file = await open(path, 'r+');
     await file.write('S', 0);
     await file.close();
-    expect(await refusal(inspectFileJournal(directory))).toMatchObject({ code: 'journal-corrupt', path, offset: 0 });
+    expect(await rejectionOf(inspectFileJournal(directory))).toMatchObject({
+      code: 'journal-corrupt',
+      path,
+      offset: 0,
+    });
   });
 
   it('works while the journal is open for writing', async () => {
@@ -116,7 +120,7 @@ describe('inspectFileJournal', () => {
   it('rejects an empty or missing directory', async () => {
     const root = await temporaryDirectory();
     await mkdir(join(root, 'empty'));
-    const empty = await refusal(inspectFileJournal(join(root, 'empty')));
+    const empty = await rejectionOf(inspectFileJournal(join(root, 'empty')));
     expect(empty).toMatchObject({ code: 'journal-directory', message: expect.stringContaining('holds no journal') });
     await expect(inspectFileJournal(join(root, 'missing'))).rejects.toMatchObject({ code: 'journal-directory' });
   });
@@ -178,7 +182,9 @@ describe('backupFileJournal', () => {
           : file;
       },
     };
-    expect(await refusal(backUp(directory, join(root, 'backup'), layer))).toMatchObject({ code: 'journal-corrupt' });
+    expect(await rejectionOf(backUp(directory, join(root, 'backup'), layer))).toMatchObject({
+      code: 'journal-corrupt',
+    });
     expect(await readdir(root)).toEqual(['journal']);
   });
 
@@ -197,8 +203,8 @@ describe('backupFileJournal', () => {
     await backupFileJournal(directory, backup);
     await writeFile(join(backup, 'backup.json'), '{ "format": 2 }');
     const later = { code: 'journal-mismatch', path: join(backup, 'backup.json') };
-    expect(await refusal(inspectFileJournal(backup))).toMatchObject(later);
-    expect(await refusal(openJournalBackup(backup))).toMatchObject(later);
+    expect(await rejectionOf(inspectFileJournal(backup))).toMatchObject(later);
+    expect(await rejectionOf(openJournalBackup(backup))).toMatchObject(later);
   });
 
   it('refuses to open a backup as a live journal', async () => {
@@ -206,7 +212,7 @@ describe('backupFileJournal', () => {
     const backup = join(root, 'backup');
     await backupFileJournal(directory, backup);
     const before = await snapshot(backup);
-    const error = await refusal(openFileJournal(options(backup)));
+    const error = await rejectionOf(openFileJournal(options(backup)));
     expect(error).toMatchObject({
       code: 'journal-backup',
       message: expect.stringContaining('quorate journal restore'),
@@ -217,7 +223,7 @@ describe('backupFileJournal', () => {
   it('rejects a damaged journal, and leaves no files behind', async () => {
     const { root, directory } = await prepare();
     await rm(join(directory, 'checkpoint-0000000001-g'));
-    const error = await refusal(backupFileJournal(directory, join(root, 'backup')));
+    const error = await rejectionOf(backupFileJournal(directory, join(root, 'backup')));
     expect(error).toMatchObject({ code: 'journal-missing-file' });
     expect(await readdir(root)).toEqual(['journal']);
   });
@@ -235,7 +241,7 @@ describe('backupFileJournal', () => {
   it('refuses to back up a backup, which can simply be copied', async () => {
     const { root, directory } = await prepare();
     await backupFileJournal(directory, join(root, 'backup'));
-    const again = refusal(backupFileJournal(join(root, 'backup'), join(root, 'again')));
+    const again = rejectionOf(backupFileJournal(join(root, 'backup'), join(root, 'again')));
     expect(await again).toMatchObject({ code: 'journal-directory' });
     await cp(join(root, 'backup'), join(root, 'copy'), { recursive: true });
     expect(await contentsOf(join(root, 'copy'))).toEqual(await contentsOf(join(root, 'backup')));
@@ -244,7 +250,7 @@ describe('backupFileJournal', () => {
   it('reports the cause when the target directory cannot be created', async () => {
     const { root, directory } = await prepare();
     const target = join(root, 'missing', 'backup');
-    const error = await refusal(backupFileJournal(directory, target));
+    const error = await rejectionOf(backupFileJournal(directory, target));
     expect(error).toMatchObject({ code: 'journal-directory', path: target, cause: { code: 'ENOENT' } });
   });
 
@@ -285,7 +291,7 @@ describe('freeze', () => {
    * Real file access that runs `disturb` between opening the files and listing them again, on the first `times`
    * attempts.
    */
-  function disturbed(times: number, disturb: (attempt: number) => Promise<void>): DirectoryAccess {
+  function interferingAccess(times: number, disturb: (attempt: number) => Promise<void>): DirectoryAccess {
     let lists = 0;
     return {
       list: async (directory) => {
@@ -303,7 +309,7 @@ describe('freeze', () => {
     const directory = join(await temporaryDirectory(), 'journal');
     const journal = await openForTest(directory);
     await journal.append([entry('g', 1)]);
-    const access = disturbed(1, () => journal.checkpoint('g', source('state'), { keepFrom: 1, carry: [] }));
+    const access = interferingAccess(1, () => journal.checkpoint('g', source('state'), { keepFrom: 1, carry: [] }));
     const files = await freeze(directory, access);
     await files.close();
     expect(files.names).toContain('checkpoint-0000000001-g');
@@ -313,7 +319,7 @@ describe('freeze', () => {
     const directory = await temporaryDirectory();
     await openForTest(directory);
     const name = 'checkpoint-0000000001-g';
-    const access = disturbed(1, () => writeFile(join(directory, name), ''));
+    const access = interferingAccess(1, () => writeFile(join(directory, name), ''));
     const files = await freeze(directory, access);
     await files.close();
     expect(files.names).toContain(name);
@@ -332,7 +338,7 @@ describe('freeze', () => {
       }
       return open(path);
     };
-    const files = await freeze(directory, { ...disturbed(0, async () => {}), open: slowly });
+    const files = await freeze(directory, { ...interferingAccess(0, async () => {}), open: slowly });
     await files.close();
     expect(files.names.filter((name) => name.endsWith('.records')).sort()).toEqual(records.slice(1));
   });
@@ -340,7 +346,9 @@ describe('freeze', () => {
   it('rejects with `journal-locked` if the directory changes on every attempt', async () => {
     const directory = join(await temporaryDirectory(), 'journal');
     const journal = await openForTest(directory);
-    const access = disturbed(Infinity, () => journal.checkpoint('g', source('state'), { keepFrom: 1, carry: [] }));
+    const access = interferingAccess(Infinity, () =>
+      journal.checkpoint('g', source('state'), { keepFrom: 1, carry: [] }),
+    );
     await expect(freeze(directory, access)).rejects.toMatchObject({ code: 'journal-locked' });
   });
 });

@@ -46,10 +46,10 @@ class CrashRun {
   async run(): Promise<void> {
     for (let round = 0; round < ROUNDS; round += 1) {
       const ending = this.#pick<Ending>(['close', 'kill', 'fail', 'power', 'power']);
-      this.#plan(ending);
+      this.#planFault(ending);
       const journal = await this.#open();
       if (journal !== undefined) {
-        await this.#live(journal);
+        await this.#runWorkload(journal);
         await journal.close().catch(() => undefined);
       }
       this.#end(ending);
@@ -60,7 +60,7 @@ class CrashRun {
     await journal.close();
   }
 
-  #plan(ending: Ending): void {
+  #planFault(ending: Ending): void {
     if (ending === 'close') return;
     const at = this.#layer.operations + 1 + Math.floor(this.#random() ** 2 * 120);
     const kind = ending === 'fail' ? this.#pick<Fault>(['fail', 'short', 'full']) : 'crash';
@@ -85,14 +85,14 @@ class CrashRun {
       throw error;
     }
     this.#owned = true;
-    this.#history.settle(await contentsOf(journal), GROUPS);
+    this.#history.reconcile(await contentsOf(journal), GROUPS);
     await this.#checkReads(journal);
     return journal;
   }
 
   async #checkOwner(): Promise<void> {
-    const stranger = { ...OWNER, node: 'stranger' };
-    const journal = await openFileJournal({ directory: DIRECTORY, ...stranger, fileLayer: this.#layer }).catch(
+    const otherOwner = { ...OWNER, node: 'stranger' };
+    const journal = await openFileJournal({ directory: DIRECTORY, ...otherOwner, fileLayer: this.#layer }).catch(
       (error: unknown) => {
         if (!isQuorateError(error, 'journal-mismatch')) throw error;
       },
@@ -111,24 +111,24 @@ class CrashRun {
     }
   }
 
-  async #live(journal: FileJournal): Promise<void> {
-    const underWay = new Set<Promise<void>>();
-    const follow = (promise: Promise<void>): void => {
+  async #runWorkload(journal: FileJournal): Promise<void> {
+    const inFlight = new Set<Promise<void>>();
+    const track = (promise: Promise<void>): void => {
       const settled = promise.catch((error: unknown) => {
         if (isQuorateError(error, 'invalid-option')) throw error;
       });
-      underWay.add(settled);
-      void settled.finally(() => underWay.delete(settled)).catch(() => undefined);
+      inFlight.add(settled);
+      void settled.finally(() => inFlight.delete(settled)).catch(() => undefined);
     };
     const steps = Math.floor(this.#random() * 60);
     for (let step = 0; step < steps && !this.#layer.crashed; step += 1) {
       const choice = this.#random();
-      if (choice < 0.7) follow(this.#append(journal));
-      else if (choice < 0.78) follow(this.#checkpoint(journal));
-      else if (choice < 0.9) await Promise.all(underWay);
+      if (choice < 0.7) track(this.#append(journal));
+      else if (choice < 0.78) track(this.#checkpoint(journal));
+      else if (choice < 0.9) await Promise.all(inFlight);
       else for (let turns = Math.floor(this.#random() * 20); turns > 0; turns -= 1) await Promise.resolve();
     }
-    await Promise.all(underWay);
+    await Promise.all(inFlight);
   }
 
   async #append(journal: FileJournal): Promise<void> {
@@ -150,18 +150,20 @@ class CrashRun {
     const last = entries.at(-1)?.record.index;
     if (last === undefined) {
       const newest = checkpoints.filter((checkpoint) => checkpoint.group === group).at(-1);
-      return newest?.keepFrom === Infinity && !this.#hasOpen(group) ? 1 + Math.floor(this.#random() * 50) : 1;
+      return newest?.keepFrom === Infinity && !this.#hasPendingCheckpoint(group)
+        ? 1 + Math.floor(this.#random() * 50)
+        : 1;
     }
     return this.#random() < 0.15 ? Math.max(1, last - Math.floor(this.#random() * 4)) : last + 1;
   }
 
-  #hasOpen(group: string): boolean {
+  #hasPendingCheckpoint(group: string): boolean {
     return [...this.#history.open].some((checkpoint) => checkpoint.group === group);
   }
 
   async #checkpoint(journal: FileJournal): Promise<void> {
     const group = this.#pick(GROUPS);
-    if (this.#hasOpen(group)) return;
+    if (this.#hasPendingCheckpoint(group)) return;
     const history = this.#history;
     const last = history.entries(group, history.records.length, history.checkpoints).at(-1)?.record.index ?? 0;
     const carry = Array.from({ length: Math.floor(this.#random() * 3) }, () => this.#data());

@@ -6,7 +6,7 @@ import type { Journal, JournalRecord } from '../../../src/base/core/journal.js';
 import { decryptReplay, EncryptedJournal, keyId, readKeyFile } from '../../../src/entries/storage/encrypted.js';
 import { MemoryJournal } from '../../../src/entries/storage/memory.js';
 import { entry, loose, replayed, source } from './records.js';
-import { temporaryDirectory } from './temporary-place.js';
+import { temporaryDirectory } from './temporary-journal.js';
 
 const OLD = new Uint8Array(32).fill(1);
 const NEW = new Uint8Array(32).fill(2);

@@ -14,7 +14,7 @@ export interface Faults {
 }
 
 /** Wraps a file layer with fault hooks, which the test may change at any time. */
-export function faultyLayer(under: FileLayer, faults: Faults): FileLayer {
+export function faultyLayer(inner: FileLayer, faults: Faults): FileLayer {
   const wrap = (file: OpenFile): OpenFile => ({
     read: (target, position) => {
       faults.read?.(target.length);
@@ -38,29 +38,29 @@ export function faultyLayer(under: FileLayer, faults: Faults): FileLayer {
     close: () => file.close(),
   });
   return {
-    makeDirectory: (path) => under.makeDirectory(path),
-    list: (directory) => under.list(directory),
+    makeDirectory: (path) => inner.makeDirectory(path),
+    list: (directory) => inner.list(directory),
     open: async (path, mode) => {
       await faults.open?.();
-      return wrap(await under.open(path, mode));
+      return wrap(await inner.open(path, mode));
     },
-    rename: (from, to) => under.rename(from, to),
-    remove: (path) => under.remove(path),
-    syncDirectory: (path, purpose) => under.syncDirectory(path, purpose),
-    lock: (directory) => under.lock(directory),
+    rename: (from, to) => inner.rename(from, to),
+    remove: (path) => inner.remove(path),
+    syncDirectory: (path, purpose) => inner.syncDirectory(path, purpose),
+    lock: (directory) => inner.lock(directory),
   };
 }
 
 /** Wraps the real file layer, and tracks the currently open files in `openPaths`. */
-export function notingLayer(held: string[]): FileLayer {
+export function trackingLayer(openPaths: string[]): FileLayer {
   return {
     ...nodeFileLayer,
     async open(path, mode, writesSync) {
       const file = await nodeFileLayer.open(path, mode, writesSync);
       const close = file.close.bind(file);
-      held.push(path);
+      openPaths.push(path);
       file.close = () => {
-        held.splice(held.indexOf(path), 1);
+        openPaths.splice(openPaths.indexOf(path), 1);
         return close();
       };
       return file;

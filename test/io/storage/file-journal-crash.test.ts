@@ -18,7 +18,7 @@ const PURPOSES: Readonly<Record<SyncPurpose, true>> = {
 };
 const SEEDS = seedsFor(5, 300);
 /** The maximum number of seeds to try when looking for a history that needs a given sync. A few usually suffice. */
-const MOST_SEEDS = 300;
+const MAX_SEEDS = 300;
 
 describe('a file journal on a disk that loses unsynced writes', () => {
   it(`keeps acknowledged writes through ${SEEDS.length} histories of crashes and faults`, async () => {
@@ -32,11 +32,11 @@ describe('a file journal on a disk that loses unsynced writes', () => {
   it.each(budget<SyncPurpose[]>(['stub-file'], Object.keys(PURPOSES) as SyncPurpose[]))(
     'fails the crash test if the %s sync is skipped',
     async (ignored) => {
-      let harmed = 0;
-      for (let seed = 1; seed <= MOST_SEEDS && harmed === 0; seed += 1) {
-        await crashRun({ seed, ignored }).catch(() => (harmed = seed));
+      let failingSeed = 0;
+      for (let seed = 1; seed <= MAX_SEEDS && failingSeed === 0; seed += 1) {
+        await crashRun({ seed, ignored }).catch(() => (failingSeed = seed));
       }
-      expect(harmed, `no seed up to ${MOST_SEEDS} needs this sync`).toBeGreaterThan(0);
+      expect(failingSeed, `no seed up to ${MAX_SEEDS} needs this sync`).toBeGreaterThan(0);
     },
   );
 });

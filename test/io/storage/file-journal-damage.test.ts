@@ -6,7 +6,7 @@ import { encodeFrame } from '../../../src/io/storage/file/record-format.js';
 import { budget } from '../../support/budget.js';
 import { ForgetfulFileLayer } from './forgetful-file-layer.js';
 import { entry, loose, replayed, source } from './records.js';
-import { forgetClose, journalOptions, withJournal } from './temporary-place.js';
+import { markAsCrashed, journalOptions, withJournal } from './temporary-journal.js';
 
 const SEGMENT = '/journal/segment-0000000000000000';
 const HEADER_BYTES = 28;
@@ -28,7 +28,7 @@ async function prepare(count: number, together: boolean): Promise<{ layer: Forge
 
 /** Reopens the journal as after a crash. Returns its contents, or the `JournalError`. */
 async function outcome(layer: ForgetfulFileLayer): Promise<string[] | JournalError> {
-  await forgetClose(layer).catch(() => undefined); // some tests damage the metadata
+  await markAsCrashed(layer).catch(() => undefined); // some tests damage the metadata
   try {
     return await withJournal(journalOptions('/journal', { fileLayer: layer }), replayed);
   } catch (error) {

@@ -12,9 +12,9 @@ import { VirtualClock } from '../../../src/entries/testing.js';
 import { nodeFileLayer } from '../../../src/io/storage/file/node-file-layer.js';
 import { faultyLayer, systemError, type Faults } from './faulty-layer.js';
 import { entry, replayed } from './records.js';
-import { journalOptions, temporaryDirectory, withJournal } from './temporary-place.js';
+import { journalOptions, temporaryDirectory, withJournal } from './temporary-journal.js';
 
-const EXPLAINED = [
+const ERROR_CASES = [
   { system: 'ENOSPC', code: 'journal-full', remedy: 'make room' },
   { system: 'EDQUOT', code: 'journal-full', remedy: 'make room or raise the quota' },
   { system: 'EACCES', code: 'journal-permission', remedy: 'give it access' },
@@ -38,7 +38,7 @@ async function openFaulty(options: Partial<FileJournalOptions> = {}): Promise<{
 }
 
 /** Returns the error that a promise rejects with. */
-async function refusal(promise: Promise<unknown>): Promise<JournalError> {
+async function rejectionOf(promise: Promise<unknown>): Promise<JournalError> {
   return promise.then(
     () => expect.unreachable('it was not refused'),
     (error: unknown) => error as JournalError,
@@ -46,30 +46,30 @@ async function refusal(promise: Promise<unknown>): Promise<JournalError> {
 }
 
 describe('system errors in a file journal', () => {
-  it.each(EXPLAINED)(
+  it.each(ERROR_CASES)(
     'fails an open journal with $code when a write returns $system',
     async ({ system, code, remedy }) => {
       const { journal, faults, options } = await openFaulty();
       await journal.append([entry('g', 1)]);
       faults.write = () => Promise.reject(systemError(system));
-      const error = await refusal(journal.append([entry('g', 2)]));
+      const error = await rejectionOf(journal.append([entry('g', 2)]));
       const path = join(options.directory, 'segment-0000000000000000');
       expect(error).toMatchObject({ code, outcome: 'unknown', path, cause: { code: system } });
       expect(error.message).toContain(`${path}: `);
       expect(error.message).toContain(remedy);
       faults.write = undefined;
-      expect(await refusal(journal.append([entry('g', 2)]))).toMatchObject({ code, outcome: 'failed', path });
+      expect(await rejectionOf(journal.append([entry('g', 2)]))).toMatchObject({ code, outcome: 'failed', path });
       await journal.close();
       expect(await withJournal(options, replayed)).toEqual(['g1:g1']);
     },
   );
 
-  it.each(EXPLAINED)('reports $system during open as $code, and leaves the journal intact', async (explained) => {
+  it.each(ERROR_CASES)('reports $system during open as $code, and leaves the journal intact', async (explained) => {
     const { journal, faults, options } = await openFaulty();
     await journal.append([entry('g', 1)]);
     await journal.close();
     faults.open = () => Promise.reject(systemError(explained.system));
-    const error = await refusal(openFileJournal(options));
+    const error = await rejectionOf(openFileJournal(options));
     expect(error).toMatchObject({ code: explained.code, outcome: 'failed', path: options.directory });
     expect(error.message).toContain(explained.remedy);
     faults.open = undefined;
@@ -81,7 +81,7 @@ describe('system errors in a file journal', () => {
     const number = -constants.errno.EDQUOT;
     const nameless = Object.assign(systemError(`Unknown system error ${number}`), { errno: number });
     faults.write = () => Promise.reject(nameless);
-    const error = await refusal(journal.append([entry('g', 1)]));
+    const error = await rejectionOf(journal.append([entry('g', 1)]));
     expect(error).toMatchObject({ code: 'journal-full', message: expect.stringContaining('raise the quota') });
     await journal.close();
   });
@@ -89,7 +89,7 @@ describe('system errors in a file journal', () => {
   it('reports an unrecognized error as `journal-failed`, with its code in the message', async () => {
     const { journal, faults } = await openFaulty();
     faults.write = () => Promise.reject(systemError('EHWPOISON'));
-    const error = await refusal(journal.append([entry('g', 1)]));
+    const error = await rejectionOf(journal.append([entry('g', 1)]));
     expect(error).toMatchObject({ code: 'journal-failed', message: expect.stringContaining('EHWPOISON') });
     await journal.close();
   });
@@ -99,11 +99,11 @@ it('close() truncates nothing after a disk failure', async () => {
   const { journal, faults } = await openFaulty();
   await journal.append([entry('g', 1)]);
   faults.write = () => Promise.reject(systemError('EIO'));
-  await refusal(journal.append([entry('g', 2)]));
-  let cuts = 0;
-  faults.truncate = () => void cuts++;
+  await rejectionOf(journal.append([entry('g', 2)]));
+  let truncations = 0;
+  faults.truncate = () => void truncations++;
   await journal.close();
-  expect(cuts).toBe(0);
+  expect(truncations).toBe(0);
 });
 
 describe('a short write', () => {
@@ -130,10 +130,10 @@ describe('an fsync that fails once', () => {
     await journal.append([entry('g', 1)]);
     let syncs = 0;
     faults.sync = (sync) => (++syncs === 1 ? Promise.reject(systemError('EIO')) : sync());
-    const error = await refusal(journal.append([entry('g', 2)]));
+    const error = await rejectionOf(journal.append([entry('g', 2)]));
     expect(error).toMatchObject({ code: 'journal-failed', cause: { code: 'EIO' } });
     for (const index of [2, 3]) {
-      const later = await refusal(journal.append([entry('g', index)]));
+      const later = await rejectionOf(journal.append([entry('g', index)]));
       expect(later).toMatchObject({ code: 'journal-failed', outcome: 'failed', cause: { code: 'EIO' } });
     }
     expect(syncs).toBe(1);
@@ -153,7 +153,7 @@ it('a disk failure in a multi-batch append rejects the append, with no unhandled
   process.on('unhandledRejection', note);
   faults.write = () => Promise.reject(systemError('ENOSPC'));
   const large = [1, 2, 3, 4, 5].map((index) => entry('g', index, 'x'.repeat(1_000_000)));
-  expect(await refusal(journal.append(large))).toMatchObject({ code: 'journal-full' });
+  expect(await rejectionOf(journal.append(large))).toMatchObject({ code: 'journal-full' });
   await new Promise(setImmediate);
   process.off('unhandledRejection', note);
   expect(unhandled).toEqual([]);
@@ -161,7 +161,7 @@ it('a disk failure in a multi-batch append rejects the append, with no unhandled
 });
 
 /** A journal whose disk hangs in an fsync of entry 1 until `answer` is called. */
-async function hang(options: Partial<FileJournalOptions>) {
+async function openWithHangingSync(options: Partial<FileJournalOptions>) {
   let answer = (): void => undefined;
   const answered = new Promise<void>((resolve) => (answer = resolve));
   const opened = await openFaulty(options);
@@ -180,7 +180,7 @@ async function hang(options: Partial<FileJournalOptions>) {
 
 describe('an fsync that hangs', () => {
   it('queues appends up to `maxQueuedBytes`, and rejects the rest', async () => {
-    const { journal, append, answer } = await hang({ maxQueuedBytes: 4096 });
+    const { journal, append, answer } = await openWithHangingSync({ maxQueuedBytes: 4096 });
     const waiting = journal.append([entry('g', 2, 'x'.repeat(4000))]);
     for (let i = 0; i < 1000; i += 1) {
       await expect(journal.append([entry('g', 3, 'x'.repeat(100))])).rejects.toMatchObject({ code: 'overloaded' });
@@ -192,7 +192,7 @@ describe('an fsync that hangs', () => {
   });
 
   it('delays close() until the disk responds', async () => {
-    const { journal, append, answer, options } = await hang({ clock: new VirtualClock() });
+    const { journal, append, answer, options } = await openWithHangingSync({ clock: new VirtualClock() });
     const closing = journal.close();
     answer();
     await Promise.all([append, closing]);
@@ -201,22 +201,22 @@ describe('an fsync that hangs', () => {
 
   it('rejects close() and pending appends after `closeTimeoutMs`', async () => {
     const clock = new VirtualClock();
-    const { journal, append, answer } = await hang({ clock, closeTimeoutMs: 500 });
-    const closing = refusal(journal.close());
+    const { journal, append, answer } = await openWithHangingSync({ clock, closeTimeoutMs: 500 });
+    const closing = rejectionOf(journal.close());
     clock.advance(499);
     expect(await Promise.race([closing, Promise.resolve('waits')])).toBe('waits');
     clock.advance(1);
     const error = await closing;
     expect(error).toMatchObject({ code: 'journal-stalled', outcome: 'unknown', path: journal.directory });
     expect(error.message).toMatch(/has not answered for 500 ms.*end the process/);
-    expect(await refusal(append)).toBe(error);
+    expect(await rejectionOf(append)).toBe(error);
     answer();
   });
 
   it('keeps the directory locked after close() times out, until the disk responds', async () => {
     const clock = new VirtualClock();
-    const { journal, answer, options } = await hang({ clock, closeTimeoutMs: 500 });
-    const closing = refusal(journal.close());
+    const { journal, answer, options } = await openWithHangingSync({ clock, closeTimeoutMs: 500 });
+    const closing = rejectionOf(journal.close());
     clock.advance(500);
     await closing;
     await expect(openFileJournal(options)).rejects.toMatchObject({ code: 'journal-locked' });
@@ -235,7 +235,7 @@ describe('journal directory', () => {
     const { journal, options } = await openFaulty();
     await journal.append([entry('g', 1)]);
     await rm(options.directory, { recursive: true });
-    const error = await refusal(journal.append([entry('g', 2)]));
+    const error = await rejectionOf(journal.append([entry('g', 2)]));
     expect(error).toMatchObject({ code: 'journal-missing-file', outcome: 'unknown' });
     expect(error.message).toContain('removed while the journal was open');
     await journal.close();
@@ -256,7 +256,7 @@ describe('journal directory', () => {
 
   it('rejects a path that is too long with `journal-directory`', async () => {
     const directory = join(await temporaryDirectory(), 'x'.repeat(300));
-    const error = await refusal(openFileJournal(journalOptions(directory)));
+    const error = await rejectionOf(openFileJournal(journalOptions(directory)));
     expect(error).toMatchObject({ code: 'journal-directory', cause: { code: 'ENAMETOOLONG' } });
     expect(error.message).toContain('choose a shorter one');
   });
@@ -272,7 +272,7 @@ describe('journal directory', () => {
     const directory = await temporaryDirectory();
     await withJournal(journalOptions(directory), async () => undefined);
     await mkdir(join(directory, 'segment-0000000000000000'));
-    const error = await refusal(openFileJournal(journalOptions(directory)));
+    const error = await rejectionOf(openFileJournal(journalOptions(directory)));
     expect(error).toMatchObject({ code: 'journal-directory', cause: { code: 'EISDIR' } });
   });
 });

@@ -4,9 +4,9 @@ import { describe, expect, it } from 'vitest';
 import { openFileJournal, type FileJournal } from '../../../src/entries/storage/file.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { CountingClock } from '../driver/counting-clock.js';
-import { faultyLayer, notingLayer, systemError } from './faulty-layer.js';
-import { entry, gated, replayed, source } from './records.js';
-import { journalOptions, openForTest, temporaryDirectory } from './temporary-place.js';
+import { faultyLayer, trackingLayer, systemError } from './faulty-layer.js';
+import { entry, gatedSource, replayed, source } from './records.js';
+import { journalOptions, openForTest, temporaryDirectory } from './temporary-journal.js';
 
 const OPTIONS = { keepFrom: Infinity, carry: [] };
 
@@ -14,13 +14,13 @@ const OPTIONS = { keepFrom: Infinity, carry: [] };
 async function start(): Promise<{ journal: FileJournal; directory: string; held: string[] }> {
   const directory = await temporaryDirectory();
   const held: string[] = [];
-  const journal = await openForTest(directory, { fileLayer: notingLayer(held) });
+  const journal = await openForTest(directory, { fileLayer: trackingLayer(held) });
   await journal.append([entry('g', 1)]);
   return { journal, directory, held };
 }
 
 /** Counts turns of the event loop. */
-class Turns {
+class TurnCounter {
   count = 0;
   #next = setImmediate(() => this.#turn());
 
@@ -56,7 +56,7 @@ describe('a file journal', () => {
 
   it('yields to the event loop every 64 KiB while writing or reading a checkpoint', async () => {
     const { journal } = await start();
-    const turns = new Turns();
+    const turns = new TurnCounter();
     const [written, read] = [new Set<number>(), new Set<number>()];
     const chunks = async function* (): AsyncGenerator<Uint8Array> {
       for (let i = 0; i < 10; i++) {
@@ -90,7 +90,7 @@ describe('a file journal', () => {
 
   it('aborts a checkpoint started just before close()', async () => {
     const { journal, held } = await start();
-    const checkpoint = journal.checkpoint('g', gated('state').chunks, OPTIONS);
+    const checkpoint = journal.checkpoint('g', gatedSource('state').chunks, OPTIONS);
     await Promise.all([journal.close(), expect(checkpoint).rejects.toMatchObject({ code: 'closed' })]);
     expect(held).toEqual([]);
   });
@@ -110,7 +110,7 @@ describe('a file journal', () => {
     const sync = (): Promise<void> => Promise.reject(systemError('EIO'));
     const faults: { sync?: typeof sync } = {};
     const journal = await openForTest(await temporaryDirectory(), {
-      fileLayer: faultyLayer(notingLayer(held), faults),
+      fileLayer: faultyLayer(trackingLayer(held), faults),
     });
     faults.sync = sync;
     await expect(journal.append([entry('g', 1)])).rejects.toMatchObject({ code: 'journal-failed' });
@@ -128,7 +128,7 @@ describe('a file journal', () => {
     for (const group of ['g', 'h']) await journal.checkpoint(group, source('state'), OPTIONS);
     await journal.close();
     await rename(join(directory, 'checkpoint-0000000001-h'), join(directory, 'checkpoint-0000000002-h'));
-    const opened = openFileJournal(journalOptions(directory, { fileLayer: notingLayer(held) }));
+    const opened = openFileJournal(journalOptions(directory, { fileLayer: trackingLayer(held) }));
     await expect(opened).rejects.toMatchObject({ code: 'journal-corrupt' });
     expect(held).toEqual([]);
   });

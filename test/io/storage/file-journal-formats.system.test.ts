@@ -2,10 +2,10 @@ import { crc32 } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../src/base/core/random.js';
 import { openFileJournal } from '../../../src/entries/storage/file.js';
-import { plant, uproot, type Mutant } from '../../support/mutants.js';
+import { plant, removeMutant, type Mutant } from '../../support/mutants.js';
 import { ForgetfulFileLayer } from './forgetful-file-layer.js';
 import { entry, loose, replayed, source } from './records.js';
-import { forgetClose, journalOptions, withJournal } from './temporary-place.js';
+import { markAsCrashed, journalOptions, withJournal } from './temporary-journal.js';
 
 const SEGMENT = 'segment-0000000000000000';
 const CHECKPOINT = 'checkpoint-0000000001-g';
@@ -18,7 +18,7 @@ async function prepare(data?: string): Promise<ForgetfulFileLayer> {
     await journal.checkpoint('g', source('state'), { keepFrom: 1, carry: [loose('g', 'vote')] });
     for (const index of [1, 2, 3]) await journal.append([entry('g', index, data)]);
   });
-  await forgetClose(fileLayer);
+  await markAsCrashed(fileLayer);
   return fileLayer;
 }
 
@@ -27,13 +27,13 @@ async function filesOf(layer: ForgetfulFileLayer): Promise<Record<string, string
   return Object.fromEntries(names.map((name) => [name, layer.content(`/journal/${name}`).toString('base64')]));
 }
 
-function change(layer: ForgetfulFileLayer, name: string, edit: (content: Buffer) => Buffer | void): void {
+function editFile(layer: ForgetfulFileLayer, name: string, edit: (content: Buffer) => Buffer | void): void {
   const content = Buffer.from(layer.content(`/journal/${name}`));
   layer.damage(`/journal/${name}`, edit(content) ?? content);
 }
 
 /** Returns the error from opening the journal, and asserts that no file changed. */
-async function refusal(layer: ForgetfulFileLayer): Promise<unknown> {
+async function openError(layer: ForgetfulFileLayer): Promise<unknown> {
   const before = await filesOf(layer);
   const error = await openFileJournal(journalOptions('/journal', { fileLayer: layer })).then(
     () => expect.unreachable('it opened'),
@@ -49,7 +49,7 @@ function setVersion(header: Buffer): void {
 }
 
 /** Alters every frame's checksum, as if a different algorithm had computed it. */
-function otherFrames(segment: Buffer): void {
+function alterChecksums(segment: Buffer): void {
   for (let at = HEADER_BYTES; at < segment.length; at += 29 + segment[at + 28]! + segment.readUInt32LE(at + 4)) {
     segment[at]! ^= 1;
   }
@@ -72,25 +72,25 @@ describe('a journal written by a newer version', () => {
     const layer = await prepare();
     await layer.open(`/journal/${SEGMENT}.temporary`, 'create');
     layer.damage('/journal/journal.json', Buffer.from('{ "format": 2, "owner": "c/a" }'));
-    expect(await refusal(layer)).toMatchObject({ ...later, path: '/journal/journal.json' });
+    expect(await openError(layer)).toMatchObject({ ...later, path: '/journal/journal.json' });
   });
 
   it('rejects a segment with a newer version', async () => {
     const layer = await prepare();
-    change(layer, SEGMENT, setVersion);
-    expect(await refusal(layer)).toMatchObject({ ...later, path: `/journal/${SEGMENT}` });
+    editFile(layer, SEGMENT, setVersion);
+    expect(await openError(layer)).toMatchObject({ ...later, path: `/journal/${SEGMENT}` });
   });
 
   it('reports a version mismatch, not corruption, for a newer segment with different frames', async () => {
     const layer = await prepare();
-    change(layer, SEGMENT, (segment) => (setVersion(segment), otherFrames(segment)));
-    expect(await refusal(layer)).toMatchObject({ ...later, path: `/journal/${SEGMENT}` });
+    editFile(layer, SEGMENT, (segment) => (setVersion(segment), alterChecksums(segment)));
+    expect(await openError(layer)).toMatchObject({ ...later, path: `/journal/${SEGMENT}` });
   });
 
   it('rejects a checkpoint with a newer format', async () => {
     const layer = await prepare();
-    change(layer, CHECKPOINT, (checkpoint) => withFacts(checkpoint, { format: 2 }));
-    expect(await refusal(layer)).toMatchObject({ ...later, path: `/journal/${CHECKPOINT}` });
+    editFile(layer, CHECKPOINT, (checkpoint) => withFacts(checkpoint, { format: 2 }));
+    expect(await openError(layer)).toMatchObject({ ...later, path: `/journal/${CHECKPOINT}` });
   });
 
   it('rejects a newer-format checkpoint even if an older checkpoint still exists', async () => {
@@ -99,7 +99,7 @@ describe('a journal written by a newer version', () => {
     await layer.open('/journal/checkpoint-0000000002-g', 'create');
     const newer = withFacts(older, { sequence: 2, format: 2 });
     layer.damage('/journal/checkpoint-0000000002-g', newer);
-    expect(await refusal(layer)).toMatchObject(later);
+    expect(await openError(layer)).toMatchObject(later);
   });
 });
 
@@ -116,7 +116,7 @@ describe('a future version that supports a newer format', () => {
   beforeAll(async () => {
     next = (await import(`${plant(later)}entries/storage/file.ts`)) as typeof next;
   });
-  afterAll(() => uproot(later));
+  afterAll(() => removeMutant(later));
 
   async function write(layer: ForgetfulFileLayer, index: number): Promise<void> {
     const journal = await next.openFileJournal(journalOptions('/journal', { fileLayer: layer, segmentBytes: 4096 }));
@@ -136,14 +136,14 @@ describe('a future version that supports a newer format', () => {
 
   it('writes the newer format once journal.json selects it, which the current version rejects', async () => {
     const layer = await prepare();
-    change(layer, 'journal.json', (content) => {
+    editFile(layer, 'journal.json', (content) => {
       const { checksum: _, ...metadata } = JSON.parse(content.toString()) as Record<string, unknown>;
       metadata['format'] = 2;
       return Buffer.from(JSON.stringify({ ...metadata, checksum: crc32(JSON.stringify(metadata)) }));
     });
     await write(layer, 4);
     await write(layer, 6);
-    expect(await refusal(layer)).toMatchObject({ code: 'journal-mismatch', path: '/journal/journal.json' });
+    expect(await openError(layer)).toMatchObject({ code: 'journal-mismatch', path: '/journal/journal.json' });
     const last = (await layer.list('/journal'))
       .filter((name) => name.startsWith('segment'))
       .sort()
@@ -158,15 +158,17 @@ describe('damage that a torn write cannot explain', () => {
     { what: 'sectors of zeros', data: '\0'.repeat(5000) },
   ])('refuses to open when every record has a wrong checksum ($what)', async ({ data }) => {
     const layer = await prepare(data);
-    change(layer, SEGMENT, otherFrames);
+    editFile(layer, SEGMENT, alterChecksums);
     const error = { code: 'journal-corrupt', path: `/journal/${SEGMENT}`, offset: HEADER_BYTES };
-    expect(await refusal(layer)).toMatchObject(error);
+    expect(await openError(layer)).toMatchObject(error);
   });
 
   it('refuses to open when record headers are unrecognizable', async () => {
     const layer = await prepare();
-    change(layer, SEGMENT, (segment) => Buffer.concat([segment.subarray(0, HEADER_BYTES), Buffer.alloc(200, 'later')]));
-    expect(await refusal(layer)).toMatchObject({ code: 'journal-corrupt', offset: HEADER_BYTES });
+    editFile(layer, SEGMENT, (segment) =>
+      Buffer.concat([segment.subarray(0, HEADER_BYTES), Buffer.alloc(200, 'later')]),
+    );
+    expect(await openError(layer)).toMatchObject({ code: 'journal-corrupt', offset: HEADER_BYTES });
   });
 
   it('refuses to open when a checkpoint depends on a truncated record', async () => {
@@ -174,14 +176,14 @@ describe('damage that a torn write cannot explain', () => {
     await withJournal(journalOptions('/journal', { fileLayer: layer }), (journal) =>
       journal.checkpoint('g', source('state'), { keepFrom: 3, carry: [] }),
     );
-    change(layer, SEGMENT, (segment) => segment.subarray(0, -1));
-    expect(await refusal(layer)).toMatchObject({ code: 'journal-missing-file' });
+    editFile(layer, SEGMENT, (segment) => segment.subarray(0, -1));
+    expect(await openError(layer)).toMatchObject({ code: 'journal-missing-file' });
   });
 });
 
 it('truncates a torn write, and keeps the records acknowledged before it', async () => {
   const layer = await prepare();
-  change(layer, SEGMENT, (segment) => segment.subarray(0, -1));
+  editFile(layer, SEGMENT, (segment) => segment.subarray(0, -1));
   expect(await withJournal(journalOptions('/journal', { fileLayer: layer }), replayed)).toEqual([
     'g=state',
     'g0:vote',

@@ -8,7 +8,7 @@ import {
 } from '../../../src/entries/storage/file.js';
 import { entry, replayed, source } from './records.js';
 import { SMALL_DISK, smallDisk } from './small-disk.js';
-import { journalOptions, withJournal } from './temporary-place.js';
+import { journalOptions, withJournal } from './temporary-journal.js';
 
 const data = (index: number): string => `${index} `.repeat(2000);
 const entries = (count: number): string[] => Array.from({ length: count }, (_, i) => `g${i + 1}:${data(i + 1)}`);

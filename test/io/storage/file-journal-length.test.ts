@@ -6,13 +6,13 @@ import { backupFileJournal, inspectFileJournal, openFileJournal } from '../../..
 import { freeze } from '../../../src/io/storage/file/frozen-files.js';
 import { ForgetfulFileLayer } from './forgetful-file-layer.js';
 import { entry, replayed, source } from './records.js';
-import { forgetClose, journalOptions, openForTest, temporaryDirectory, withJournal } from './temporary-place.js';
+import { markAsCrashed, journalOptions, openForTest, temporaryDirectory, withJournal } from './temporary-journal.js';
 
 const SEGMENT = 'segment-0000000000000000';
 const FIRST = `/journal/${SEGMENT}`;
 
 /** Creates a journal with three entries, closing it cleanly after each. */
-async function closed(data?: string) {
+async function closedJournal(data?: string) {
   const layer = new ForgetfulFileLayer(seededRandom(1));
   const options = journalOptions('/journal', { fileLayer: layer, segmentBytes: 4096 });
   for (const index of [1, 2, 3]) await withJournal(options, (journal) => journal.append([entry('g', index, data)]));
@@ -23,7 +23,7 @@ describe('a journal that was closed cleanly', () => {
   it.each([0, 27, 28, 60, 92, 123])(
     'rejects a segment truncated to %i bytes, and leaves it unchanged',
     async (size) => {
-      const { layer, options } = await closed();
+      const { layer, options } = await closedJournal();
       layer.damage(FIRST, layer.content(FIRST).subarray(0, size));
       await expect(openFileJournal(options)).rejects.toMatchObject({ code: 'journal-corrupt', path: FIRST });
       expect(layer.content(FIRST)).toHaveLength(size);
@@ -31,7 +31,7 @@ describe('a journal that was closed cleanly', () => {
   );
 
   it('rejects a zeroed last record, and reports the actual and expected lengths', async () => {
-    const { layer, options } = await closed();
+    const { layer, options } = await closedJournal();
     layer.damage(FIRST, Buffer.from(layer.content(FIRST)).fill(0, 92));
     await expect(openFileJournal(options)).rejects.toThrow(
       /position 64, but reached 96 when it was last closed.*or damaged/,
@@ -39,7 +39,7 @@ describe('a journal that was closed cleanly', () => {
   });
 
   it('names the first missing segment as segments are removed from the end', async () => {
-    const { layer, options } = await closed('x'.repeat(4096));
+    const { layer, options } = await closedJournal('x'.repeat(4096));
     for (const name of ['segment-0000000000008252', 'segment-0000000000004126', SEGMENT]) {
       await layer.remove(`/journal/${name}`);
       await expect(openFileJournal(options)).rejects.toThrow(`${name} is missing`);
@@ -47,7 +47,7 @@ describe('a journal that was closed cleanly', () => {
   });
 
   it('detects a missing last segment even if the earlier segments were reclaimed', async () => {
-    const { layer, options } = await closed('x'.repeat(4096));
+    const { layer, options } = await closedJournal('x'.repeat(4096));
     await withJournal(options, async (journal) => {
       const stored = journal.checkpoint('g', source('state'), { keepFrom: 4, carry: [] });
       await Promise.all([journal.append([entry('g', 4)]), stored]);
@@ -58,7 +58,7 @@ describe('a journal that was closed cleanly', () => {
   });
 
   it('still truncates a torn write from a later crash', async () => {
-    const { layer, options } = await closed();
+    const { layer, options } = await closedJournal();
     const metadata = Buffer.from(layer.content('/journal/journal.json'));
     await withJournal(options, (journal) => journal.append([entry('g', 4), entry('g', 5)]));
     layer.damage('/journal/journal.json', metadata);
@@ -69,15 +69,15 @@ describe('a journal that was closed cleanly', () => {
 
 describe('closing a journal', () => {
   it('succeeds even if the final length cannot be written', async () => {
-    const { layer, options } = await closed();
-    await forgetClose(layer);
+    const { layer, options } = await closedJournal();
+    await markAsCrashed(layer);
     const renamed = vi.spyOn(layer, 'rename').mockRejectedValue(new Error('ENOSPC'));
     expect(await withJournal(options, replayed)).toHaveLength(3);
     expect(renamed).toHaveBeenCalledOnce();
   });
 
   it('does not rewrite the metadata when the length is unchanged', async () => {
-    const { layer, options } = await closed();
+    const { layer, options } = await closedJournal();
     const renamed = vi.spyOn(layer, 'rename');
     await withJournal(options, replayed);
     expect(renamed).not.toHaveBeenCalled();

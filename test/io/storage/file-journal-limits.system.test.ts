@@ -6,8 +6,8 @@ import { openFileJournal, type FileJournal, type JournalError } from '../../../s
 import { nodeFileLayer } from '../../../src/io/storage/file/node-file-layer.js';
 import { faultyLayer } from './faulty-layer.js';
 import { ForgetfulFileLayer } from './forgetful-file-layer.js';
-import { entry, gated, loose, replayed, source } from './records.js';
-import { journalOptions, openForTest, temporaryDirectory, withJournal } from './temporary-place.js';
+import { entry, gatedSource, loose, replayed, source } from './records.js';
+import { journalOptions, openForTest, temporaryDirectory, withJournal } from './temporary-journal.js';
 
 const FRAME_BYTES = 29 + 1;
 
@@ -228,7 +228,7 @@ describe('a file journal whose disk fails', () => {
       journal.checkpoint('g', source('x'), { keepFrom: 1, carry: [] }),
       replayed(journal),
     ];
-    for (const outcome of await Promise.allSettled(later)) expect(reasonOf(outcome)).toMatchObject(neverBegun);
+    for (const outcome of await Promise.allSettled(later)) expect(reasonOf(outcome)).toMatchObject(notStartedError);
     await journal.close();
     const items = await withJournal(journalOptions('/journal', { fileLayer: layer }), replayed);
     expect(['g1:g1', 'g1:g1,g2:g2', 'g1:g1,g2:g2,g0:vote']).toContain(items.join());
@@ -239,9 +239,9 @@ describe('a file journal whose disk fails', () => {
     const first = journal.append([entry('g', 2)]);
     const syncs = layer.syncs.length;
     while (layer.syncs.length === syncs) await Promise.resolve();
-    const [underWay, waiting] = await Promise.allSettled([first, journal.append([entry('g', 3)])]);
-    expect(reasonOf(underWay)).toMatchObject({ code: 'journal-full', outcome: 'unknown' });
-    expect(reasonOf(waiting)).toMatchObject(neverBegun);
+    const [inFlight, waiting] = await Promise.allSettled([first, journal.append([entry('g', 3)])]);
+    expect(reasonOf(inFlight)).toMatchObject({ code: 'journal-full', outcome: 'unknown' });
+    expect(reasonOf(waiting)).toMatchObject(notStartedError);
     await journal.close();
   });
 
@@ -254,7 +254,7 @@ describe('a file journal whose disk fails', () => {
 
   it.each([1, 2, 3, 4, 5, 6])('loses no data when step %i of a checkpoint fails', async (after) => {
     const { layer, journal } = await failingAfter(after);
-    const gate = gated('state');
+    const gate = gatedSource('state');
     const checkpoint = journal.checkpoint('g', gate.chunks, { keepFrom: 1, carry: [] });
     gate.open();
     const [outcome] = await Promise.allSettled([checkpoint]);
@@ -267,7 +267,7 @@ describe('a file journal whose disk fails', () => {
 
   it('fails a checkpoint in progress when an append fails', async () => {
     const { layer, journal } = await failingAfter(3);
-    const gate = gated('state');
+    const gate = gatedSource('state');
     const checkpoint = journal.checkpoint('g', gate.chunks, { keepFrom: Infinity, carry: [] });
     const [failed] = await Promise.allSettled([journal.append([entry('g', 2)])]);
     gate.open();
@@ -291,7 +291,7 @@ describe('a file journal whose disk fails', () => {
 });
 
 /** The expected error for a call that never reached the disk. */
-const neverBegun = { code: 'journal-full', outcome: 'failed', cause: { code: 'ENOSPC' } };
+const notStartedError = { code: 'journal-full', outcome: 'failed', cause: { code: 'ENOSPC' } };
 
 function reasonOf(outcome: PromiseSettledResult<unknown> | undefined): JournalError | undefined {
   return outcome?.status === 'rejected' ? (outcome.reason as JournalError) : undefined;

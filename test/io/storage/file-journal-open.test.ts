@@ -9,17 +9,17 @@ import { openFileJournal, type FileJournalOptions, type FileLayer } from '../../
 import { listenFailure } from '../../../src/io/storage/file/lock.js';
 import { nodeFileLayer } from '../../../src/io/storage/file/node-file-layer.js';
 import { budget } from '../../support/budget.js';
-import { notingLayer } from './faulty-layer.js';
+import { trackingLayer } from './faulty-layer.js';
 import { entry, loose, replayed, source } from './records.js';
-import { journalOptions, openForTest, temporaryDirectory, withJournal } from './temporary-place.js';
+import { journalOptions, openForTest, temporaryDirectory, withJournal } from './temporary-journal.js';
 
 /** The uid of the unprivileged user `nobody`. */
 const NOBODY = 65534;
 
 /** Returns the error from opening a journal, and asserts that no file is left open. */
-async function refusal(options: FileJournalOptions): Promise<unknown> {
+async function openError(options: FileJournalOptions): Promise<unknown> {
   const held: string[] = [];
-  const error = await openFileJournal({ fileLayer: notingLayer(held), ...options }).then(
+  const error = await openFileJournal({ fileLayer: trackingLayer(held), ...options }).then(
     () => expect.unreachable('it opened'),
     (reason: unknown) => reason,
   );
@@ -34,7 +34,7 @@ describe('opening a file journal', () => {
     const journal = await openForTest(directory);
     await symlink(directory, join(root, 'alias'));
     for (const name of [directory, `${directory}/`, join(root, 'alias')]) {
-      const error = await refusal(journalOptions(name));
+      const error = await openError(journalOptions(name));
       expect(error).toMatchObject({ code: 'journal-locked', message: expect.stringContaining(`${process.pid}`) });
     }
     await journal.append([entry('g', 1)]);
@@ -105,7 +105,7 @@ describe('opening a file journal', () => {
     await (await openForTest(directory)).close();
     expect(await readdir(directory)).toEqual(['journal.json']);
     const holder = createServer().listen(join(directory, 'lock-77-abc'));
-    expect(await refusal(journalOptions(directory))).toMatchObject({
+    expect(await openError(journalOptions(directory))).toMatchObject({
       code: 'journal-locked',
       message: expect.stringContaining('process 77'),
     });
@@ -131,7 +131,7 @@ describe('opening a file journal', () => {
     if (isSuperuser) process.seteuid!(NOBODY);
     try {
       const message = expect.stringContaining('belongs to another user') as string;
-      expect(await refusal(journalOptions(root))).toMatchObject({ code: 'journal-permission', path: lock, message });
+      expect(await openError(journalOptions(root))).toMatchObject({ code: 'journal-permission', path: lock, message });
     } finally {
       if (isSuperuser) process.seteuid!(0);
       await new Promise((resolve) => holder.close(resolve));
@@ -155,7 +155,7 @@ describe('opening a file journal', () => {
     try {
       for (const name of ['journal', 'x'.repeat(120)]) await (await openForTest(join(root, name))).close();
       const message = expect.stringContaining('give an absolute path') as string;
-      expect(await refusal(journalOptions('journal'))).toMatchObject({ code: 'journal-directory', message });
+      expect(await openError(journalOptions('journal'))).toMatchObject({ code: 'journal-directory', message });
     } finally {
       process.chdir(before);
     }
@@ -168,19 +168,19 @@ describe('opening a file journal', () => {
     const directory = join(parent, 'y'.repeat(200));
     const journal = await openForTest(directory);
     await journal.append([entry('g', 1)]);
-    expect(await refusal(journalOptions(directory))).toMatchObject({ code: 'journal-locked' });
+    expect(await openError(journalOptions(directory))).toMatchObject({ code: 'journal-locked' });
   });
 
   it('rejects a mismatched cluster, node or format version', async () => {
     const directory = join(await temporaryDirectory(), 'journal');
     await (await openForTest(directory)).close();
     for (const other of [{ cluster: 'other' }, { node: 'other' }]) {
-      const error = await refusal(journalOptions(directory, other));
+      const error = await openError(journalOptions(directory, other));
       expect(error).toMatchObject({ code: 'journal-mismatch', message: expect.stringContaining('"other"') });
     }
     const metadata = join(directory, 'journal.json');
     await writeFile(metadata, (await readFile(metadata, 'utf8')).replace('"format": 1', '"format": 2'));
-    expect(await refusal(journalOptions(directory))).toMatchObject({ code: 'journal-mismatch', path: metadata });
+    expect(await openError(journalOptions(directory))).toMatchObject({ code: 'journal-mismatch', path: metadata });
   });
 
   it('reads a journal.json saved with a BOM, CRLF or UTF-16, but not as Latin-1', async () => {
@@ -195,7 +195,7 @@ describe('opening a file journal', () => {
     }
     await writeFile(path, Buffer.from(text.replace('cluster', 'cl\xfcster'), 'latin1'));
     const message = expect.stringContaining('not UTF-8') as string;
-    expect(await refusal(journalOptions(directory))).toMatchObject({ code: 'journal-corrupt', path, message });
+    expect(await openError(journalOptions(directory))).toMatchObject({ code: 'journal-corrupt', path, message });
   });
 
   it('names a directory that cannot be used', async () => {
@@ -203,7 +203,7 @@ describe('opening a file journal', () => {
     await writeFile(join(root, 'file'), '');
     const unusable = [join(root, 'missing', 'journal'), join(root, 'file'), join(root, 'file', 'journal')];
     for (const directory of unusable) {
-      const error = await refusal(journalOptions(directory));
+      const error = await openError(journalOptions(directory));
       expect(error, directory).toMatchObject({
         code: 'journal-directory',
         path: directory,
@@ -218,7 +218,7 @@ describe('opening a file journal', () => {
     // The error is injected because root bypasses mode bits.
     const denied = Object.assign(new Error('EACCES: permission denied'), { code: 'EACCES' });
     const fileLayer: FileLayer = { ...nodeFileLayer, lock: () => Promise.reject(denied) };
-    const error = await refusal({ ...journalOptions(directory), fileLayer });
+    const error = await openError({ ...journalOptions(directory), fileLayer });
     const message = expect.stringMatching(/may not write there .*; give it access/) as string;
     expect(error).toMatchObject({ code: 'journal-permission', path: directory, message, cause: denied });
   });
@@ -236,7 +236,7 @@ describe('opening a file journal', () => {
       { maxQueuedBytes: 4096.5 },
     ];
     for (const options of wrong) {
-      const error = await refusal(journalOptions(directory, options));
+      const error = await openError(journalOptions(directory, options));
       expect(error).toBeInstanceOf(InvalidOptionError);
       expect(error).toMatchObject({ option: Object.keys(options)[0] });
     }
@@ -264,9 +264,9 @@ describe('opening a file journal', () => {
       journal.checkpoint('g', source('state'), { keepFrom: 1, carry: [] }),
     );
     await cp(join(directory, 'checkpoint-0000000001-g'), join(directory, 'checkpoint-0000000001-h'));
-    expect(isQuorateError(await refusal(journalOptions(directory)), 'journal-corrupt')).toBe(true);
+    expect(isQuorateError(await openError(journalOptions(directory)), 'journal-corrupt')).toBe(true);
     await rm(join(directory, 'checkpoint-0000000001-g'));
-    expect(isQuorateError(await refusal(journalOptions(directory)), 'journal-missing-file')).toBe(true);
+    expect(isQuorateError(await openError(journalOptions(directory)), 'journal-missing-file')).toBe(true);
   });
 
   it('refuses to open when a segment that a checkpoint refers to is missing', async () => {
@@ -277,6 +277,6 @@ describe('opening a file journal', () => {
     });
     const path = join(directory, 'segment-0000000000000000');
     await rm(path);
-    expect(await refusal(journalOptions(directory))).toMatchObject({ code: 'journal-missing-file', path });
+    expect(await openError(journalOptions(directory))).toMatchObject({ code: 'journal-missing-file', path });
   });
 });

@@ -3,8 +3,8 @@ import { seededRandom } from '../../../src/entries/core.js';
 import { EncryptedJournal } from '../../../src/entries/storage/encrypted.js';
 import { openFileJournal } from '../../../src/entries/storage/file.js';
 import { ForgetfulFileLayer } from './forgetful-file-layer.js';
-import { entry, gated, loose, replayed, source } from './records.js';
-import { journalOptions, openForTest, withJournal } from './temporary-place.js';
+import { entry, gatedSource, loose, replayed, source } from './records.js';
+import { journalOptions, openForTest, withJournal } from './temporary-journal.js';
 
 it.each([
   ['a vote', 0, 'first'],
@@ -45,7 +45,7 @@ describe('a quiet group that shares segments with a busy group', () => {
   const keepAll = { keepFrom: 1, carry: [] };
 
   /** The quiet group has one record in each segment. Each segment has 4,400 bytes of records. */
-  async function shared({ segments = 5, quietBytes = 40, stateBytes = 0, isLog = true }) {
+  async function sharedJournal({ segments = 5, quietBytes = 40, stateBytes = 0, isLog = true }) {
     const fileLayer = new ForgetfulFileLayer(seededRandom(1));
     const journal = await openForTest('/journal', { fileLayer, segmentBytes: 4096 });
     await journal.checkpoint('q', source('x'.repeat(stateBytes)), keepAll);
@@ -68,19 +68,19 @@ describe('a quiet group that shares segments with a busy group', () => {
     [{ stateBytes: 4 * 4428 }, { keepFrom: 5 }],
     [{ stateBytes: 4 * 4428 + 1 }, null],
   ])('with %j, wantedCheckpoint returns %j', async (given, wanted) => {
-    const journal = new EncryptedJournal(await shared(given), { keys: [new Uint8Array(32)] });
+    const journal = new EncryptedJournal(await sharedJournal(given), { keys: [new Uint8Array(32)] });
     expect(['q', 'b', 'new'].map((group) => journal.wantedCheckpoint(group))).toEqual([wanted, null, null]);
   });
 
   it('frees the segments by writing the requested checkpoint', async () => {
-    const journal = await shared({});
+    const journal = await sharedJournal({});
     await journal.checkpoint('q', source('state'), { ...journal.wantedCheckpoint('q')!, carry: [] });
     expect(journal.status().segmentBytes).toBe(28 + 4428);
   });
 
   it('gets no new checkpoint request during or after its own checkpoint', async () => {
-    const journal = await shared({});
-    const gate = gated('state');
+    const journal = await sharedJournal({});
+    const gate = gatedSource('state');
     const stored = journal.checkpoint('q', gate.chunks, keepAll);
     expect(journal.wantedCheckpoint('q')).toBeNull();
     await journal.checkpoint('b', source('state'), keepAll);

@@ -6,13 +6,13 @@ import { seedsFor } from '../../support/budget.js';
 import { ForgetfulFileLayer, type Fault } from './forgetful-file-layer.js';
 import { contentsOf, describeData, History } from './history.js';
 import { entry, loose, source } from './records.js';
-import { journalOptions } from './temporary-place.js';
+import { journalOptions } from './temporary-journal.js';
 
 const SEEDS = seedsFor(2, 12);
 const GROUPS = ['busy', 'idle'];
 
 /** A journal on a simulated disk that can crash at any step, with the history of its writes. */
-class Scene {
+class Scenario {
   readonly layer: ForgetfulFileLayer;
   readonly history = new History();
 
@@ -56,7 +56,7 @@ class Scene {
   }
 
   /** Opens the journal, runs `act` and closes. Errors are ignored, since the history tracks acknowledged writes. */
-  async live(act: (scene: Scene, journal: FileJournal) => Promise<unknown>): Promise<void> {
+  async runSession(act: (scenario: Scenario, journal: FileJournal) => Promise<unknown>): Promise<void> {
     const journal = await this.open().catch(() => undefined);
     if (journal === undefined) return;
     await act(this, journal).catch(() => undefined);
@@ -66,25 +66,28 @@ class Scene {
   /** Reopens the journal, and compares its contents with the history. */
   async check(): Promise<void> {
     const journal = await this.open();
-    this.history.settle(await contentsOf(journal), GROUPS);
+    this.history.reconcile(await contentsOf(journal), GROUPS);
     await journal.close();
   }
 }
 
 /** Simulates a power loss at each disk operation after `act` calls `arm`, once per seed, and verifies recovery. */
-async function failAtEachStep(act: (scene: Scene, arm: () => void) => Promise<void>, seeds = SEEDS): Promise<number> {
+async function losePowerAtEachStep(
+  act: (scenario: Scenario, arm: () => void) => Promise<void>,
+  seeds = SEEDS,
+): Promise<number> {
   let steps = 1;
   for (let step = 1; step <= steps; step += 1) {
     for (const seed of seeds) {
-      const scene = new Scene(seed);
-      await scene.prepare();
+      const scenario = new Scenario(seed);
+      await scenario.prepare();
       const arm = (): void => {
-        scene.layer.fault = { kind: 'crash', at: scene.layer.operations + step };
+        scenario.layer.fault = { kind: 'crash', at: scenario.layer.operations + step };
       };
-      await act(scene, arm).catch(() => undefined);
-      if (!scene.layer.crashed) return step - 1;
-      scene.layer.powerLoss();
-      await scene.check().catch((cause: unknown) => {
+      await act(scenario, arm).catch(() => undefined);
+      if (!scenario.layer.crashed) return step - 1;
+      scenario.layer.powerLoss();
+      await scenario.check().catch((cause: unknown) => {
         throw new Error(`step ${step}, seed ${seed}: ${(cause as Error).message}`, { cause });
       });
     }
@@ -101,27 +104,27 @@ const ENDINGS = ['closes', 'dies', 'loses power'] as const;
  * Quick tests rotate through the endings, one per step. While the disk is still full, opening may fail, but only with
  * `journal-full`.
  */
-async function refuseAtEachStep(kind: Fault, act: (scene: Scene, journal: FileJournal) => Promise<unknown>) {
+async function failDiskAtEachStep(kind: Fault, act: (scenario: Scenario, journal: FileJournal) => Promise<unknown>) {
   for (let step = 1; ; step += 1) {
     for (const seed of seedsFor(1, 2 * ENDINGS.length)) {
-      const scene = new Scene(seed);
-      await scene.prepare();
-      scene.layer.fault = { kind, at: scene.layer.operations + step };
-      await scene.live(act);
-      if (!scene.layer.hit) return step - 1;
-      if (kind === 'full') await scene.check().catch(onlyFull);
-      scene.layer.fault = undefined;
+      const scenario = new Scenario(seed);
+      await scenario.prepare();
+      scenario.layer.fault = { kind, at: scenario.layer.operations + step };
+      await scenario.runSession(act);
+      if (!scenario.layer.hit) return step - 1;
+      if (kind === 'full') await scenario.check().catch(ignoreDiskFull);
+      scenario.layer.fault = undefined;
       const ending = ENDINGS[(step + seed) % ENDINGS.length];
-      if (ending === 'dies') scene.layer.killProcess();
-      if (ending === 'loses power') scene.layer.powerLoss();
-      await scene.check().catch((cause: unknown) => {
+      if (ending === 'dies') scenario.layer.killProcess();
+      if (ending === 'loses power') scenario.layer.powerLoss();
+      await scenario.check().catch((cause: unknown) => {
         throw new Error(`step ${step}, seed ${seed}, ${ending}: ${(cause as Error).message}`, { cause });
       });
     }
   }
 }
 
-function onlyFull(error: unknown): void {
+function ignoreDiskFull(error: unknown): void {
   if (!isQuorateError(error, 'journal-full')) throw error;
 }
 
@@ -131,18 +134,19 @@ describe.each<{ kind: Fault; what: string }>([
   { kind: 'full', what: 'a disk that becomes full' },
 ])('$what at each step', ({ kind }) => {
   it('causes no lost or partial writes during a checkpoint with concurrent appends', async () => {
-    const steps = await refuseAtEachStep(kind, (scene, journal) =>
+    const steps = await failDiskAtEachStep(kind, (scenario, journal) =>
       Promise.all([
-        scene.checkpoint(journal, 55, 'new'),
-        scene.append(journal, entry('busy', 59), loose('idle', 'second vote')),
+        scenario.checkpoint(journal, 55, 'new'),
+        scenario.append(journal, entry('busy', 59), loose('idle', 'second vote')),
       ]),
     );
     expect(steps).toBeGreaterThan(kind === 'full' ? 4 : 15);
   });
 
   it('causes no lost or partial writes during appends that span segments', async () => {
-    const steps = await refuseAtEachStep(kind, async (scene, journal) => {
-      for (let index = 59; index <= 66; index += 1) await scene.append(journal, entry('busy', index, 'x'.repeat(1500)));
+    const steps = await failDiskAtEachStep(kind, async (scenario, journal) => {
+      for (let index = 59; index <= 66; index += 1)
+        await scenario.append(journal, entry('busy', index, 'x'.repeat(1500)));
     });
     expect(steps).toBeGreaterThan(kind === 'full' ? 8 : 20);
   });
@@ -150,12 +154,12 @@ describe.each<{ kind: Fault; what: string }>([
 
 describe('a power loss at each step', () => {
   it('leaves the old or the new state when it interrupts a checkpoint and its cleanup', async () => {
-    const steps = await failAtEachStep(async (scene, arm) => {
+    const steps = await losePowerAtEachStep(async (scenario, arm) => {
       arm();
-      const journal = await scene.open();
+      const journal = await scenario.open();
       await Promise.all([
-        scene.checkpoint(journal, 55, 'new'),
-        scene.append(journal, entry('busy', 59), loose('idle', 'second vote')),
+        scenario.checkpoint(journal, 55, 'new'),
+        scenario.append(journal, entry('busy', 59), loose('idle', 'second vote')),
       ]);
       await journal.close();
     });
@@ -163,24 +167,25 @@ describe('a power loss at each step', () => {
   });
 
   it('loses no acknowledged write when it interrupts segment rollover', async () => {
-    const steps = await failAtEachStep(async (scene, arm) => {
+    const steps = await losePowerAtEachStep(async (scenario, arm) => {
       arm();
-      const journal = await scene.open();
-      for (let index = 59; index <= 66; index += 1) await scene.append(journal, entry('busy', index, 'x'.repeat(1500)));
+      const journal = await scenario.open();
+      for (let index = 59; index <= 66; index += 1)
+        await scenario.append(journal, entry('busy', index, 'x'.repeat(1500)));
       await journal.close();
     });
     expect(steps).toBeGreaterThan(20);
   });
 
   it('loses no acknowledged write when it interrupts recovery from an earlier power loss', async () => {
-    const steps = await failAtEachStep(async (scene, arm) => {
-      const journal = await scene.open();
-      scene.layer.fault = { kind: 'crash', at: scene.layer.operations + 5 };
-      const appends = [59, 60, 61, 62].map((index) => scene.append(journal, entry('busy', index, 'y'.repeat(600))));
-      await Promise.allSettled([...appends, scene.checkpoint(journal, 40, 'new')]);
-      scene.layer.powerLoss();
+    const steps = await losePowerAtEachStep(async (scenario, arm) => {
+      const journal = await scenario.open();
+      scenario.layer.fault = { kind: 'crash', at: scenario.layer.operations + 5 };
+      const appends = [59, 60, 61, 62].map((index) => scenario.append(journal, entry('busy', index, 'y'.repeat(600))));
+      await Promise.allSettled([...appends, scenario.checkpoint(journal, 40, 'new')]);
+      scenario.layer.powerLoss();
       arm();
-      await scene.check();
+      await scenario.check();
     });
     expect(steps).toBeGreaterThan(3);
   });
@@ -188,15 +193,15 @@ describe('a power loss at each step', () => {
   it('leaves the old or the new state when it interrupts recovery from a mid-checkpoint crash', async () => {
     let died = true;
     for (let death = 1; died; death += 1) {
-      await failAtEachStep(
-        async (scene, arm) => {
-          const journal = await scene.open();
-          scene.layer.fault = { kind: 'crash', at: scene.layer.operations + death };
-          await scene.checkpoint(journal, 55, 'new').catch(() => undefined);
-          died = scene.layer.crashed;
-          scene.layer.killProcess();
+      await losePowerAtEachStep(
+        async (scenario, arm) => {
+          const journal = await scenario.open();
+          scenario.layer.fault = { kind: 'crash', at: scenario.layer.operations + death };
+          await scenario.checkpoint(journal, 55, 'new').catch(() => undefined);
+          died = scenario.layer.crashed;
+          scenario.layer.killProcess();
           arm();
-          await scene.check();
+          await scenario.check();
         },
         seedsFor(1, 4),
       );

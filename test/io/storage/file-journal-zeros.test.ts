@@ -3,7 +3,7 @@ import { seededRandom } from '../../../src/base/core/random.js';
 import { openFileJournal } from '../../../src/entries/storage/file.js';
 import { ForgetfulFileLayer } from './forgetful-file-layer.js';
 import { entry, replayed } from './records.js';
-import { journalOptions, withJournal } from './temporary-place.js';
+import { journalOptions, withJournal } from './temporary-journal.js';
 
 const FIRST = '/journal/segment-0000000000000000';
 const HEADER_BYTES = 28;

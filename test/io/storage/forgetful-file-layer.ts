@@ -33,7 +33,7 @@ interface MemoryDirectory {
 type Node = MemoryFile | MemoryDirectory;
 
 /** Describes how an operation interacts with faults. */
-interface Operation {
+interface OperationOptions {
   /** The process generation that issued the operation. */
   readonly process?: number;
   readonly needsSpace?: boolean;
@@ -43,7 +43,7 @@ interface Operation {
   readonly onFailure?: () => unknown;
 }
 
-const NEEDS_SPACE: Operation = { needsSpace: true };
+const NEEDS_SPACE: OperationOptions = { needsSpace: true };
 
 /**
  * The kinds of injected fault:
@@ -72,7 +72,7 @@ export class ForgetfulFileLayer implements FileLayer {
   readonly #random: () => number;
   readonly #root: MemoryDirectory = newDirectory();
   /** Incremented when the process dies, which invalidates its open files. */
-  #process = 0;
+  #generation = 0;
   #crashed = false;
   #hit = false;
   readonly #locks = new Set<string>();
@@ -93,7 +93,7 @@ export class ForgetfulFileLayer implements FileLayer {
 
   /** Simulates a process crash. The OS page cache survives. */
   killProcess(): void {
-    this.#process += 1;
+    this.#generation += 1;
     this.#crashed = false;
     this.#hit = false;
     this.fault = undefined;
@@ -103,7 +103,7 @@ export class ForgetfulFileLayer implements FileLayer {
   /** Simulates a power loss, which discards some or all unsynced data. */
   powerLoss(): void {
     this.killProcess();
-    this.#forget(this.#root);
+    this.#dropUnsynced(this.#root);
   }
 
   /** Returns a file's cached content, for a test to inspect or corrupt. */
@@ -142,7 +142,7 @@ export class ForgetfulFileLayer implements FileLayer {
         change(parent, (names) => names.set(name, file));
       }, NEEDS_SPACE);
     }
-    return this.#opened(this.#file(path), this.#process);
+    return this.#createHandle(this.#file(path), this.#generation);
   }
 
   async rename(from: string, to: string): Promise<void> {
@@ -172,11 +172,11 @@ export class ForgetfulFileLayer implements FileLayer {
   async lock(directory: string): Promise<() => Promise<void>> {
     if (this.#locks.has(directory)) throw new JournalError('journal-locked', 'held', { path: directory });
     this.#locks.add(directory);
-    const process = this.#process;
-    return async () => void (process === this.#process && this.#locks.delete(directory));
+    const process = this.#generation;
+    return async () => void (process === this.#generation && this.#locks.delete(directory));
   }
 
-  #opened(file: MemoryFile, process: number): OpenFile {
+  #createHandle(file: MemoryFile, process: number): OpenFile {
     const put = (content: Buffer, from: number, to: number): void => {
       file.visible = content;
       file.versions.push(content);
@@ -213,12 +213,12 @@ export class ForgetfulFileLayer implements FileLayer {
     );
   }
 
-  async #operate<T>(effect: () => T, how: Operation = {}): Promise<T> {
-    const { process = this.#process, needsSpace = false, partly, onFailure } = how;
+  async #operate<T>(effect: () => T, how: OperationOptions = {}): Promise<T> {
+    const { process = this.#generation, needsSpace = false, partly, onFailure } = how;
     for (let turns = Math.floor(this.#random() * 4); turns > 0; turns -= 1) await Promise.resolve();
-    if (this.#crashed || process !== this.#process) throw systemError('EIO', 'the process is dead');
+    if (this.#crashed || process !== this.#generation) throw systemError('EIO', 'the process is dead');
     this.operations += 1;
-    if (!this.#isMet(needsSpace)) return effect();
+    if (!this.#faultApplies(needsSpace)) return effect();
     this.#hit = true;
     switch (this.fault?.kind) {
       case 'crash':
@@ -235,20 +235,20 @@ export class ForgetfulFileLayer implements FileLayer {
     throw systemError('ENOSPC', 'no space left');
   }
 
-  #isMet(needsSpace: boolean): boolean {
+  #faultApplies(needsSpace: boolean): boolean {
     if (this.fault === undefined) return false;
     const { kind, at } = this.fault;
     return kind === 'full' ? needsSpace && this.operations >= at : this.operations === at;
   }
 
-  #forget(node: Node): void {
+  #dropUnsynced(node: Node): void {
     const keep = [0, 1, 0.5, 0.8][Math.floor(this.#random() * 4)] as number;
     const survives = (): boolean => this.#random() < keep;
-    if (node.type === 'file') return forgetFile(node, survives, this.#random);
+    if (node.type === 'file') return dropUnsyncedSectors(node, survives, this.#random);
     for (const operation of node.pending) if (survives()) operation(node.durable);
     node.pending = [];
     node.visible = new Map(node.durable);
-    for (const child of node.visible.values()) this.#forget(child);
+    for (const child of node.visible.values()) this.#dropUnsynced(child);
   }
 
   #directory(path: string): MemoryDirectory {
@@ -286,7 +286,7 @@ function syncFile(file: MemoryFile): void {
 }
 
 /** Reverts each sector to a random version from among those since the last sync. */
-function forgetFile(file: MemoryFile, survives: () => boolean, random: () => number): void {
+function dropUnsyncedSectors(file: MemoryFile, survives: () => boolean, random: () => number): void {
   const versions = [file.durable, ...file.versions];
   const newest = file.versions.at(-1) ?? file.durable;
   const pick = (): Buffer => (survives() ? newest : (versions[Math.floor(random() * versions.length)] as Buffer));

@@ -2,10 +2,10 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../src/base/core/random.js';
 import { openFileJournal } from '../../../src/entries/storage/file.js';
-import { faultyLayer, notingLayer } from './faulty-layer.js';
+import { faultyLayer, trackingLayer } from './faulty-layer.js';
 import { ForgetfulFileLayer } from './forgetful-file-layer.js';
 import { entry, loose, source } from './records.js';
-import { journalOptions, openForTest, temporaryDirectory } from './temporary-place.js';
+import { journalOptions, openForTest, temporaryDirectory } from './temporary-journal.js';
 
 describe('the replay of one group from a file journal', () => {
   it.each([1, 100])(
@@ -33,7 +33,7 @@ describe.each([{ options: {} }, { options: { group: 'g' } }])('a replay with opt
   it('continues when a checkpoint frees its unread segments, and closes them afterwards', async () => {
     const held: string[] = [];
     const directory = join(await temporaryDirectory(), 'journal');
-    const journal = await openForTest(directory, { fileLayer: notingLayer(held), segmentBytes: 4096 });
+    const journal = await openForTest(directory, { fileLayer: trackingLayer(held), segmentBytes: 4096 });
     for (let index = 1; index <= 30; index++) await journal.append([entry('g', index, 'x'.repeat(20_000))]);
     const replay = journal.replay(options);
     await replay.next();

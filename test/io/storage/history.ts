@@ -54,11 +54,11 @@ export class History {
       .slice(0, count)
       .map((record, at) => ({ at, record }))
       .filter(({ at, record }) => record.group === group && record.index === 0 && at >= (newest?.boundary ?? 0));
-    const living = [...loose, ...this.entries(group, count, checkpoints)].sort((a, b) => a.at - b.at);
+    const liveRecords = [...loose, ...this.entries(group, count, checkpoints)].sort((a, b) => a.at - b.at);
     const carried = (newest?.carry ?? []).map((data) => `0:${data}`);
     return {
       checkpoint: newest?.payload ?? null,
-      records: [...carried, ...living.map(({ record }) => describeRecord(record))],
+      records: [...carried, ...liveRecords.map(({ record }) => describeRecord(record))],
     };
   }
 
@@ -68,13 +68,14 @@ export class History {
    *
    * @throws if no prefix matches
    */
-  settle(found: ReadonlyMap<string, Contents>, groups: readonly string[]): void {
+  reconcile(found: ReadonlyMap<string, Contents>, groups: readonly string[]): void {
     const open = [...this.open];
     for (let choice = 0; choice < 2 ** open.length; choice += 1) {
       const checkpoints = [...this.checkpoints, ...open.filter((_, i) => (choice >> i) & 1)];
       const least = Math.max(this.acknowledged, ...checkpoints.map(({ boundary }) => boundary));
       for (let count = this.records.length; count >= least; count -= 1) {
-        if (!groups.every((group) => same(found.get(group), this.contents(group, count, checkpoints)))) continue;
+        if (!groups.every((group) => sameContents(found.get(group), this.contents(group, count, checkpoints))))
+          continue;
         this.records.length = count;
         this.acknowledged = count;
         this.checkpoints.splice(0, Infinity, ...checkpoints);
@@ -96,14 +97,14 @@ export function describeRecord({ index, data }: JournalRecord): string {
   return `${index}:${describeData(data)}`;
 }
 
-const described = new WeakMap<Uint8Array, string>();
+const descriptionCache = new WeakMap<Uint8Array, string>();
 
 /** Summarizes data as a short string: its first bytes, which the tests make unique, its length and its checksum. */
 export function describeData(data: Uint8Array): string {
-  const known = described.get(data);
+  const known = descriptionCache.get(data);
   if (known !== undefined) return known;
   const text = `${Buffer.from(data.subarray(0, 8)).toString('hex')}/${data.length}/${crc32(data)}`;
-  described.set(data, text);
+  descriptionCache.set(data, text);
   return text;
 }
 
@@ -116,7 +117,7 @@ export async function contentsOf(journal: Journal): Promise<Map<string, Contents
   const all = await contentsOfReplay(journal.replay());
   for (const [group, contents] of all) {
     const alone = await contentsOfReplay(journal.replay({ group }));
-    if (alone.size === 1 && same(alone.get(group), contents)) continue;
+    if (alone.size === 1 && sameContents(alone.get(group), contents)) continue;
     throw new Error(`group ${group} alone: ${JSON.stringify([...alone])}; among all: ${JSON.stringify(contents)}`);
   }
   return all;
@@ -142,7 +143,7 @@ async function textOf(item: ReplayItem & { type: 'checkpoint' }): Promise<string
   return Buffer.concat(parts).toString();
 }
 
-function same(found: Contents = { checkpoint: null, records: [] }, expected: Contents): boolean {
+function sameContents(found: Contents = { checkpoint: null, records: [] }, expected: Contents): boolean {
   return (
     found.checkpoint === expected.checkpoint &&
     found.records.length === expected.records.length &&

@@ -12,7 +12,7 @@ import { MemoryJournal } from '../../../src/entries/storage/memory.js';
 import { catchWarnings } from '../../support/warnings.js';
 import { ForgetfulFileLayer } from './forgetful-file-layer.js';
 import { entry, replayed, source } from './records.js';
-import { journalOptions } from './temporary-place.js';
+import { journalOptions } from './temporary-journal.js';
 
 const KEEP = { keepFrom: 1, carry: [] };
 const text = (data: string): Buffer => Buffer.from(data);
@@ -26,12 +26,15 @@ const journals: [string, () => Promise<Journal>][] = [
 ];
 
 /** A journal as called from untyped JavaScript. */
-type Untyped = Record<'append' | 'read' | 'checkpoint' | 'readCheckpoint', (...args: unknown[]) => Promise<unknown>> & {
+type UntypedJournal = Record<
+  'append' | 'read' | 'checkpoint' | 'readCheckpoint',
+  (...args: unknown[]) => Promise<unknown>
+> & {
   replay(options: unknown): AsyncIterable<ReplayItem>;
 };
 
 /** Invalid calls, each with the option that its error must name. */
-const WRONG: [string, string, (journal: Untyped) => Promise<unknown>][] = [
+const INVALID_CALLS: [string, string, (journal: UntypedJournal) => Promise<unknown>][] = [
   ['a record in place of a list', 'records', (journal) => journal.append(entry('g', 1))],
   ['no records', 'records', (journal) => journal.append()],
   ['a record that is null', 'group', (journal) => journal.append([null])],
@@ -52,9 +55,9 @@ const WRONG: [string, string, (journal: Untyped) => Promise<unknown>][] = [
 ];
 
 describe.each(journals)('%s', (_, open) => {
-  it.each(WRONG)('rejects %s with an error that names %s, and stays usable', async (_what, option, call) => {
+  it.each(INVALID_CALLS)('rejects %s with an error that names %s, and stays usable', async (_what, option, call) => {
     await using journal = await open();
-    await expect(call(journal as unknown as Untyped)).rejects.toMatchObject({ code: 'invalid-option', option });
+    await expect(call(journal as unknown as UntypedJournal)).rejects.toMatchObject({ code: 'invalid-option', option });
     await journal.append([entry('g', 1)]);
     expect(await replayed(journal)).toEqual(['g1:g1']);
   });

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { backupFileJournal, backUpRegularly } from '../../../src/entries/storage/file.js';
 import { entry, source } from './records.js';
-import { journalOptions, sharedIn, temporaryDirectory, withJournal } from './temporary-place.js';
+import { journalOptions, nonPrivateFilesIn, temporaryDirectory, withJournal } from './temporary-journal.js';
 
 function fill(directory: string): Promise<void> {
   return withJournal(journalOptions(directory, { segmentBytes: 4096 }), async (journal) => {
@@ -20,15 +20,15 @@ it('journals, checkpoints and backups are accessible only to their owner', async
   const done = new AbortController();
   const regularly = { everyMs: 1000, signal: done.signal, onBackup: () => done.abort() };
   await backUpRegularly({ directory, target: join(root, 'backups'), ...regularly });
-  expect(await sharedIn(root)).toEqual([]);
+  expect(await nonPrivateFilesIn(root)).toEqual([]);
 });
 
 it('a directory that the user made keeps its mode', async () => {
   const root = await temporaryDirectory();
   const [directory, backup] = [join(root, 'journal'), join(root, 'backup')];
   for (const path of [directory, backup]) await mkdir(path, 0o750);
-  const before = await sharedIn(root);
+  const before = await nonPrivateFilesIn(root);
   await fill(directory);
   await backupFileJournal(directory, backup);
-  expect(await sharedIn(root)).toEqual(before);
+  expect(await nonPrivateFilesIn(root)).toEqual(before);
 });

@@ -16,7 +16,7 @@ export async function* source(...chunks: string[]): AsyncIterable<Uint8Array> {
 }
 
 /** A source that ends only after `open` was called. */
-export function gated(chunk: string): { chunks: AsyncIterable<Uint8Array>; open: () => void } {
+export function gatedSource(chunk: string): { chunks: AsyncIterable<Uint8Array>; open: () => void } {
   let open = (): void => undefined;
   const opened = new Promise<void>((resolve) => (open = resolve));
   async function* chunks(): AsyncIterable<Uint8Array> {
@@ -29,19 +29,19 @@ export function gated(chunk: string): { chunks: AsyncIterable<Uint8Array>; open:
 /** Replays a journal, and formats each item as a short string. */
 export async function replayed(journal: Pick<Journal, 'replay'>): Promise<string[]> {
   const items: string[] = [];
-  for await (const item of journal.replay()) items.push(await shownItem(item));
+  for await (const item of journal.replay()) items.push(await formatItem(item));
   return items;
 }
 
-async function shownItem(item: ReplayItem): Promise<string> {
-  if (item.type === 'record') return shown([item.record]).join();
+async function formatItem(item: ReplayItem): Promise<string> {
+  if (item.type === 'record') return formatRecords([item.record]).join();
   let state = '';
   for await (const chunk of item.chunks) state += text(chunk);
   return `${item.group}=${state}`;
 }
 
 /** Formats records as short strings. */
-function shown(records: readonly JournalRecord[]): string[] {
+function formatRecords(records: readonly JournalRecord[]): string[] {
   return records.map(({ group, index, data }) => `${group}${index}:${text(data)}`);
 }
 

@@ -5,7 +5,7 @@ import { processHolds } from '../../../src/base/waiting/process-hold.js';
 import { backUpRegularly, inspectFileJournal, type RegularBackupsOptions } from '../../../src/entries/storage/file.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { entry } from './records.js';
-import { openForTest, temporaryDirectory } from './temporary-place.js';
+import { openForTest, temporaryDirectory } from './temporary-journal.js';
 
 const HOUR = 3_600_000;
 const START = Date.parse('2026-01-01T00:00:00Z');
@@ -13,14 +13,14 @@ const START = Date.parse('2026-01-01T00:00:00Z');
 /**
  * Starts hourly backups of an open journal. `next` waits for the next backup, and returns its last index or its error.
  */
-async function hourly(options: Partial<RegularBackupsOptions> = {}, wall = START, root?: string) {
+async function startHourlyBackups(options: Partial<RegularBackupsOptions> = {}, wall = START, root?: string) {
   root ??= await temporaryDirectory();
   const directory = join(root, 'journal');
   const clock = (options.clock as VirtualClock | undefined) ?? new VirtualClock(0, wall);
-  const ended: unknown[] = [];
+  const outcomes: unknown[] = [];
   let wake = (): void => {};
-  const tell = (outcome: unknown): void => {
-    ended.push(outcome);
+  const recordOutcome = (outcome: unknown): void => {
+    outcomes.push(outcome);
     wake();
   };
   const controller = new AbortController();
@@ -28,8 +28,8 @@ async function hourly(options: Partial<RegularBackupsOptions> = {}, wall = START
     directory,
     target: join(root, 'backups'),
     everyMs: HOUR,
-    onBackup: ({ groups }) => tell(groups[0]?.lastIndex ?? 0),
-    onFailure: tell,
+    onBackup: ({ groups }) => recordOutcome(groups[0]?.lastIndex ?? 0),
+    onFailure: recordOutcome,
     signal: controller.signal,
     clock,
     ...options,
@@ -39,8 +39,8 @@ async function hourly(options: Partial<RegularBackupsOptions> = {}, wall = START
     clock,
     names: () => readdir(join(root, 'backups')).then((names) => names.sort()),
     next: async (): Promise<unknown> => {
-      while (ended.length === 0) await new Promise<void>((resolve) => (wake = resolve));
-      return ended.shift();
+      while (outcomes.length === 0) await new Promise<void>((resolve) => (wake = resolve));
+      return outcomes.shift();
     },
     end: async () => {
       controller.abort();
@@ -53,7 +53,7 @@ describe('backUpRegularly', () => {
   it('backs up the journal at each interval, and keeps the newest `keep` backups', async () => {
     const root = await temporaryDirectory();
     const journal = await openForTest(join(root, 'journal'));
-    const backups = await hourly({ keep: 2 }, START, root);
+    const backups = await startHourlyBackups({ keep: 2 }, START, root);
     for (const index of [0, 1, 2]) {
       expect(await backups.next()).toBe(index);
       await journal.append([entry('g', index + 1)]);
@@ -69,10 +69,10 @@ describe('backUpRegularly', () => {
   it('waits after a restart until the last backup is `everyMs` old', async () => {
     const root = await temporaryDirectory();
     await openForTest(join(root, 'journal'));
-    const before = await hourly({}, START, root);
+    const before = await startHourlyBackups({}, START, root);
     await before.next();
     await before.end();
-    const after = await hourly({}, START + HOUR / 2, root);
+    const after = await startHourlyBackups({}, START + HOUR / 2, root);
     after.clock.advance(HOUR / 2 - 1);
     expect(await after.names()).toHaveLength(1);
     after.clock.advance(1);
@@ -88,7 +88,7 @@ describe('backUpRegularly', () => {
     const check = async (): Promise<void> => {
       if (broken) throw new Error('of no use');
     };
-    const backups = await hourly({ check, keep: 1 }, START, root);
+    const backups = await startHourlyBackups({ check, keep: 1 }, START, root);
     await backups.next();
     broken = true;
     backups.clock.advance(HOUR);
@@ -104,10 +104,10 @@ describe('backUpRegularly', () => {
   it('keeps backup names in order when the clock is set back', async () => {
     const root = await temporaryDirectory();
     await openForTest(join(root, 'journal'));
-    const before = await hourly({}, START, root);
+    const before = await startHourlyBackups({}, START, root);
     await before.next();
     await before.end();
-    const after = await hourly({ keep: 1 }, START - 10 * HOUR, root);
+    const after = await startHourlyBackups({ keep: 1 }, START - 10 * HOUR, root);
     await after.next();
     await after.end();
     expect(await after.names()).toEqual(['2026-01-01T00-00-00.001Z']);
@@ -117,7 +117,7 @@ describe('backUpRegularly', () => {
     const root = await temporaryDirectory();
     await openForTest(join(root, 'journal'));
     for (const name of ['', '2025-12-31T00-00-00.000Z', 'mine']) await mkdir(join(root, 'backups', name));
-    const backups = await hourly({}, START, root);
+    const backups = await startHourlyBackups({}, START, root);
     await backups.next();
     await backups.end();
     expect(await backups.names()).toEqual(['2026-01-01T00-00-00.000Z', 'mine']);
@@ -126,11 +126,15 @@ describe('backUpRegularly', () => {
   it('removes interrupted backups before it starts a new backup', async () => {
     const root = await temporaryDirectory();
     await openForTest(join(root, 'journal'));
-    const before = await hourly({}, START, root);
+    const before = await startHourlyBackups({}, START, root);
     await before.next();
     await before.end();
     await mkdir(join(root, 'backups', '2026-01-01T01-00-00.000Z'));
-    const after = await hourly({ check: () => Promise.reject(new Error('of no use')) }, START + 2 * HOUR, root);
+    const after = await startHourlyBackups(
+      { check: () => Promise.reject(new Error('of no use')) },
+      START + 2 * HOUR,
+      root,
+    );
     await after.next();
     await after.end();
     expect(await after.names()).toEqual(['2026-01-01T00-00-00.000Z']);
@@ -140,8 +144,8 @@ describe('backUpRegularly', () => {
     const [root, holds, controller] = [await temporaryDirectory(), processHolds(), new AbortController()];
     const seen: number[] = [];
     const onError = (): void => void (seen.push(processHolds()) === 2 && controller.abort());
-    const places = { directory: join(root, 'missing'), target: join(root, 'backups') };
-    await backUpRegularly({ ...places, everyMs: 1, signal: controller.signal, onError });
+    const paths = { directory: join(root, 'missing'), target: join(root, 'backups') };
+    await backUpRegularly({ ...paths, everyMs: 1, signal: controller.signal, onError });
     expect([seen, processHolds()]).toEqual([[holds + 1, holds + 1], holds]);
   });
 
@@ -172,7 +176,7 @@ async function withThreeBackups(): Promise<string> {
 
 describe('backUpRegularly with existing backups', () => {
   it('waits for the rest of the interval', async () => {
-    const backups = await hourly({}, START + 2.25 * HOUR, await withThreeBackups());
+    const backups = await startHourlyBackups({}, START + 2.25 * HOUR, await withThreeBackups());
     const waitMs = await new Promise((resolve) => {
       backups.clock.after = (ms) => (resolve(ms), () => {});
     });
@@ -181,7 +185,7 @@ describe('backUpRegularly with existing backups', () => {
   });
 
   it('removes all backups in excess of `keep`', async () => {
-    const backups = await hourly({ keep: 1 }, START + 5 * HOUR, await withThreeBackups());
+    const backups = await startHourlyBackups({ keep: 1 }, START + 5 * HOUR, await withThreeBackups());
     await backups.next();
     await backups.end();
     expect(await backups.names()).toEqual(['2026-01-01T05-00-00.000Z']);

@@ -9,7 +9,7 @@ import { nodeFileLayer } from '../../../src/io/storage/file/node-file-layer.js';
 import { FIRST_SEED } from '../../support/budget.js';
 import { catchWarnings } from '../../support/warnings.js';
 import { entry, loose, replayed, source } from './records.js';
-import { journalOptions, openForTest, temporaryDirectory, withJournal } from './temporary-place.js';
+import { journalOptions, openForTest, temporaryDirectory, withJournal } from './temporary-journal.js';
 
 const keys = [new Uint8Array(32).fill(1)];
 const keepAll = { keepFrom: 1, carry: [] };

@@ -7,7 +7,7 @@ import { onTestFinished } from 'vitest';
 import type { FileLayer } from '../../../src/entries/storage/file.js';
 import { nodeFileLayer } from '../../../src/io/storage/file/node-file-layer.js';
 import { faultyLayer } from './faulty-layer.js';
-import { temporaryDirectory } from './temporary-place.js';
+import { temporaryDirectory } from './temporary-journal.js';
 
 const DISK_BYTES = 1024 * 1024;
 /** The space that a test can release with `free`. */
@@ -57,14 +57,14 @@ export async function smallDisk(): Promise<SmallDisk> {
  * Simulates a small disk by tracking file growth. A write that does not fit is stored in part, and fails with ENOSPC.
  */
 function injectedDisk(directory: string): SmallDisk {
-  let room = DISK_BYTES - BALLAST_BYTES;
+  let freeBytes = DISK_BYTES - BALLAST_BYTES;
   const fileLayer = faultyLayer(nodeFileLayer, {
     write: async (source, put, growth) => {
-      const fits = Math.min(room, growth);
-      room -= fits;
+      const fits = Math.min(freeBytes, growth);
+      freeBytes -= fits;
       await put(source.subarray(0, source.length - growth + fits));
       if (fits < growth) throw Object.assign(new Error('ENOSPC: no space left'), { code: 'ENOSPC' });
     },
   });
-  return { directory, fileLayer, free: async () => void (room += BALLAST_BYTES) };
+  return { directory, fileLayer, free: async () => void (freeBytes += BALLAST_BYTES) };
 }

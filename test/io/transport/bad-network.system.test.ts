@@ -10,12 +10,12 @@ import { watch } from './transport-suite.js';
 import { platformWebSockets, ws } from './websocket-kinds.js';
 
 /** A message whose bytes derive from its number, so that corruption can be detected. */
-interface Numbered {
+interface NumberedMessage {
   readonly number: number;
   readonly bytes: Uint8Array;
 }
 
-function numbered(number: number, size: number): Numbered {
+function numbered(number: number, size: number): NumberedMessage {
   const bytes = new Uint8Array(size);
   for (let i = 0; i < size; i++) bytes[i] = number * 31 + i;
   return { number, bytes };
@@ -24,7 +24,7 @@ function numbered(number: number, size: number): Numbered {
 /** Verifies the bytes of each received message, and returns the message numbers. */
 function numbersIn(messages: readonly { readonly message: unknown }[]): number[] {
   return messages.map(({ message }) => {
-    const { number, bytes } = message as Numbered;
+    const { number, bytes } = message as NumberedMessage;
     expect(Buffer.compare(bytes, numbered(number, bytes.length).bytes), `message ${number}`).toBe(0);
     return number;
   });
@@ -91,7 +91,7 @@ describe.each(kinds.slice(0, budget(2, kinds.length)))('%s on a bad network', (_
     relay.cutAfterBytes = Infinity;
     await spinUntil(() => channel.send('a', numbered(number, 500)), 'a connection that takes the last message');
     await atA.until('the last message', () =>
-      atA.messages.some(({ message }) => (message as Numbered).number === number),
+      atA.messages.some(({ message }) => (message as NumberedMessage).number === number),
     );
     const numbers = numbersIn(atA.messages);
     expect(numbers.every((n, i) => i === 0 || n > numbers[i - 1]!)).toBe(true);

@@ -19,7 +19,7 @@ const WEAK = {
 const HOUR_MS = 3_600_000;
 
 /** Ways in which a certificate differs from a valid default for the node. */
-export interface Wanted {
+export interface CertificateOverrides {
   /** The alternative names. @defaultValue the id, as a DNS name */
   readonly names?: readonly { readonly type: 'dns' | 'ip' | 'url' | 'email'; readonly value: string }[];
   /** @defaultValue a name that is not a node id */
@@ -86,14 +86,14 @@ export class Authority {
   }
 
   /** Issues a new certificate for a node. */
-  async issue(id: string, wanted: Wanted = {}): Promise<Identity> {
-    const keys = await newKeys(wanted.weak === true ? WEAK : ALGORITHM);
-    const names = wanted.names ?? [{ type: 'dns', value: id }];
+  async issue(id: string, overrides: CertificateOverrides = {}): Promise<Identity> {
+    const keys = await newKeys(overrides.weak === true ? WEAK : ALGORITHM);
+    const names = overrides.names ?? [{ type: 'dns', value: id }];
     const extensions: Extension[] = names.length === 0 ? [] : [new SubjectAlternativeNameExtension([...names])];
-    const [from, to] = wanted.expired === true ? [-2, -1] : wanted.notYetValid === true ? [1, 2] : [-1, 1];
+    const [from, to] = overrides.expired === true ? [-2, -1] : overrides.notYetValid === true ? [1, 2] : [-1, 1];
     const certificate = await X509CertificateGenerator.create({
       serialNumber: (++this.#serial).toString(16).padStart(4, '0'),
-      subject: [{ CN: [wanted.commonName ?? 'a node of the test'] }],
+      subject: [{ CN: [overrides.commonName ?? 'a node of the test'] }],
       issuer: this.#certificate.subject,
       notBefore: new Date(Date.now() + from * HOUR_MS),
       notAfter: new Date(Date.now() + to * HOUR_MS),

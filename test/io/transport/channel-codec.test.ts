@@ -11,7 +11,7 @@ import { openPortTransport } from '../../../src/entries/transport/worker.js';
 const general = messagePackCodec();
 
 /** A codec that tags values with `mark`, so that a test can see which codec was used. */
-function marking(mark: string): Codec {
+function taggingCodec(mark: string): Codec {
   return {
     encode: (value) => general.encode({ mark, value }),
     decode: (bytes) => {
@@ -49,25 +49,25 @@ function delivered([a, b]: readonly Transport[], ...codecs: readonly Codec[]): P
 }
 
 it('uses the codec passed to channel() over TCP', async () => {
-  expect(await delivered(await overTcp(), marking('own'))).toBe('own: word');
+  expect(await delivered(await overTcp(), taggingCodec('own'))).toBe('own: word');
 });
 
 it('keeps the first codec when a channel is opened twice', async () => {
-  expect(await delivered(await overTcp(), marking('first'), marking('second'))).toBe('first: word');
+  expect(await delivered(await overTcp(), taggingCodec('first'), taggingCodec('second'))).toBe('first: word');
 });
 
 it("prefers the transport's `codecs` option to the codec passed to channel()", async () => {
-  expect(await delivered(await overTcp({ c: marking('named') }), marking('own'))).toBe('named: word');
+  expect(await delivered(await overTcp({ c: taggingCodec('named') }), taggingCodec('own'))).toBe('named: word');
 });
 
 it("uses a channel's codec in memory only if the network encodes messages", async () => {
-  expect(await delivered(inMemory(general), marking('own'))).toBe('own: word');
-  expect(await delivered(inMemory(), marking('own'))).toBe('word');
+  expect(await delivered(inMemory(general), taggingCodec('own'))).toBe('own: word');
+  expect(await delivered(inMemory(), taggingCodec('own'))).toBe('word');
 });
 
 it("passes a channel's codec through RecordingTransport", async () => {
   const recorded = inMemory(general).map((transport) => new RecordingTransport(transport, { clock: systemClock }));
-  expect(await delivered(recorded, marking('own'))).toBe('own: word');
+  expect(await delivered(recorded, taggingCodec('own'))).toBe('own: word');
 });
 
 describe.each(['UDP', 'ports'])('channel codecs over %s, where only the `codecs` option applies', (kind) => {
@@ -86,11 +86,11 @@ describe.each(['UDP', 'ports'])('channel codecs over %s, where only the `codecs`
   }
 
   it('warns once about an ignored codec, and points to the `codecs` option', async () => {
-    expect(await logged(marking('own'))).toEqual([expect.stringMatching(/^warn: .*channel c.*codecs/)]);
+    expect(await logged(taggingCodec('own'))).toEqual([expect.stringMatching(/^warn: .*channel c.*codecs/)]);
   });
 
   it('does not warn when `codecs` has an entry for the channel', async () => {
-    expect(await logged(marking('own'), { c: marking('own') })).toEqual([]);
+    expect(await logged(taggingCodec('own'), { c: taggingCodec('own') })).toEqual([]);
   });
 
   it('does not warn about a codec that is only an optimization', async () => {

@@ -6,11 +6,11 @@ import { openTcpTransport } from '../../../src/entries/transport/tcp.js';
 import { openWebSocketTransport } from '../../../src/entries/transport/websocket/node.js';
 
 if (cluster.isPrimary) {
-  const told: unknown[] = [];
+  const workerAddresses: unknown[] = [];
   cluster.on('message', (_worker, addresses: unknown) => {
-    told.push(addresses);
-    if (told.length < 2) return;
-    process.send!(told);
+    workerAddresses.push(addresses);
+    if (workerAddresses.length < 2) return;
+    process.send!(workerAddresses);
     for (const worker of Object.values(cluster.workers!)) worker!.kill();
   });
   for (let i = 0; i < 2; i++) cluster.fork();

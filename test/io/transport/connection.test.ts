@@ -50,7 +50,7 @@ it('keeps the queue bounded when a peer pings repeatedly without reading replies
 });
 
 it('writes the first 32 messages of a turn before the turn ends', () => {
-  const { connection, write } = opened();
+  const { connection, write } = openConnection();
   const writes = Array.from({ length: 40 }, () => {
     connection.send(1, 'calls', Uint8Array.of(7));
     return write.mock.calls.length;
@@ -58,7 +58,7 @@ it('writes the first 32 messages of a turn before the turn ends', () => {
   expect(writes.indexOf(1) + 1).toBe(32);
 });
 
-function opened() {
+function openConnection() {
   const stream = new StuckStream();
   const write = vi.spyOn<ByteStream, 'write'>(stream, 'write');
   const connection = connect(stream);
@@ -69,7 +69,7 @@ function opened() {
 }
 
 it('counts an in-flight write toward the queue limit until it completes', async () => {
-  const { connection, write } = opened();
+  const { connection, write } = openConnection();
   const send = (bytes: number) => connection.send(1, 'c', new Uint8Array(bytes));
   send(588); // 600 bytes with its header and the name of the channel
   await Promise.resolve();
@@ -79,7 +79,7 @@ it('counts an in-flight write toward the queue limit until it completes', async 
 });
 
 it('flushes queued data exactly once when closed during a write', async () => {
-  const { connection, write } = opened();
+  const { connection, write } = openConnection();
   for (const byte of [1, 2, 3]) {
     connection.send(1, 'c', Uint8Array.of(byte));
     await Promise.resolve();
@@ -92,7 +92,7 @@ it('flushes queued data exactly once when closed during a write', async () => {
 it('queues nothing before the connection opens or after it is destroyed', () => {
   const early = connect(new StuckStream());
   onTestFinished(() => early.destroy());
-  const { connection: late } = opened();
+  const { connection: late } = openConnection();
   late.destroy();
   late.ping();
   for (const connection of [early, late]) {

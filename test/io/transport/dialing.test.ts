@@ -16,29 +16,31 @@ afterEach(() => {
 });
 
 /** Creates a node whose dials to `b` fail immediately. Records the reported problems and the number of dials. */
-function dialsInVain(error: Error): { readonly node: StreamNode; readonly told: string[]; dials: number } {
-  const scene = { told: [] as string[], dials: 0 };
-  function Refusing(): never {
+function createFailingDialer(error: Error): { readonly node: StreamNode; readonly told: string[]; dials: number } {
+  const fixture = { told: [] as string[], dials: 0 };
+  function FailingWebSocket(): never {
     throw error;
   }
-  const edge: StreamConnector = {
+  const connector: StreamConnector = {
     address: null,
     checkAddress: (_option, address) => String(address),
     dial(address) {
-      scene.dials++;
-      return dialPlatform(Refusing as never, address);
+      fixture.dials++;
+      return dialPlatform(FailingWebSocket as never, address);
     },
     listen() {},
     async close() {},
   };
-  const onConnectionProblem = ({ message }: Error): void => void scene.told.push(message);
+  const onConnectionProblem = ({ message }: Error): void => void fixture.told.push(message);
   const options = { id: 'a', cluster: 'test', addresses: { b: 'b' }, onConnectionProblem };
-  return Object.assign(scene, { node: new StreamNode(checkStreamOptions(options, edge.checkAddress), edge) });
+  return Object.assign(fixture, {
+    node: new StreamNode(checkStreamOptions(options, connector.checkAddress), connector),
+  });
 }
 
 it('reports the error for each address when dialing a host with several addresses fails', async () => {
   const reasons = ['connect ECONNREFUSED ::1:7', 'connect ECONNREFUSED 127.0.0.1:7'];
-  const { told } = dialsInVain(new AggregateError(reasons.map((reason) => new Error(reason))));
+  const { told } = createFailingDialer(new AggregateError(reasons.map((reason) => new Error(reason))));
   await vi.advanceTimersByTimeAsync(10);
   expect(told).toEqual([`cannot connect to b (${reasons.join('; ')}); retrying`]);
 });
@@ -48,13 +50,13 @@ it('failed dials leak no abort listeners', async () => {
     vi.spyOn(AbortSignal.prototype, 'addEventListener'),
     vi.spyOn(AbortSignal.prototype, 'removeEventListener'),
   ];
-  const scene = dialsInVain(new Error('refused'));
-  while (scene.dials < 20) await vi.advanceTimersByTimeAsync(100);
+  const fixture = createFailingDialer(new Error('refused'));
+  while (fixture.dials < 20) await vi.advanceTimersByTimeAsync(100);
   expect(added.mock.calls.length).toBeGreaterThan(0);
   expect(added.mock.calls.length - removed.mock.calls.length).toBeLessThanOrEqual(2);
   // Abort callbacks share one listener, so leaked callbacks only become visible when the signal aborts.
   const destroy = vi.spyOn(Connection.prototype, 'destroy');
-  await scene.node.close();
+  await fixture.node.close();
   expect(new Set(destroy.mock.contexts).size).toBeLessThanOrEqual(1);
 });
 

@@ -12,7 +12,7 @@ import { freePorts } from '../../e2e/process/free-ports.js';
 const HOST = '127.0.0.1';
 const secret = 'a secret of more than sixteen bytes';
 const header = { kind: 'message', cluster: 'test', from: 'b', to: 'a', channel: 'c' } as const;
-const soon = { interval: 1 };
+const fastPoll = { interval: 1 };
 
 function packet(fields: Partial<PacketHeader> = {}, value: unknown = 'bad', envelope = new Envelope(null)): Buffer {
   return envelope.wrap(encodePacket({ ...header, ...fields }, messagePackCodec().encode(value)));
@@ -23,9 +23,9 @@ const greeting = packet({ kind: 'greeting', channel: '' });
 async function open(options: Partial<GossipTransportOptions> = {}) {
   const node = await openGossipTransport({ id: 'a', cluster: 'test', listen: { host: HOST, port: 0 }, ...options });
   onTestFinished(() => node.close());
-  const heard: unknown[] = [];
-  node.channel('c').listen({ message: (_, message) => heard.push(message) });
-  return { node, heard, port: Number(node.address.split(':')[1]) };
+  const received: unknown[] = [];
+  node.channel('c').listen({ message: (_, message) => received.push(message) });
+  return { node, heard: received, port: Number(node.address.split(':')[1]) };
 }
 
 /** Sends packets over a new connection. Resolves when the other side has closed it. */
@@ -50,11 +50,11 @@ describe('gossip transport rejections', () => {
     ['of one byte', Buffer.of(2), 'malformed'],
     ['with unknown flags', packet().fill(2, 1, 2), 'malformed'],
   ])('rejects a datagram %s', async (_, bytes, reason) => {
-    const { node, heard, port } = await open();
+    const { node, heard: received, port } = await open();
     const socket = createSocket('udp4');
     onTestFinished(() => void socket.close());
     for (const datagram of [bytes, packet({}, 'good')]) socket.send(datagram, port, HOST);
-    await expect.poll(() => heard, soon).toEqual(['good']);
+    await expect.poll(() => received, fastPoll).toEqual(['good']);
     expect(node.status().refused).toEqual({ [reason]: 1 });
   });
 
@@ -63,17 +63,17 @@ describe('gossip transport rejections', () => {
     ['that greets twice', [greeting, greeting]],
     ['with a message from a different sender', [greeting, packet({ from: 'c' })]],
   ])('closes a connection %s', async (_, packets) => {
-    const { node, heard, port } = await open();
+    const { node, heard: received, port } = await open();
     await sendOverTcp(port, ...packets);
-    expect([heard, node.status().refused]).toEqual([[], { malformed: 1 }]);
+    expect([received, node.status().refused]).toEqual([[], { malformed: 1 }]);
   });
 
   it('rejects a connection beyond `maxConnections`, and keeps identified peers connected', async () => {
-    const { node, heard, port } = await open({ maxConnections: 1 });
+    const { node, heard: received, port } = await open({ maxConnections: 1 });
     void sendOverTcp(port, greeting, packet({}, 'good'));
-    await expect.poll(() => heard, soon).toEqual(['good']);
+    await expect.poll(() => received, fastPoll).toEqual(['good']);
     await sendOverTcp(port, greeting, packet());
-    expect([heard, node.status().refused]).toEqual([['good'], { 'too-many-connections': 1 }]);
+    expect([received, node.status().refused]).toEqual([['good'], { 'too-many-connections': 1 }]);
   });
 
   it('dials at `maxConnections` only when it can evict an idle connection', async () => {
@@ -81,9 +81,9 @@ describe('gossip transport rejections', () => {
     const { node } = await open({ maxConnections: 1, addresses: { b: b.node.address, c: c.node.address } });
     const channel = node.channel('c', { stream: true });
     expect([channel.trySend!('b', 1), channel.trySend!('c', 1)]).toEqual([null, 'queue-full']);
-    await expect.poll(() => b.heard, soon).toEqual([1]);
+    await expect.poll(() => b.heard, fastPoll).toEqual([1]);
     expect(channel.trySend!('c', 2)).toBe(null);
-    await expect.poll(() => c.heard, soon).toEqual([2]);
+    await expect.poll(() => c.heard, fastPoll).toEqual([2]);
   });
 
   it('fails to open if the UDP port is in use, and releases the TCP port', async () => {

@@ -63,10 +63,10 @@ describe('a gossip transport', () => {
     const [a, b] = await openPair({ maxConnections: 1 });
     const { maxDatagramBytes } = a.channel('c').supports;
     const atB = watch(b.channel('c'));
-    const stranger = await dial(b); // any new connection would evict this socket
+    const rawSocket = await dial(b); // any new connection would evict this socket
     a.channel('c').send('b', new Uint8Array(maxDatagramBytes! - 3));
     await atB.count(1);
-    expect(stranger.destroyed).toBe(false);
+    expect(rawSocket.destroyed).toBe(false);
     expect(b.status().refused).toEqual({});
   });
 
@@ -88,9 +88,9 @@ describe('a gossip transport', () => {
   it('sends small messages over TCP on a channel opened with `stream: true`', async () => {
     const [a, b] = await openPair({ maxConnections: 1 });
     const atB = watch(b.channel('c'));
-    const stranger = await dial(b);
+    const rawSocket = await dial(b);
     a.channel('c', { stream: true }).send('b', 'hello');
-    await Promise.all([closed(stranger), atB.count(1)]); // the new connection evicted the raw socket
+    await Promise.all([closed(rawSocket), atB.count(1)]); // the new connection evicted the raw socket
     expect(atB.contents).toEqual(['hello']);
   });
 
@@ -232,7 +232,7 @@ describe('gossip keys', () => {
   afterEach(reset);
 
   /** Sends a message of the given size, and returns whether it passed authentication. */
-  const passes = async (from: GossipTransport, to: GossipTransport, bytes: number): Promise<boolean> => {
+  const isDelivered = async (from: GossipTransport, to: GossipTransport, bytes: number): Promise<boolean> => {
     const before = to.status().refused.unauthenticated ?? 0;
     const atTo = watch(to.channel('c'));
     from.channel('c').send(to.id, new Uint8Array(bytes));
@@ -242,36 +242,51 @@ describe('gossip keys', () => {
     return !refused();
   };
 
-  const both = async (from: GossipTransport, to: GossipTransport): Promise<boolean[]> => [
-    await passes(from, to, 10),
-    await passes(from, to, 5000),
+  const deliveredOverUdpAndTcp = async (from: GossipTransport, to: GossipTransport): Promise<boolean[]> => [
+    await isDelivered(from, to, 10),
+    await isDelivered(from, to, 5000),
   ];
 
   it('rejects peers that have no key or a different key', async () => {
     const a = await openNode('a', { secret: SECRET });
     const b = await openNode('b', { addresses: { a: a.address } });
     const c = await openNode('c', { addresses: { a: a.address }, secret: NEXT });
-    expect([...(await both(b, a)), ...(await both(c, a))]).toEqual([false, false, false, false]);
+    expect([...(await deliveredOverUdpAndTcp(b, a)), ...(await deliveredOverUdpAndTcp(c, a))]).toEqual([
+      false,
+      false,
+      false,
+      false,
+    ]);
   });
 
   it('rotates keys without interrupting traffic', async () => {
     const [a, b] = await openPair({ secret: SECRET });
     const old = a.keyring!.status()[0]!.id;
     const next = a.keyring!.add(NEXT);
-    expect(await both(a, b)).toEqual([true, true]); // b has only the old key so far
+    expect(await deliveredOverUdpAndTcp(a, b)).toEqual([true, true]); // b has only the old key so far
     expect(b.keyring!.add(NEXT)).toBe(next);
     a.keyring!.use(next);
-    expect([...(await both(a, b)), ...(await both(b, a))]).toEqual([true, true, true, true]); // b still encrypts with the old key
+    expect([...(await deliveredOverUdpAndTcp(a, b)), ...(await deliveredOverUdpAndTcp(b, a))]).toEqual([
+      true,
+      true,
+      true,
+      true,
+    ]); // b still encrypts with the old key
     b.keyring!.use(next);
     for (const { keyring } of [a, b]) keyring!.remove(old);
-    expect([...(await both(a, b)), ...(await both(b, a))]).toEqual([true, true, true, true]);
+    expect([...(await deliveredOverUdpAndTcp(a, b)), ...(await deliveredOverUdpAndTcp(b, a))]).toEqual([
+      true,
+      true,
+      true,
+      true,
+    ]);
     expect(a.keyring!.status()).toEqual([{ id: next, isPrimary: true }]);
   });
 
   it('ignores a trailing newline or byte order mark in a secret', async () => {
     const a = await openNode('a', { secret: `\ufeff${SECRET}\r\n` });
     const b = await openNode('b', { secret: `${SECRET}\n`, addresses: { a: a.address } });
-    expect(await passes(b, a, 10)).toBe(true);
+    expect(await isDelivered(b, a, 10)).toBe(true);
   });
 
   it('holds at most eight keys', async () => {

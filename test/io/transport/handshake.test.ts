@@ -19,7 +19,7 @@ function self(id: string, secret?: Secret | readonly Secret[], cluster = 'test')
 }
 
 /** Runs a handshake between two nodes, recording each frame in `said`. `change` may alter frames in transit. */
-class Pair {
+class HandshakePair {
   readonly dialer: Handshake;
   readonly acceptor: Handshake;
   readonly said: { readonly by: 'dialer' | 'acceptor'; readonly body: Uint8Array }[] = [];
@@ -33,7 +33,7 @@ class Pair {
 
   /** The last verdict of each side. */
   async run(): Promise<Verdict[]> {
-    let bodies = [this.#say('dialer', this.dialer.start('b'))];
+    let bodies = [this.#transmit('dialer', this.dialer.start('b'))];
     const verdicts: Verdict[] = [];
     for (let turn = 0; bodies.length > 0 && turn < 10; turn++) {
       const [listener, name] = turn % 2 === 0 ? [this.acceptor, 'acceptor' as const] : [this.dialer, 'dialer' as const];
@@ -45,12 +45,12 @@ class Pair {
         if (verdict.type === 'continue') answers.push(...verdict.send);
         else if (listener === this.acceptor) answers.push(listener.acceptance());
       }
-      bodies = answers.map((body) => this.#say(name, body));
+      bodies = answers.map((body) => this.#transmit(name, body));
     }
     return verdicts;
   }
 
-  #say(by: 'dialer' | 'acceptor', body: Uint8Array): Uint8Array {
+  #transmit(by: 'dialer' | 'acceptor', body: Uint8Array): Uint8Array {
     const changed = this.#change(body, this.said.length);
     this.said.push({ by, body: changed });
     return changed;
@@ -69,7 +69,7 @@ const accepted = [
 
 describe('a handshake', () => {
   it('exchanges one hello in each direction when there is no secret', async () => {
-    const pair = new Pair(self('a'), self('b'));
+    const pair = new HandshakePair(self('a'), self('b'));
     expect(await pair.run()).toMatchObject(accepted);
     const said = pair.said.map(({ by, body }) => ({ by, ...(codec.decode(body) as object) }));
     const hello = { type: 'hello', version: 1, cluster: 'test', maxFrameBytes: 1000, features: STREAM_FEATURES };
@@ -87,7 +87,7 @@ describe('a handshake', () => {
   });
 
   it('authenticates both sides, acceptor first, without sending the secret', async () => {
-    const pair = new Pair(self('a', SECRET), self('b', SECRET));
+    const pair = new HandshakePair(self('a', SECRET), self('b', SECRET));
     expect(await pair.run()).toMatchObject(accepted);
     const types = pair.said.map(({ by, body }) => `${by} ${(codec.decode(body) as { type: string }).type}`);
     expect(types).toEqual(['dialer hello', 'acceptor hello', 'acceptor proof', 'dialer proof', 'acceptor welcome']);
@@ -96,7 +96,7 @@ describe('a handshake', () => {
   });
 
   it('computes proofs as HMAC-SHA256 over a label and both hellos', async () => {
-    const pair = new Pair(self('a', SECRET), self('b', SECRET));
+    const pair = new HandshakePair(self('a', SECRET), self('b', SECRET));
     await pair.run();
     const [dialer, acceptor, ...rest] = pair.said.map(({ body }) => body);
     const proofs = rest.slice(0, 2).map((body) => (codec.decode(body) as { proof: Uint8Array }).proof);
@@ -117,7 +117,7 @@ describe('a handshake', () => {
   it('uses fresh nonces for each connection', async () => {
     const nonces = new Set<string>();
     for (let round = 0; round < 10; round++) {
-      const pair = new Pair(self('a', SECRET), self('b', SECRET));
+      const pair = new HandshakePair(self('a', SECRET), self('b', SECRET));
       await pair.run();
       for (const { body } of pair.said.slice(0, 2)) {
         const { nonce } = codec.decode(body) as { nonce: Uint8Array };
@@ -133,7 +133,7 @@ describe('a handshake', () => {
     plain.start('b');
     expect(plain.offered).toBe(true);
     const offered: boolean[] = [];
-    const pair: Pair = new Pair(self('a', SECRET), self('b', SECRET), (body) => {
+    const pair: HandshakePair = new HandshakePair(self('a', SECRET), self('b', SECRET), (body) => {
       offered.push(pair.dialer.offered);
       return body;
     });
@@ -152,42 +152,44 @@ describe('a handshake', () => {
       [[next, old], next],
     ];
     for (const [one, other] of stages) {
-      expect(await new Pair(self('a', one), self('b', other)).run()).toMatchObject(accepted);
-      expect(await new Pair(self('a', other), self('b', one)).run()).toMatchObject(accepted);
+      expect(await new HandshakePair(self('a', one), self('b', other)).run()).toMatchObject(accepted);
+      expect(await new HandshakePair(self('a', other), self('b', one)).run()).toMatchObject(accepted);
     }
   });
 
   it.each(['\n', '\r\n', '\ufeff', '\ufeff\n'])('ignores an extra %j around a secret', async (more) => {
     const other = more.startsWith('\ufeff') ? `\ufeff${SECRET}${more.slice(1)}` : SECRET + more;
-    expect(await new Pair(self('a', SECRET), self('b', other)).run()).toMatchObject(accepted);
-    expect(await new Pair(self('a', other), self('b', SECRET)).run()).toMatchObject(accepted);
-    expect((await new Pair(self('a', other), self('b', `${SECRET}x`)).run())[1]).toMatchObject({ type: 'refused' });
+    expect(await new HandshakePair(self('a', SECRET), self('b', other)).run()).toMatchObject(accepted);
+    expect(await new HandshakePair(self('a', other), self('b', SECRET)).run()).toMatchObject(accepted);
+    expect((await new HandshakePair(self('a', other), self('b', `${SECRET}x`)).run())[1]).toMatchObject({
+      type: 'refused',
+    });
   });
 
   it('treats a string secret and its UTF-8 bytes as equal', async () => {
     const bytes = new TextEncoder().encode(SECRET);
-    expect(await new Pair(self('a', SECRET), self('b', bytes)).run()).toMatchObject(accepted);
+    expect(await new HandshakePair(self('a', SECRET), self('b', bytes)).run()).toMatchObject(accepted);
   });
 });
 
 describe('handshake rejection', () => {
   it('the dialer rejects an acceptor with a different secret', async () => {
-    const verdicts = await new Pair(self('a', SECRET), self('b', `${SECRET}!`)).run();
+    const verdicts = await new HandshakePair(self('a', SECRET), self('b', `${SECRET}!`)).run();
     expect(verdicts[1]).toMatchObject({ type: 'refused', reason: 'unauthenticated', notifyPeer: true });
   });
 
   it('the acceptor rejects a dialer without a secret', async () => {
-    const [verdict] = await new Pair(self('a'), self('b', SECRET)).run();
+    const [verdict] = await new HandshakePair(self('a'), self('b', SECRET)).run();
     expect(verdict).toMatchObject({ reason: 'unauthenticated', detail: expect.stringContaining('it has no secret') });
   });
 
   it('an acceptor without a secret rejects a dialer that has a secret', async () => {
-    const [verdict] = await new Pair(self('a', SECRET), self('b')).run();
+    const [verdict] = await new HandshakePair(self('a', SECRET), self('b')).run();
     expect(verdict).toMatchObject({ reason: 'unauthenticated', detail: expect.stringContaining('this node has none') });
   });
 
   it('the dialer rejects a hello whose nonce was stripped in transit', async () => {
-    const verdicts = await new Pair(self('a', SECRET), self('b', SECRET), (body, index) =>
+    const verdicts = await new HandshakePair(self('a', SECRET), self('b', SECRET), (body, index) =>
       index === 1 ? edit(body, { nonce: undefined }) : body,
     ).run();
     expect(verdicts[1]).toMatchObject({ reason: 'unauthenticated' });
@@ -206,7 +208,7 @@ describe('handshake rejection', () => {
   ];
   it.each(changes)('fails when %s is altered in transit', async (_name, at, fields) => {
     const change = (body: Uint8Array, index: number): Uint8Array => (index === at ? edit(body, fields) : body);
-    const verdicts = await new Pair(self('a', SECRET), self('b', SECRET), change).run();
+    const verdicts = await new HandshakePair(self('a', SECRET), self('b', SECRET), change).run();
     const last = verdicts[at === 3 ? 0 : 1];
     expect(last).toMatchObject({
       type: 'refused',
@@ -215,7 +217,7 @@ describe('handshake rejection', () => {
   });
 
   it('the acceptor rejects a replayed handshake', async () => {
-    const recorded = new Pair(self('a', SECRET), self('b', SECRET));
+    const recorded = new HandshakePair(self('a', SECRET), self('b', SECRET));
     await recorded.run();
     const acceptor = new Handshake(self('b', SECRET), null, () => null);
     const [hello, , , proof] = recorded.said.map(({ body }) => body);
@@ -265,9 +267,9 @@ describe('handshake rejection', () => {
       sign: () => Promise.reject(new Error('no keys')),
       verify: () => Promise.reject(new Error('no keys')),
     };
-    const pair = new Pair({ ...self('a'), prover: broken }, self('b', SECRET));
+    const pair = new HandshakePair({ ...self('a'), prover: broken }, self('b', SECRET));
     expect((await pair.run())[1]).toMatchObject({ reason: 'unauthenticated', cause: new Error('no keys') });
-    const other = new Pair(self('a', SECRET), { ...self('b'), prover: broken });
+    const other = new HandshakePair(self('a', SECRET), { ...self('b'), prover: broken });
     expect((await other.run())[0]).toMatchObject({ reason: 'unauthenticated', cause: new Error('no keys') });
   });
 

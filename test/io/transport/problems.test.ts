@@ -8,7 +8,7 @@ import { StreamNode } from '../../../src/io/transport/stream/node.js';
 import { checkStreamOptions } from '../../../src/io/transport/stream/options.js';
 import { Target } from '../../../src/io/transport/udp/target.js';
 import { catchWarnings } from '../../support/warnings.js';
-import { controlsIn, helloFrame } from './stream-bench.js';
+import { controlFramesIn, helloFrame } from './stream-bench.js';
 import { VirtualWire } from './virtual-wire.js';
 
 const run = (ms: number): Promise<unknown> => vi.advanceTimersByTimeAsync(ms);
@@ -169,7 +169,7 @@ describe('simultaneous dials', () => {
       closed() {},
     });
     await run(10);
-    return () => controlsIn(received).map(({ type, reason }) => reason ?? type);
+    return () => controlFramesIn(received).map(({ type, reason }) => reason ?? type);
   }
 
   it('holds the newest inbound connection, and accepts it if the outbound dial fails', async () => {

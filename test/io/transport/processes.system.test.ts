@@ -2,7 +2,7 @@ import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { expect, it } from 'vitest';
 import { bundledForTests } from '../../e2e/process/bundle.js';
-import { endsByItself } from './ends-by-itself.js';
+import { expectExit } from './expect-exit.js';
 
 const program = bundledForTests(['test/io/transport/cluster-workers.ts']);
 
@@ -15,7 +15,7 @@ it('workers of node:cluster do not share a port', async () => {
 });
 
 it('a UDP transport leaves nothing that keeps the process alive', async () => {
-  await endsByItself(`
+  await expectExit(`
       import { openUdpTransport } from './src/entries/transport/udp.ts';
       const a = await openUdpTransport({ id: 'a', cluster: 'test', listen: { host: '127.0.0.1', port: 0 } });
       a.setAddress('b', a.address);
@@ -26,7 +26,7 @@ it('a UDP transport leaves nothing that keeps the process alive', async () => {
 });
 
 it('a gossip transport leaves nothing that keeps the process alive', async () => {
-  await endsByItself(`
+  await expectExit(`
       import { openGossipTransport } from './src/entries/transport/gossip.ts';
       const a = await openGossipTransport({ id: 'a', cluster: 'test', listen: { host: '127.0.0.1', port: 0 } });
       const b = await openGossipTransport({ id: 'b', cluster: 'test', listen: { host: '127.0.0.1', port: 0 } });
@@ -40,7 +40,7 @@ it('a gossip transport leaves nothing that keeps the process alive', async () =>
 });
 
 it('a client that dials keeps the process alive between its attempts, and not after it is closed', async () => {
-  await endsByItself(`
+  await expectExit(`
     import { once } from 'node:events';
     import { createServer } from 'node:net';
     import { openTcpTransport } from './src/entries/transport/tcp.ts';

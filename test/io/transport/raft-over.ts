@@ -5,7 +5,7 @@ import { MemoryJournal } from '../../../src/entries/storage/memory.js';
 import { Lines } from '../../e2e/process/lines.js';
 
 const LINES = 20;
-const BOUND_MS = 10_000;
+const TIMEOUT_MS = 10_000;
 
 /** Opens a Raft node on each transport, and checks that proposed lines replicate to all of them. */
 export async function replicateOver(
@@ -26,10 +26,10 @@ export async function replicateOver(
       }),
     ),
   );
-  const signal = AbortSignal.timeout(BOUND_MS);
+  const signal = AbortSignal.timeout(TIMEOUT_MS);
   try {
     const lines = Array.from({ length: LINES }, (_, i) => `line ${i}`);
-    for (const line of lines) await proposeSomewhere(nodes, line, signal);
+    for (const line of lines) await proposeToLeader(nodes, line, signal);
     await until(signal, () => machines.every((machine) => machine.lines.length >= LINES));
     for (const machine of machines) expect([...new Set(machine.lines)]).toEqual(lines); // a retry may propose a line twice
   } finally {
@@ -38,7 +38,7 @@ export async function replicateOver(
 }
 
 /** Proposes a line to the current leader, retrying until it is acknowledged. */
-async function proposeSomewhere(nodes: readonly RaftNode<number>[], line: string, signal: AbortSignal): Promise<void> {
+async function proposeToLeader(nodes: readonly RaftNode<number>[], line: string, signal: AbortSignal): Promise<void> {
   for (;;) {
     await until(signal, () => nodes.some((node) => node.status().role === 'leader'));
     const leader = nodes.find((node) => node.status().role === 'leader')!;

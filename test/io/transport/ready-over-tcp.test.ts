@@ -30,7 +30,7 @@ afterEach(async () => {
 });
 
 /** Opens a Raft node in a cluster of `a` and `b`. */
-async function member(
+async function openMember(
   transport: StreamTransport,
   addressOfB: string | null,
   journal = new MemoryJournal(),
@@ -48,7 +48,7 @@ async function member(
 }
 
 /** Starts a plain TCP server that passes each connection to `serve`, and returns its address. */
-async function program(serve: (socket: Socket) => void): Promise<string> {
+async function startPlainServer(serve: (socket: Socket) => void): Promise<string> {
   const sockets: Socket[] = [];
   const server = createServer((socket) => {
     sockets.push(socket.on('error', () => {}));
@@ -60,7 +60,7 @@ async function program(serve: (socket: Socket) => void): Promise<string> {
 }
 
 /** Waits until the node reports `reason` for member `b`, and returns the error message of `ready`. */
-async function complaint(node: RaftNode<number>, reason: string): Promise<string> {
+async function readyErrorMessage(node: RaftNode<number>, reason: string): Promise<string> {
   const has = (): boolean => node.status().problems.some((found) => found.member === 'b' && found.reason === reason);
   await spinUntil(has, () => `${reason} in ${JSON.stringify(node.status().problems)}`);
   const error = await node.ready({ timeoutMs: 0 }).catch((cause: unknown) => cause);
@@ -83,70 +83,70 @@ describe('ready() diagnostics for an unreachable TCP member', () => {
     const b = await bench.node('b');
     const { address } = b;
     await b.close();
-    const node = await member(await bench.node('a'), address);
+    const node = await openMember(await bench.node('a'), address);
     await spinUntil(() => node.status().problems[0]?.message.includes('listens') === true, 'a refused connection');
-    expect(await complaint(node, 'never-up')).toContain(
+    expect(await readyErrorMessage(node, 'never-up')).toContain(
       `b has never been up (nothing listens at ${address}); a new cluster`,
     );
   });
 
   it('reports `not-listening` when a previously connected member has stopped', async () => {
     const [a, b] = [await bench.node('a'), await bench.node('b')];
-    const node = await member(a, b.address);
+    const node = await openMember(a, b.address);
     a.setAddress('b', b.address);
-    const other = await member(b, b.address);
+    const other = await openMember(b, b.address);
     await Promise.all([node.ready(), other.ready()]);
     await other.close();
     await b.close();
-    expect(await complaint(node, 'not-listening')).toContain(
+    expect(await readyErrorMessage(node, 'not-listening')).toContain(
       `b cannot be reached: nothing listens at ${b.address}; start it, or correct its address`,
     );
   });
 
   it('reports `unknown-host` when the host name does not resolve', async () => {
     const name = 'n'.repeat(64); // too long for a DNS label, so no DNS query is sent
-    const node = await member(await bench.node('a'), `${name}:7000`);
-    expect(await complaint(node, 'unknown-host')).toMatch(/ENOTFOUND.*; correct the host name in its address/);
+    const node = await openMember(await bench.node('a'), `${name}:7000`);
+    expect(await readyErrorMessage(node, 'unknown-host')).toMatch(/ENOTFOUND.*; correct the host name in its address/);
   });
 
   it('reports `no-address` when the member has no address', async () => {
-    const node = await member(await bench.node('a'), null);
-    expect(await complaint(node, 'no-address')).toContain(
+    const node = await openMember(await bench.node('a'), null);
+    expect(await readyErrorMessage(node, 'no-address')).toContain(
       'no address is known for it here, and it has not connected; set its address in the option members',
     );
   });
 
   it('reports `invalid-address` when the address in the log is not a TCP address', async () => {
     const store = new MemoryStore();
-    const elsewhere = await member(
+    const elsewhere = await openMember(
       new MemoryNetwork().transport('a') as unknown as StreamTransport,
       'the other one',
       new MemoryJournal({ store }),
     );
     await elsewhere.close();
-    const node = await member(await bench.node('a'), null, new MemoryJournal({ store }));
-    expect(await complaint(node, 'invalid-address')).toContain('cannot use its address, "the other one"');
+    const node = await openMember(await bench.node('a'), null, new MemoryJournal({ store }));
+    expect(await readyErrorMessage(node, 'invalid-address')).toContain('cannot use its address, "the other one"');
   });
 
   it('reports `no-answer` when the server accepts but never sends a hello', async () => {
-    const address = await program(() => {});
-    const node = await member(await bench.node('a', { handshakeTimeoutMs: 20 }), address);
-    expect(await complaint(node, 'no-answer')).toContain('b cannot be reached: no hello within 20 ms; check');
+    const address = await startPlainServer(() => {});
+    const node = await openMember(await bench.node('a', { handshakeTimeoutMs: 20 }), address);
+    expect(await readyErrorMessage(node, 'no-answer')).toContain('b cannot be reached: no hello within 20 ms; check');
   });
 
   it('reports `other-program` when an HTTP server answers', async () => {
-    const address = await program((socket) =>
+    const address = await startPlainServer((socket) =>
       socket.once('data', () => socket.end('HTTP/1.1 400 Bad Request\r\n\r\n')),
     );
-    const node = await member(await bench.node('a'), address);
-    expect(await complaint(node, 'other-program')).toContain('correct its address');
+    const node = await openMember(await bench.node('a'), address);
+    expect(await readyErrorMessage(node, 'other-program')).toContain('correct its address');
   });
 
   it('reports `other-version` when the protocol versions differ', async () => {
     const hello = helloFrame({ version: 2, id: 'b' });
-    const address = await program((socket) => socket.once('data', () => socket.write(hello)));
-    const node = await member(await bench.node('a'), address);
-    expect(await complaint(node, 'other-version')).toContain(
+    const address = await startPlainServer((socket) => socket.once('data', () => socket.write(hello)));
+    const node = await openMember(await bench.node('a'), address);
+    expect(await readyErrorMessage(node, 'other-version')).toContain(
       'it speaks version 2, this node 1; run compatible versions',
     );
   });
@@ -203,34 +203,38 @@ describe('ready() diagnostics for an unreachable TCP member', () => {
     ],
   ])('%s', async (_, reason, own, other, remedy) => {
     const b = await bench.node('b', other);
-    const node = await member(await bench.node('a', own), b.address);
-    expect(await complaint(node, reason)).toMatch(remedy);
+    const node = await openMember(await bench.node('a', own), b.address);
+    expect(await readyErrorMessage(node, reason)).toMatch(remedy);
   });
 
   it("reports `certificate` when the peer's certificate names another node", async () => {
     const [own, other]: Options[] = [{ tls: identities.a }, { tls: identities.c }];
     const c = await bench.node('c', other);
-    const node = await member(await bench.node('a', own), c.address);
-    expect(await complaint(node, 'certificate')).toContain('names "c", not b; give each node a certificate for its id');
+    const node = await openMember(await bench.node('a', own), c.address);
+    expect(await readyErrorMessage(node, 'certificate')).toContain(
+      'names "c", not b; give each node a certificate for its id',
+    );
   });
 
   it('reports `other-member` when a different node answers at the address', async () => {
     const c = await bench.node('c');
-    const node = await member(await bench.node('a'), c.address);
-    expect(await complaint(node, 'other-member')).toContain('another node answers there; correct its address');
+    const node = await openMember(await bench.node('a'), c.address);
+    expect(await readyErrorMessage(node, 'other-member')).toContain('another node answers there; correct its address');
   });
 
   it("reports `same-id` when the peer has this node's id", async () => {
     const again = await bench.node('a');
-    const node = await member(await bench.node('a'), again.address);
-    expect(await complaint(node, 'same-id')).toContain('the node there has the id of this one; give each node an id');
+    const node = await openMember(await bench.node('a'), again.address);
+    expect(await readyErrorMessage(node, 'same-id')).toContain(
+      'the node there has the id of this one; give each node an id',
+    );
   });
 
   it('reports `same-id` when two processes keep connecting with one id', async () => {
     const a = await bench.node('a');
-    const node = await member(a, null);
+    const node = await openMember(a, null);
     for (let i = 0; i < 2; i++) await bench.client('b', [a]);
-    expect(await complaint(node, 'same-id')).toContain(
+    expect(await readyErrorMessage(node, 'same-id')).toContain(
       'b: two processes connect with this id and keep replacing each other',
     );
   });

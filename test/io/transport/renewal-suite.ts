@@ -8,10 +8,10 @@ import { LOOPBACK, untilRefused, type StreamOptions } from './stream-bench.js';
 import { watch } from './transport-suite.js';
 
 /** Opens a transport of one kind. */
-export type OpenSecurely = (options: StreamOptions & { readonly tls?: TlsOptions }) => Promise<SecureTransport>;
+export type OpenSecureTransport = (options: StreamOptions & { readonly tls?: TlsOptions }) => Promise<SecureTransport>;
 
 /** Connects to a transport, and returns the fingerprint of the certificate that it presents. */
-export async function shownBy({ address }: SecureTransport): Promise<string> {
+export async function servedFingerprint({ address }: SecureTransport): Promise<string> {
   const { hostname, port } = new URL(address!.includes('://') ? address! : `tcp://${address}`);
   const socket = connect({ host: hostname, port: Number(port), rejectUnauthorized: false });
   socket.on('error', () => {});
@@ -27,7 +27,7 @@ export function fingerprintOf({ cert }: Identity): string {
 }
 
 /** Certificate renewal tests for every transport that supports TLS. */
-export function renewalSuite(name: string, openTransport: OpenSecurely): void {
+export function renewalSuite(name: string, openTransport: OpenSecureTransport): void {
   describe(`${name}: renewTls`, () => {
     const opened: SecureTransport[] = [];
     let authority: Authority;
@@ -55,9 +55,9 @@ export function renewalSuite(name: string, openTransport: OpenSecurely): void {
       const b = await node('b', [a]);
       const [atA, atB] = [watch(a.channel('c')), watch(b.channel('c'))];
       await Promise.all([atA.untilNotice('b up'), atB.untilNotice('a up')]);
-      expect(await shownBy(a)).toBe(fingerprintOf(await authority.identity('a')));
+      expect(await servedFingerprint(a)).toBe(fingerprintOf(await authority.identity('a')));
       a.renewTls(renewed);
-      expect(await shownBy(a)).toBe(fingerprintOf(renewed));
+      expect(await servedFingerprint(a)).toBe(fingerprintOf(renewed));
       await (await node('c', [a])).connected('a');
       b.channel('c').send('a', 'still here');
       a.channel('c').send('b', 'so am I');
@@ -119,7 +119,7 @@ export function renewalSuite(name: string, openTransport: OpenSecurely): void {
       for (const [tls, message] of wrong) {
         const refusal = expect.objectContaining({ code: 'invalid-option', message: expect.stringContaining(message) });
         expect(() => a.renewTls(tls as TlsOptions)).toThrow(refusal);
-        expect(await shownBy(a)).toBe(fingerprintOf(former));
+        expect(await servedFingerprint(a)).toBe(fingerprintOf(former));
       }
       await (await node('b', [a])).connected('a');
     });

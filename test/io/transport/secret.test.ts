@@ -2,7 +2,7 @@ import { afterEach, describe, expect, it } from 'vitest';
 import type { QuorateError } from '../../../src/entries/core.js';
 import { Relay } from '../../support/relay.js';
 import { spinUntil } from '../../support/until.js';
-import { controlsIn, helloFrame, StreamBench, tcp, untilRefused } from './stream-bench.js';
+import { controlFramesIn, helloFrame, StreamBench, tcp, untilRefused } from './stream-bench.js';
 import { watch } from './transport-suite.js';
 
 const secret = 'a secret of twenty-seven bytes';
@@ -97,11 +97,11 @@ describe('shared secret authentication', () => {
     const replayed = await bench.dial(a);
     const [hello, ...later] = relay.passed.up;
     replayed.write(hello!);
-    await spinUntil(() => controlsIn(replayed.received).length === 2, 'the proof of a');
+    await spinUntil(() => controlFramesIn(replayed.received).length === 2, 'the proof of a');
     replayed.write(Buffer.concat(later));
     await replayed.closed;
     expect(a.status().refused).toEqual({ unauthenticated: 1 });
-    expect(controlsIn(replayed.received)[2]).toEqual({ type: 'refused', reason: 'unauthenticated' });
+    expect(controlFramesIn(replayed.received)[2]).toEqual({ type: 'refused', reason: 'unauthenticated' });
     expect(errors).toHaveLength(1);
     expect(a.status().peers).toEqual([]);
   });
@@ -114,7 +114,7 @@ describe('shared secret authentication', () => {
     await atA.untilNotice('b up');
     const stranger = await bench.dial(a);
     stranger.write(helloFrame({ id: 'b', nonce: new Uint8Array(32) }));
-    await spinUntil(() => controlsIn(stranger.received).length === 2, 'the proof of a');
+    await spinUntil(() => controlFramesIn(stranger.received).length === 2, 'the proof of a');
     stranger.end(new Uint8Array(0));
     await stranger.closed;
     b.channel('c').send('a', 'still here');

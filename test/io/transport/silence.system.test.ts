@@ -8,25 +8,25 @@ import { helloFrame } from './stream-bench.js';
 import { VirtualWire } from './virtual-wire.js';
 
 /** The message arrival times and peer events that a node received. */
-interface Heard {
+interface ReceivedEvents {
   readonly at: number[];
   readonly notices: string[];
 }
 
-function listen(node: StreamNode): Heard {
-  const heard: Heard = { at: [], notices: [] };
+function listen(node: StreamNode): ReceivedEvents {
+  const events: ReceivedEvents = { at: [], notices: [] };
   node.channel('c').listen({
-    message: () => heard.at.push(performance.now()),
-    peer: (id, up) => heard.notices.push(`${id} ${up ? 'up' : 'down'}`),
+    message: () => events.at.push(performance.now()),
+    peer: (id, up) => events.notices.push(`${id} ${up ? 'up' : 'down'}`),
   });
-  return heard;
+  return events;
 }
 
 /** Sends a message ten times a second, like a protocol's heartbeat. */
-function talk(node: StreamNode, to: string): void {
+function sendHeartbeats(node: StreamNode, to: string): void {
   systemClock.after(100, () => {
     node.channel('c').send(to, 'beat');
-    talk(node, to);
+    sendHeartbeats(node, to);
   });
 }
 
@@ -44,7 +44,9 @@ describe('dead connection detection', () => {
   });
 
   /** Connects two nodes, and records the events at `b`. */
-  async function pair(options: Partial<StreamTransportOptions> = {}): Promise<[StreamNode, StreamNode, Heard]> {
+  async function pair(
+    options: Partial<StreamTransportOptions> = {},
+  ): Promise<[StreamNode, StreamNode, ReceivedEvents]> {
     const [a, b] = [wire.node('a', options), wire.node('b', options)];
     const atB = listen(b);
     a.setAddress('b', 'b');
@@ -56,7 +58,7 @@ describe('dead connection detection', () => {
     'resumes delivery soon after a partition of %i s',
     async (seconds) => {
       const [a, , atB] = await pair();
-      talk(a, 'b');
+      sendHeartbeats(a, 'b');
       await run(5000);
       wire.cut('a');
       await run(seconds * 1000);
@@ -74,9 +76,9 @@ describe('dead connection detection', () => {
     a.setAddress('c', 'c');
     await run(100);
     wire.cut('a');
-    talk(a, 'b');
+    sendHeartbeats(a, 'b');
     await run(600);
-    talk(a, 'c');
+    sendHeartbeats(a, 'c');
     await run(10_000);
     wire.heal();
     while (!atA.notices.some((notice, i) => i > 1 && notice.endsWith('up'))) await run(10);
@@ -92,7 +94,7 @@ describe('dead connection detection', () => {
       const atA = listen(a);
       wire.node('c');
       wire.cut('a');
-      talk(a, 'b');
+      sendHeartbeats(a, 'b');
       await run(cutMs);
       wire.heal();
       a.setAddress('c', 'c');
@@ -103,7 +105,7 @@ describe('dead connection detection', () => {
 
   it('replaces a black-holed connection when the peer accepts new connections', async () => {
     const [a, , atB] = await pair();
-    talk(a, 'b');
+    sendHeartbeats(a, 'b');
     await run(5000);
     wire.flows[0]!.isForgotten = true;
     const forgotten = performance.now();
@@ -134,7 +136,7 @@ describe('dead connection detection', () => {
   it("keeps the connection and loses no messages while the peer's process is paused", async () => {
     const [a, , atB] = await pair();
     const atA = listen(a);
-    talk(a, 'b');
+    sendHeartbeats(a, 'b');
     await run(1000);
     wire.pause('b');
     await run(4000);
@@ -197,10 +199,10 @@ describe('dead connection detection', () => {
   it("connects to a moved peer's new address even when no messages are sent", async () => {
     const [a] = await pair();
     wire.cut('b');
-    const anew = wire.node('b', {}, 'elsewhere');
+    const movedNode = wire.node('b', {}, 'elsewhere');
     a.setAddress('b', 'elsewhere');
     await run(1500);
-    expect(anew.status().peers).toMatchObject([{ id: 'a', connected: true }]);
+    expect(movedNode.status().peers).toMatchObject([{ id: 'a', connected: true }]);
     expect(a.channel('c').send('b', 'there')).toBe(true);
   });
 
@@ -244,7 +246,7 @@ describe('a connection to a legacy peer without ping support', () => {
   it('sends no pings, and stays open although the peer is silent', async () => {
     const a = wire.node('a', { addresses: { x: 'x' } });
     const atA = listen(a);
-    talk(a, 'x');
+    sendHeartbeats(a, 'x');
     await run(60_000);
     expect(atA.notices).toEqual(['x up']);
     expect(Buffer.concat(received.flat()).includes(Buffer.of(0, 0, 0, 3, 0, 0, 0))).toBe(false);
@@ -253,7 +255,7 @@ describe('a connection to a legacy peer without ping support', () => {
   it('is dropped when the peer cannot be dialed, and re-established when it can', async () => {
     const a = wire.node('a', { addresses: { x: 'x' } });
     const atA = listen(a);
-    talk(a, 'x');
+    sendHeartbeats(a, 'x');
     await run(1000);
     wire.cut('x');
     await run(10_000);

@@ -20,7 +20,7 @@ async function pair() {
 }
 
 /** Creates a stream that has already read data, so that its next write is a reply. */
-async function asked() {
+async function pairAfterRead() {
   const ends = await pair();
   ends.other.write('?');
   await new Promise(ends.begin);
@@ -30,17 +30,17 @@ async function asked() {
 describe('SocketStream', () => {
   it('delivers buffered bytes before newer bytes', async () => {
     const { begin, socket } = await pair();
-    const told: number[] = [];
+    const received: number[] = [];
     socket.push(Uint8Array.of(1));
     await new Promise<void>((resolve) => {
-      begin((chunk) => told.push(...chunk) === 2 && resolve());
+      begin((chunk) => received.push(...chunk) === 2 && resolve());
       socket.push(Uint8Array.of(2));
     });
-    expect(told).toEqual([1, 2]);
+    expect(received).toEqual([1, 2]);
   });
 
   it("lets the caller reuse a delayed reply's buffer once the write callback runs", async () => {
-    const { stream, socket, other } = await asked();
+    const { stream, socket, other } = await pairAfterRead();
     const bytes = Uint8Array.of(7, 7);
     socket.cork(); // simulates a full kernel buffer
     setImmediate(() => socket.uncork());

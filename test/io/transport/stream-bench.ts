@@ -18,7 +18,7 @@ export interface StreamOptions extends StreamTransportOptions {
 }
 
 /** A raw connection to a transport, on which the test writes the protocol by hand. */
-export interface Bare {
+export interface RawConnection {
   readonly received: Buffer[];
   /** Resolves when the connection has closed. */
   readonly closed: Promise<void>;
@@ -37,7 +37,7 @@ export interface StreamKind {
   /** Converts `host:port` to this transport's address format. */
   address(hostPort: string): string;
   /** @param id - the dialer's id, for transports that require a client certificate */
-  dial(address: string, id: string): Promise<Bare>;
+  dial(address: string, id: string): Promise<RawConnection>;
 }
 
 export const LOOPBACK: HostPort = { host: '127.0.0.1', port: 0 };
@@ -48,7 +48,7 @@ export const tcp: StreamKind = {
   dial: (address) => {
     const [host, port] = address.split(':');
     const socket = connect({ host: host!, port: Number(port) });
-    return bareSocket(socket, 'connect');
+    return wrapRawSocket(socket, 'connect');
   },
 };
 
@@ -62,15 +62,15 @@ export function tls(authority: Authority): StreamKind {
 }
 
 /** Opens a raw TLS connection that presents the given certificate, if any, and does not verify the server. */
-export function dialSecurely(address: string, options: ConnectionOptions): Promise<Bare> {
+export function dialSecurely(address: string, options: ConnectionOptions): Promise<RawConnection> {
   const [host, port] = address.split(':');
   const unchecked = { rejectUnauthorized: false, checkServerIdentity: () => undefined };
   const socket = connectSecurely({ host: host!, port: Number(port), ...unchecked, ...options });
-  return bareSocket(socket, 'secureConnect');
+  return wrapRawSocket(socket, 'secureConnect');
 }
 
 /** Waits for a plain or TLS socket to connect, and wraps it as a `RawConnection`. */
-export async function bareSocket(socket: Socket, connected: 'connect' | 'secureConnect'): Promise<Bare> {
+export async function wrapRawSocket(socket: Socket, connected: 'connect' | 'secureConnect'): Promise<RawConnection> {
   const received: Buffer[] = [];
   socket.on('data', (chunk: Buffer) => received.push(chunk));
   socket.on('error', () => {});
@@ -90,7 +90,7 @@ export async function bareSocket(socket: Socket, connected: 'connect' | 'secureC
 export class StreamBench {
   readonly kind: StreamKind;
   readonly open: StreamTransport[] = [];
-  readonly #bare: Bare[] = [];
+  readonly #rawConnections: RawConnection[] = [];
 
   constructor(kind: StreamKind) {
     this.kind = kind;
@@ -108,14 +108,14 @@ export class StreamBench {
     return this.node(id, { listen: null, addresses, ...options });
   }
 
-  async dial(transport: Transport, id = 'x'): Promise<Bare> {
-    const bare = await this.kind.dial(transport.status().address!, id);
-    this.#bare.push(bare);
-    return bare;
+  async dial(transport: Transport, id = 'x'): Promise<RawConnection> {
+    const connection = await this.kind.dial(transport.status().address!, id);
+    this.#rawConnections.push(connection);
+    return connection;
   }
 
   readonly reset = async (): Promise<void> => {
-    for (const bare of this.#bare.splice(0)) bare.reset();
+    for (const connection of this.#rawConnections.splice(0)) connection.reset();
     await Promise.all(this.open.splice(0).map((transport) => transport.close()));
   };
 }
@@ -155,7 +155,7 @@ export function framesIn(received: readonly Buffer[]): Uint8Array[] {
 }
 
 /** Decodes the handshake frames in the received bytes. */
-export function controlsIn(received: readonly Buffer[]): Record<string, unknown>[] {
+export function controlFramesIn(received: readonly Buffer[]): Record<string, unknown>[] {
   const controls = framesIn(received).filter((bytes) => bytes[0] === 0);
   return controls.map((bytes) => codec.decode(bytes.subarray(1)) as Record<string, unknown>);
 }

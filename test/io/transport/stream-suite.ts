@@ -8,7 +8,7 @@ import {
   helloFrame,
   StreamBench,
   untilRefused,
-  type Bare,
+  type RawConnection,
   type StreamKind,
   type StreamOptions,
 } from './stream-bench.js';
@@ -223,7 +223,7 @@ export function streamSuite(name: string, kind: StreamKind): void {
     afterEach(bench.reset);
 
     /** Creates a node with a healthy client, and a raw connection that has sent its hello. */
-    async function scene(): Promise<{ a: StreamTransport; bad: Bare; check(): Promise<void> }> {
+    async function setUp(): Promise<{ a: StreamTransport; bad: RawConnection; check(): Promise<void> }> {
       const a = await bench.node('a', { maxFrameBytes: 1024 });
       const client = await bench.node('client', { listen: null, addresses: { a: a.address! } });
       const atA = watch(a.channel('c'));
@@ -254,14 +254,14 @@ export function streamSuite(name: string, kind: StreamKind): void {
       ['an empty message', Buffer.concat([name, frame(1, Uint8Array.of())]), 'malformed'],
     ];
     it.each(cases)('closes only the connection that sends %s', async (_name, bytes, reason) => {
-      const { a, bad, check } = await scene();
+      const { a, bad, check } = await setUp();
       bad.write(bytes);
       await check();
       expect(a.status().refused).toEqual({ [reason]: 1 });
     });
 
     it('keeps other connections when a peer resets in the middle of a frame', async () => {
-      const { bad, check } = await scene();
+      const { bad, check } = await setUp();
       bad.write(frame(1, new Uint8Array(500)).subarray(0, 300));
       bad.reset();
       await check();
@@ -288,7 +288,7 @@ export function streamSuite(name: string, kind: StreamKind): void {
   describe(`${name}: frames and queues`, () => {
     afterEach(bench.reset);
 
-    async function linked(options: Partial<StreamOptions> = {}): Promise<[StreamTransport, StreamTransport]> {
+    async function connectedPair(options: Partial<StreamOptions> = {}): Promise<[StreamTransport, StreamTransport]> {
       const a = await bench.node('a', options);
       const b = await bench.node('b', { ...options, listen: null, addresses: { a: a.address! } });
       await b.connected('a');
@@ -296,7 +296,7 @@ export function streamSuite(name: string, kind: StreamKind): void {
     }
 
     it('carries messages up to the limit, and drops larger ones', async () => {
-      const [a, b] = await linked({ maxFrameBytes: 1000 });
+      const [a, b] = await connectedPair({ maxFrameBytes: 1000 });
       const atA = watch(a.channel('c'));
       const { maxBytes } = b.channel('c').supports;
       expect(maxBytes).toBe(999);
@@ -317,7 +317,7 @@ export function streamSuite(name: string, kind: StreamKind): void {
     });
 
     it('delivers a mix of large and small messages intact and in order', async () => {
-      const [a, b] = await linked();
+      const [a, b] = await connectedPair();
       const atA = watch(a.channel('c'));
       const sizes = [0, 1, 4090, 65_536, 3_000_000, 17, 7_999_999, 5];
       for (const size of sizes) expect(b.channel('c').send('a', new Uint8Array(size).fill(size))).toBe(true);
@@ -329,7 +329,7 @@ export function streamSuite(name: string, kind: StreamKind): void {
     });
 
     it('does not overwrite delivered bytes when later messages arrive', async () => {
-      const [a, b] = await linked();
+      const [a, b] = await connectedPair();
       const atA = watch(a.channel('c'));
       for (let i = 0; i < 2000; i++) {
         b.channel('c').send('a', new Uint8Array(100).fill(i % 251));
@@ -363,7 +363,7 @@ export function streamSuite(name: string, kind: StreamKind): void {
     });
 
     it('flushes queued messages on close(), even behind an in-flight write', async () => {
-      const [a, b] = await linked({ closeGraceMs: 5000 });
+      const [a, b] = await connectedPair({ closeGraceMs: 5000 });
       const atA = watch(a.channel('c'));
       for (let i = 0; i < 4; i++) {
         expect(b.channel('c').send('a', new Uint8Array(3 << 20).fill(i))).toBe(true);
@@ -382,7 +382,7 @@ export function streamSuite(name: string, kind: StreamKind): void {
           decode: (bytes: Uint8Array) => new TextDecoder().decode(bytes),
         },
       };
-      const [a, b] = await linked({ codecs });
+      const [a, b] = await connectedPair({ codecs });
       const atA = watch(a.channel('text'));
       b.channel('text').send('a', 17);
       await atA.count(1);
@@ -390,7 +390,7 @@ export function streamSuite(name: string, kind: StreamKind): void {
     });
 
     it('throws for a value that the codec cannot encode', async () => {
-      const [, b] = await linked();
+      const [, b] = await connectedPair();
       expect(() => b.channel('c').send('a', new Map())).toThrow('the value is a Map');
     });
   });

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { openTcpTransport } from '../../../src/entries/transport/tcp.js';
 import { openWebSocketTransport } from '../../../src/entries/transport/websocket/node.js';
 import { Authority } from './certificates.js';
-import { fingerprintOf, shownBy } from './renewal-suite.js';
+import { fingerprintOf, servedFingerprint } from './renewal-suite.js';
 import { LOOPBACK } from './stream-bench.js';
 import { authority } from './tls-setup.js';
 
@@ -22,7 +22,7 @@ describe.each([
     b.renewTls(await next.identity('b'));
     b.setAddress('a', a.address);
     await b.connected('a');
-    expect(await shownBy(a)).toBe(fingerprintOf(renewed));
+    expect(await servedFingerprint(a)).toBe(fingerprintOf(renewed));
   });
 
   it('cannot turn client certificates off', async () => {

@@ -4,10 +4,10 @@ import type { QuorateError } from '../../../src/entries/core.js';
 import { openTcpTransport, type TcpTransportOptions, type TlsOptions } from '../../../src/entries/transport/tcp.js';
 import { refusalByTls } from '../../../src/io/transport/tcp/certificate.js';
 import { Relay } from '../../support/relay.js';
-import { Authority, type Wanted } from './certificates.js';
+import { Authority, type CertificateOverrides } from './certificates.js';
 import {
-  bareSocket,
-  controlsIn,
+  wrapRawSocket,
+  controlFramesIn,
   dialSecurely,
   helloFrame,
   LOOPBACK,
@@ -27,7 +27,7 @@ const bench = new StreamBench({
 type Options = Partial<TcpTransportOptions>;
 
 /** Collects the errors passed to `onRefused`. */
-function told(): { readonly errors: QuorateError[]; readonly onRefused: (error: QuorateError) => void } {
+function collectRefusals(): { readonly errors: QuorateError[]; readonly onRefused: (error: QuorateError) => void } {
   const errors: QuorateError[] = [];
   return { errors, onRefused: (error) => errors.push(error) };
 }
@@ -68,13 +68,13 @@ describe('a node with mutual TLS', () => {
     ['that is missing', async () => ({}), 'it has no certificate'],
   ];
   it.each(refused)('refuses a dialer with a certificate %s', async (_name, identity, message) => {
-    const { errors, onRefused } = told();
+    const { errors, onRefused } = collectRefusals();
     const a = await bench.node('a', { onRefused });
     for (let round = 0; round < 2; round++) {
       const bare = await dialSecurely(a.address!, { ...(await identity()), ca: authority.pem });
       bare.write(helloFrame());
       await bare.closed;
-      expect(controlsIn(bare.received)).toEqual([{ type: 'refused', reason: 'certificate' }]);
+      expect(controlFramesIn(bare.received)).toEqual([{ type: 'refused', reason: 'certificate' }]);
     }
     expect(a.status()).toMatchObject({ refused: { certificate: 2 }, peers: [] });
     expect(errors).toMatchObject([{ reason: 'certificate', message: expect.stringContaining(message) }]);
@@ -85,7 +85,7 @@ describe('a node with mutual TLS', () => {
     ['is of a foreign authority', () => foreign.identity('a'), 'was not made by an authority in tls.ca'],
   ];
   it.each(impostors)('rejects a server whose certificate %s', async (_name, identity, message) => {
-    const { errors, onRefused } = told();
+    const { errors, onRefused } = collectRefusals();
     const a = await bench.node('a', { tls: await identity() } as Options);
     const b = await bench.client('b', [a], { onRefused });
     await untilRefused(b, 'certificate', 2);
@@ -95,7 +95,7 @@ describe('a node with mutual TLS', () => {
   });
 
   it("rejects a server with another node's certificate before sending a hello", async () => {
-    const { errors, onRefused } = told();
+    const { errors, onRefused } = collectRefusals();
     const c = await bench.node('c');
     const relay = await Relay.open(c.address!);
     const b = await bench.node('b', { listen: null, addresses: { a: relay.address }, onRefused });
@@ -108,7 +108,7 @@ describe('a node with mutual TLS', () => {
   });
 
   it("reports the peer's reason when its own certificate is rejected", async () => {
-    const { errors, onRefused } = told();
+    const { errors, onRefused } = collectRefusals();
     const a = await bench.node('a');
     const b = await bench.client('b', [a], {
       onRefused,
@@ -122,7 +122,7 @@ describe('a node with mutual TLS', () => {
 
 describe('certificate name matching', () => {
   afterEach(bench.reset);
-  const cases: readonly [string, Wanted, boolean][] = [
+  const cases: readonly [string, CertificateOverrides, boolean][] = [
     ['by a DNS name', { names: [{ type: 'dns', value: 'x' }] }, true],
     ['by a DNS name in other case', { names: [{ type: 'dns', value: 'X' }] }, true],
     ['not by a URI in other case', { names: [{ type: 'url', value: 'quorate:X' }] }, false],
@@ -151,7 +151,7 @@ describe('TLS mismatches', () => {
   afterEach(bench.reset);
 
   it('rejects, counts and reports a plaintext dialer on a TLS listener', async () => {
-    const [ofA, ofB] = [told(), told()];
+    const [ofA, ofB] = [collectRefusals(), collectRefusals()];
     const a = await bench.node('a', { onRefused: ofA.onRefused });
     await bench.client('b', [a], { onRefused: ofB.onRefused, tls: undefined } as never);
     await untilRefused(a, 'tls', 2);
@@ -160,7 +160,7 @@ describe('TLS mismatches', () => {
   });
 
   it('rejects, counts and reports a TLS dialer on a plaintext listener', async () => {
-    const [ofA, ofB] = [told(), told()];
+    const [ofA, ofB] = [collectRefusals(), collectRefusals()];
     const a = await bench.node('a', { onRefused: ofA.onRefused, tls: undefined } as never);
     const b = await bench.client('b', [a], { onRefused: ofB.onRefused });
     await untilRefused(a, 'tls', 2);
@@ -195,9 +195,9 @@ describe('TLS handshake', () => {
   ])('applies `maxConnections` and `handshakeTimeoutMs` to a handshake that %s', async (_name, bytes) => {
     const a = await bench.node('a', { handshakeTimeoutMs: 200, maxConnections: 1 });
     const [host, port] = a.address!.split(':');
-    const bare = await bareSocket(connect(Number(port), host), 'connect');
+    const bare = await wrapRawSocket(connect(Number(port), host), 'connect');
     bare.write(bytes);
-    const second = await bareSocket(connect(Number(port), host), 'connect');
+    const second = await wrapRawSocket(connect(Number(port), host), 'connect');
     await bare.closed;
     expect(a.status().refused).toEqual({ 'too-many-connections': 1 });
     second.write(bytes);
@@ -209,7 +209,7 @@ describe('TLS handshake', () => {
     const a = await bench.node('a');
     const [host, port] = a.address!.split(':');
     for (const bytes of [new Uint8Array(100), new Uint8Array(100).fill(255), Buffer.from('GET / HTTP/1.1\r\n\r\n')]) {
-      const bare = await bareSocket(connect(Number(port), host), 'connect');
+      const bare = await wrapRawSocket(connect(Number(port), host), 'connect');
       bare.write(bytes);
       await bare.closed;
     }

@@ -7,7 +7,7 @@ const AT = { address: '10.0.0.1', port: 1 };
 const ELSEWHERE = { address: '10.6.6.6', port: 6 };
 
 /** A mock DNS resolver. The test answers its lookups and sets its clock. */
-class Names {
+class MockResolver {
   now = 0;
   readonly asked: { host: string; resolve(addresses: string[]): void; reject(error: Error): void }[] = [];
   readonly errors: QuorateError[] = [];
@@ -47,7 +47,7 @@ describe('PeerTable', () => {
 
   it('never replaces a configured address with a learned address', () => {
     const table = new PeerTable(10, () => {});
-    table.setTarget('x', new Names().target('10.0.0.1'));
+    table.setTarget('x', new MockResolver().target('10.0.0.1'));
     table.markSeen('x', ELSEWHERE, 0);
     expect(table.get('x')!.endpoint()).toEqual({ address: '10.0.0.1', port: 5 });
   });
@@ -55,13 +55,13 @@ describe('PeerTable', () => {
   it('does not duplicate a learned peer when its address is configured later', () => {
     const table = new PeerTable(10, () => {});
     table.markSeen('x', AT, 0);
-    table.setTarget('x', new Names().target('10.0.0.1'));
+    table.setTarget('x', new MockResolver().target('10.0.0.1'));
     expect([...table].map(({ id }) => id)).toEqual(['x']);
   });
 
   it('falls back to the learned address, or drops the peer, when its address is cleared', () => {
     const table = new PeerTable(10, () => {});
-    for (const id of ['heard', 'silent']) table.setTarget(id, new Names().target('10.0.0.1'));
+    for (const id of ['heard', 'silent']) table.setTarget(id, new MockResolver().target('10.0.0.1'));
     table.markSeen('heard', AT, 0);
     for (const id of ['heard', 'silent']) table.setTarget(id, null);
     expect(table.get('heard')!.endpoint()).toEqual(AT);
@@ -71,7 +71,7 @@ describe('PeerTable', () => {
   it('evicts the least recently seen learned peer when full', () => {
     let evicted = 0;
     const table = new PeerTable(3, () => evicted++);
-    table.setTarget('told', new Names().target('10.0.0.1'));
+    table.setTarget('told', new MockResolver().target('10.0.0.1'));
     for (const id of ['a', 'b', 'c', 'a', 'told']) table.markSeen(id, AT, 0);
     expect(evicted).toBe(0);
     table.markSeen('d', AT, 0);
@@ -88,68 +88,68 @@ describe('PeerTable', () => {
 
 describe('UDP address resolution', () => {
   it('uses an IP address directly, without a lookup', () => {
-    const names = new Names();
-    expect(names.target('10.0.0.1').endpoint()).toEqual({ address: '10.0.0.1', port: 5 });
-    expect(names.target('fe80::1%lo', true).endpoint()).toEqual({ address: 'fe80::1%lo', port: 5 });
-    expect(names.asked).toEqual([]);
+    const resolver = new MockResolver();
+    expect(resolver.target('10.0.0.1').endpoint()).toEqual({ address: '10.0.0.1', port: 5 });
+    expect(resolver.target('fe80::1%lo', true).endpoint()).toEqual({ address: 'fe80::1%lo', port: 5 });
+    expect(resolver.asked).toEqual([]);
   });
 
   it('maps an IPv4 address for an IPv6 socket', () => {
-    expect(new Names().target('10.0.0.1', true).endpoint()!.address).toBe('::ffff:10.0.0.1');
+    expect(new MockResolver().target('10.0.0.1', true).endpoint()!.address).toBe('::ffff:10.0.0.1');
   });
 
   it('reports an IPv6 address as unresolved on an IPv4 socket', () => {
-    const names = new Names();
-    expect(names.target('::1').endpoint()).toBeNull();
-    expect(names.errors).toMatchObject([{ code: 'address-unresolved' }]);
-    expect(names.errors[0]!.message).toContain('listen on an IPv6 address');
+    const resolver = new MockResolver();
+    expect(resolver.target('::1').endpoint()).toBeNull();
+    expect(resolver.errors).toMatchObject([{ code: 'address-unresolved' }]);
+    expect(resolver.errors[0]!.message).toContain('listen on an IPv6 address');
   });
 
   it('looks up a host name immediately, and has no endpoint until it resolves', async () => {
-    const names = new Names();
-    const target = names.target('a.test');
+    const resolver = new MockResolver();
+    const target = resolver.target('a.test');
     expect(target.endpoint()).toBeNull();
-    await names.answer('::2', '10.0.0.2');
+    await resolver.answer('::2', '10.0.0.2');
     expect(target.endpoint()).toEqual({ address: '10.0.0.2', port: 5 });
-    expect(names.asked).toHaveLength(1);
+    expect(resolver.asked).toHaveLength(1);
   });
 
   it("prefers a host's IPv6 address on an IPv6 socket", async () => {
-    const names = new Names();
-    const target = names.target('a.test', true);
-    await names.answer('10.0.0.2', '::2');
+    const resolver = new MockResolver();
+    const target = resolver.target('a.test', true);
+    await resolver.answer('10.0.0.2', '::2');
     expect(target.endpoint()!.address).toBe('::2');
   });
 
   it('refreshes a host name after `resolveEveryMs`, using the cached address meanwhile', async () => {
-    const names = new Names();
-    const target = names.target('a.test');
-    await names.answer('10.0.0.2');
-    names.now = 29_999;
+    const resolver = new MockResolver();
+    const target = resolver.target('a.test');
+    await resolver.answer('10.0.0.2');
+    resolver.now = 29_999;
     target.endpoint();
-    expect(names.asked).toHaveLength(1);
-    names.now = 30_000;
+    expect(resolver.asked).toHaveLength(1);
+    resolver.now = 30_000;
     expect(target.endpoint()!.address).toBe('10.0.0.2');
     target.endpoint(); // one lookup at a time
-    expect(names.asked).toHaveLength(2);
-    await names.answer('10.0.0.3');
+    expect(resolver.asked).toHaveLength(2);
+    await resolver.answer('10.0.0.3');
     expect(target.endpoint()!.address).toBe('10.0.0.3');
   });
 
   it('keeps the cached address when a lookup fails, reports the error and retries soon', async () => {
-    const names = new Names();
-    const target = names.target('a.test');
-    await names.answer('10.0.0.2');
-    names.now = 30_000;
+    const resolver = new MockResolver();
+    const target = resolver.target('a.test');
+    await resolver.answer('10.0.0.2');
+    resolver.now = 30_000;
     target.endpoint();
-    await names.fail();
-    expect(names.errors).toMatchObject([{ code: 'address-unresolved' }]);
-    names.now += RETRY_MS - 1;
+    await resolver.fail();
+    expect(resolver.errors).toMatchObject([{ code: 'address-unresolved' }]);
+    resolver.now += RETRY_MS - 1;
     expect(target.endpoint()!.address).toBe('10.0.0.2');
-    expect(names.asked).toHaveLength(2);
-    names.now += 1;
+    expect(resolver.asked).toHaveLength(2);
+    resolver.now += 1;
     target.endpoint();
-    expect(names.asked).toHaveLength(3);
+    expect(resolver.asked).toHaveLength(3);
   });
 });
 

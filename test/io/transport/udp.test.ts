@@ -23,7 +23,7 @@ async function openPair(options: Partial<UdpTransportOptions> = {}): Promise<[Ud
 }
 
 /** Opens a raw UDP socket that records received datagrams and can send to a transport. */
-async function stranger(): Promise<{ send(to: Transport, bytes: Uint8Array): void; received: Buffer[] }> {
+async function openRawSocket(): Promise<{ send(to: Transport, bytes: Uint8Array): void; received: Buffer[] }> {
   const socket = createSocket('udp4');
   sockets.push(socket);
   const received: Buffer[] = [];
@@ -94,7 +94,7 @@ describe('incoming datagram validation', () => {
     const a = await openNode('a', options);
     a.channel('silent');
     const atA = watch(a.channel('c'));
-    const { send, received } = await stranger();
+    const { send, received } = await openRawSocket();
     send(a, bytes);
     await spinUntil(() => (a.status().refused[reason] ?? 0) > 0, reason);
     send(a, options.secret === undefined ? datagram() : signed(SECRET)); // a valid datagram is still delivered
@@ -113,7 +113,7 @@ describe('incoming datagram validation', () => {
     const atA = watch(a.channel('c'));
     const bytes = codec.encode(new Uint8Array(1200 - 13 - 3));
     expect(datagram({}, bytes)).toHaveLength(1200);
-    (await stranger()).send(a, datagram({}, bytes));
+    (await openRawSocket()).send(a, datagram({}, bytes));
     await atA.count(1);
   });
 });
@@ -124,7 +124,7 @@ describe('UDP replies', () => {
   it('replies to the latest source address of a peer without a configured address', async () => {
     const a = await openNode('a');
     const atA = watch(a.channel('c'));
-    const [first, second] = [await stranger(), await stranger()];
+    const [first, second] = [await openRawSocket(), await openRawSocket()];
     first.send(a, datagram());
     await atA.count(1);
     second.send(a, datagram());
@@ -138,7 +138,7 @@ describe('UDP replies', () => {
     const [a, b] = await openPair();
     const atB = watch(b.channel('c'));
     const atA = watch(a.channel('c'));
-    const liar = await stranger();
+    const liar = await openRawSocket();
     liar.send(a, datagram({ from: 'b' }));
     await atA.count(1);
     a.channel('c').send('b', 'answer');
@@ -149,7 +149,7 @@ describe('UDP replies', () => {
   it('can reply only to the most recent `maxLearnedPeers` learned peers', async () => {
     const a = await openNode('a', { maxLearnedPeers: 2 });
     const atA = watch(a.channel('c'));
-    const { send } = await stranger();
+    const { send } = await openRawSocket();
     for (const [i, from] of ['x', 'y', 'x', 'z'].entries()) {
       send(a, datagram({ from }));
       await atA.count(i + 1);
@@ -160,7 +160,7 @@ describe('UDP replies', () => {
 
   it('does not learn an address from an unauthenticated datagram', async () => {
     const a = await openNode('a', { secret: SECRET });
-    const { send } = await stranger();
+    const { send } = await openRawSocket();
     send(a, datagram());
     await spinUntil(() => a.status().refused.unauthenticated === 1, 'the refusal');
     expect(a.channel('c').send('x', 1)).toBe(false);
@@ -315,8 +315,8 @@ describe('a UDP transport', () => {
     const [a, b] = await openPair({ maxQueuedBytes: 2000 });
     const atB = watch(b.channel('c'));
     const send = vi.spyOn(Socket.prototype, 'send').mockImplementation((...given: unknown[]) => {
-      const told = given.at(-1) as (error: Error) => void;
-      queueMicrotask(() => told(new Error('ENETUNREACH')));
+      const callback = given.at(-1) as (error: Error) => void;
+      queueMicrotask(() => callback(new Error('ENETUNREACH')));
     });
     for (let i = 0; i < 5; i++) {
       expect(a.channel('c').send('b', new Uint8Array(900))).toBe(true);

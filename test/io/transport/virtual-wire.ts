@@ -6,8 +6,8 @@ import { checkStreamOptions, type StreamTransportOptions } from '../../../src/io
 const LATENCY_MS = 1;
 const SLOW_MS = 100;
 /** TCP's SYN retry interval and initial retransmission timeout. */
-const GREET_AGAIN_MS = 1000;
-const SEND_AGAIN_MS = 200;
+const SYN_RETRY_MS = 1000;
+const RETRANSMIT_MS = 200;
 
 /**
  * A simulated TCP network that runs on platform timers, which a test may fake. A partition drops data, which is
@@ -18,21 +18,21 @@ export class VirtualWire {
   /** The bytes that a connection carries per {@link SLOW_MS}. Unlimited by default. */
   bytesAtATime = Infinity;
   /** The connections that were made, in order. */
-  readonly flows: Flow[] = [];
-  readonly #cut = new Set<string>();
-  readonly #busy = new Map<string, (() => void)[]>();
+  readonly flows: VirtualConnection[] = [];
+  readonly #partitioned = new Set<string>();
+  readonly #pausedEvents = new Map<string, (() => void)[]>();
   readonly #listening = new Map<string, (stream: ByteStream) => void>();
 
   /** Creates a node's transport on a machine. The machine's name is its address. */
   node(id: string, options: Partial<StreamTransportOptions> = {}, machine = id): StreamNode {
-    const edge: StreamConnector = {
+    const connector: StreamConnector = {
       address: machine,
       checkAddress: (_option, address) => String(address),
       dial: (to) => this.dial(machine, to),
       listen: (accept) => this.listen(machine, accept),
       close: async () => void this.#listening.delete(machine),
     };
-    return new StreamNode(checkStreamOptions({ id, cluster: 'test', ...options }, edge.checkAddress), edge);
+    return new StreamNode(checkStreamOptions({ id, cluster: 'test', ...options }, connector.checkAddress), connector);
   }
 
   /** Starts accepting connections on a machine. */
@@ -41,76 +41,76 @@ export class VirtualWire {
   }
 
   cut(machine: string): void {
-    this.#cut.add(machine);
+    this.#partitioned.add(machine);
   }
 
   heal(): void {
-    this.#cut.clear();
+    this.#partitioned.clear();
   }
 
   /** Pauses a machine's process, queuing its events. */
   pause(machine: string): void {
-    this.#busy.set(machine, []);
+    this.#pausedEvents.set(machine, []);
   }
 
   /** Resumes a machine's process, and delivers its queued events in order. */
   resume(machine: string): void {
-    const missed = this.#busy.get(machine) ?? [];
-    this.#busy.delete(machine);
+    const missed = this.#pausedEvents.get(machine) ?? [];
+    this.#pausedEvents.delete(machine);
     for (const event of missed) event();
   }
 
   dial(from: string, to: string): ByteStream {
-    const flow = new Flow(this, from, to);
+    const flow = new VirtualConnection(this, from, to);
     this.flows.push(flow);
-    const greet = (): void => {
+    const sendSyn = (): void => {
       if (flow.isOver) return;
       const accept = this.#listening.get(to);
-      if (!this.passes(from, to)) systemClock.after(GREET_AGAIN_MS, greet);
+      if (!this.canReach(from, to)) systemClock.after(SYN_RETRY_MS, sendSyn);
       else if (accept === undefined) flow.end(Object.assign(new Error('nobody listens'), { code: 'ECONNREFUSED' }));
       else {
         flow.ends[0].isUnanswered = false;
-        this.happen(from, () => flow.ends[0].listener?.connected());
-        this.happen(to, () => accept(flow.ends[1]));
+        this.dispatch(from, () => flow.ends[0].listener?.connected());
+        this.dispatch(to, () => accept(flow.ends[1]));
       }
     };
-    systemClock.after(LATENCY_MS, greet);
+    systemClock.after(LATENCY_MS, sendSyn);
     return flow.ends[0];
   }
 
-  passes(from: string, to: string): boolean {
-    return !this.#cut.has(from) && !this.#cut.has(to);
+  canReach(from: string, to: string): boolean {
+    return !this.#partitioned.has(from) && !this.#partitioned.has(to);
   }
 
   /** Delivers an event to a machine's process, or queues it if the process is paused. */
-  happen(machine: string, event: () => void): void {
-    const missed = this.#busy.get(machine);
+  dispatch(machine: string, event: () => void): void {
+    const missed = this.#pausedEvents.get(machine);
     if (missed === undefined) event();
     else missed.push(event);
   }
 }
 
 /** A simulated connection. `ends` holds the dialing end, then the accepting end. */
-class Flow {
+class VirtualConnection {
   readonly wire: VirtualWire;
-  readonly ends: readonly [End, End];
+  readonly ends: readonly [VirtualSocket, VirtualSocket];
   /** Silently drops all traffic, as when a firewall has expired the connection. */
   isForgotten = false;
   isOver = false;
 
   constructor(wire: VirtualWire, from: string, to: string) {
     this.wire = wire;
-    this.ends = [new End(this, from, to), new End(this, to, from)];
+    this.ends = [new VirtualSocket(this, from, to), new VirtualSocket(this, to, from)];
   }
 
   end(error: Error | null): void {
     if (this.isOver) return;
     this.isOver = true;
-    for (const end of this.ends) this.wire.happen(end.machine, () => end.listener?.closed(error));
+    for (const end of this.ends) this.wire.dispatch(end.machine, () => end.listener?.closed(error));
   }
 }
 
-class End implements ByteStream {
+class VirtualSocket implements ByteStream {
   readonly machine: string;
   readonly remote: string;
   readonly host: string;
@@ -119,12 +119,12 @@ class End implements ByteStream {
   listener: ByteStreamListener | null = null;
   /** All chunks written so far. */
   readonly written: Uint8Array[] = [];
-  readonly #flow: Flow;
+  readonly #flow: VirtualConnection;
   /** The number of chunks already sent. */
   #sent = 0;
   #isSending = false;
 
-  constructor(flow: Flow, machine: string, other: string) {
+  constructor(flow: VirtualConnection, machine: string, other: string) {
     this.#flow = flow;
     this.machine = machine;
     this.remote = other;
@@ -139,16 +139,16 @@ class End implements ByteStream {
     const { bytesAtATime } = this.#flow.wire;
     for (let at = 0; at < bytes.length; at += bytesAtATime) this.written.push(bytes.slice(at, at + bytesAtATime));
     queueMicrotask(written);
-    if (!this.#isSending) this.#send(SEND_AGAIN_MS);
+    if (!this.#isSending) this.#send(RETRANSMIT_MS);
   }
 
   /** Closes the connection after all written data has been sent. */
   end(): void {
-    const rest = (): void => {
-      if (this.#isSending) systemClock.after(LATENCY_MS, rest);
+    const closeWhenFlushed = (): void => {
+      if (this.#isSending) systemClock.after(LATENCY_MS, closeWhenFlushed);
       else this.#flow.end(null);
     };
-    systemClock.after(LATENCY_MS, rest);
+    systemClock.after(LATENCY_MS, closeWhenFlushed);
   }
 
   destroy(): void {
@@ -157,24 +157,24 @@ class End implements ByteStream {
     const other = ends[0] === this ? ends[1] : ends[0];
     this.#flow.isOver = true;
     systemClock.after(0, () => this.listener?.closed(null));
-    if (wire.passes(this.machine, this.host)) wire.happen(other.machine, () => other.listener?.closed(null));
+    if (wire.canReach(this.machine, this.host)) wire.dispatch(other.machine, () => other.listener?.closed(null));
   }
 
-  #send(pauseMs: number): void {
+  #send(backoffMs: number): void {
     const { wire, ends, isForgotten, isOver } = this.#flow;
     this.#isSending = !isForgotten && !isOver && this.#sent < this.written.length;
     if (!this.#isSending) return;
-    if (!wire.passes(this.machine, this.host)) {
-      systemClock.after(pauseMs, () => this.#send(2 * pauseMs));
+    if (!wire.canReach(this.machine, this.host)) {
+      systemClock.after(backoffMs, () => this.#send(2 * backoffMs));
       return;
     }
     const other = ends[0] === this ? ends[1] : ends[0];
     const isSlow = wire.bytesAtATime !== Infinity;
-    const pieces = this.written.slice(this.#sent, isSlow ? this.#sent + 1 : undefined);
-    this.#sent += pieces.length;
+    const chunks = this.written.slice(this.#sent, isSlow ? this.#sent + 1 : undefined);
+    this.#sent += chunks.length;
     systemClock.after(isSlow ? SLOW_MS : LATENCY_MS, () => {
-      for (const piece of pieces) wire.happen(other.machine, () => other.listener?.data(piece));
-      this.#send(SEND_AGAIN_MS);
+      for (const chunk of chunks) wire.dispatch(other.machine, () => other.listener?.data(chunk));
+      this.#send(RETRANSMIT_MS);
     });
   }
 }

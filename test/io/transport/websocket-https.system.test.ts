@@ -1,8 +1,8 @@
 import { createServer as createSecureServer } from 'node:https';
 import { afterEach, describe, expect, it } from 'vitest';
 import { openWebSocketTransport } from '../../../src/entries/transport/websocket/node.js';
-import { fingerprintOf, shownBy } from './renewal-suite.js';
-import { authority, bench, only } from './websocket-setup.js';
+import { fingerprintOf, servedFingerprint } from './renewal-suite.js';
+import { authority, bench, wsOptions } from './websocket-setup.js';
 
 describe("WebSocket transport on a user's HTTPS server", () => {
   afterEach(bench.reset);
@@ -14,15 +14,15 @@ describe("WebSocket transport on a user's HTTPS server", () => {
     const listen = { server };
     const a = await openWebSocketTransport({ id: 'a', cluster: 'test', listen, tls: former });
     bench.open.push(a);
-    const b = await bench.client('b', [a], only({ tls: await authority.identity('b') }));
+    const b = await bench.client('b', [a], wsOptions({ tls: await authority.identity('b') }));
     await b.connected('a');
     expect(() => a.renewTls(renewed)).toThrow(
       expect.objectContaining({ code: 'server-not-owned', message: expect.stringContaining('setSecureContext') }),
     );
-    expect(await shownBy(a)).toBe(fingerprintOf(former));
+    expect(await servedFingerprint(a)).toBe(fingerprintOf(former));
     server.setSecureContext(renewed);
-    expect(await shownBy(a)).toBe(fingerprintOf(renewed));
-    const c = await bench.client('c', [a], only({ tls: await authority.identity('c') }));
+    expect(await servedFingerprint(a)).toBe(fingerprintOf(renewed));
+    const c = await bench.client('c', [a], wsOptions({ tls: await authority.identity('c') }));
     await c.connected('a');
     expect(b.status().peers).toMatchObject([{ id: 'a', connected: true }]);
     await bench.reset();

@@ -1,7 +1,7 @@
 import { WebSocket } from 'ws';
 import { openWebSocketTransport, type WebSocketConstructor } from '../../../src/entries/transport/websocket/node.js';
 import type { Authority, Identity } from './certificates.js';
-import type { Bare, StreamKind } from './stream-bench.js';
+import type { RawConnection, StreamKind } from './stream-bench.js';
 
 /** WebSockets without TLS; `constructor` dials in place of `ws`. */
 export function ws(constructor?: WebSocketConstructor): StreamKind {
@@ -23,12 +23,15 @@ export function wss(authority: Authority): StreamKind {
 }
 
 /** Dials a raw WebSocket, and resolves once it has opened or closed. */
-export function dialWebSocket(address: string, options: Partial<Identity> & { origin?: string } = {}): Promise<Bare> {
+export function dialWebSocket(
+  address: string,
+  options: Partial<Identity> & { origin?: string } = {},
+): Promise<RawConnection> {
   const unchecked = { rejectUnauthorized: false, perMessageDeflate: false };
-  return bareWebSocket(new WebSocket(address, { ...unchecked, ...options }));
+  return wrapRawWebSocket(new WebSocket(address, { ...unchecked, ...options }));
 }
 
-async function bareWebSocket(socket: WebSocket): Promise<Bare> {
+async function wrapRawWebSocket(socket: WebSocket): Promise<RawConnection> {
   const received: Buffer[] = [];
   socket.on('message', (data: Buffer) => received.push(data));
   socket.on('error', () => {});

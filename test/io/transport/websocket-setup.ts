@@ -11,6 +11,6 @@ export const authority = await Authority.create('an authority');
 export const bench = new StreamBench({ ...ws(), open: (options) => openWebSocketTransport(options) });
 
 /** Type-checks WebSocket-specific options, and widens them for `StreamBench`. */
-export function only(options: Partial<WebSocketNodeTransportOptions>): object {
+export function wsOptions(options: Partial<WebSocketNodeTransportOptions>): object {
   return options;
 }

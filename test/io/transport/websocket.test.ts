@@ -11,15 +11,15 @@ import { openWebSocketTransport } from '../../../src/entries/transport/websocket
 import { checkWebSocketOptions } from '../../../src/io/transport/websocket/node/options.js';
 import { spinUntil } from '../../support/until.js';
 import { Authority } from './certificates.js';
-import { bareSocket, dialSecurely, frame, helloFrame, LOOPBACK, untilRefused } from './stream-bench.js';
+import { wrapRawSocket, dialSecurely, frame, helloFrame, LOOPBACK, untilRefused } from './stream-bench.js';
 import { watch } from './transport-suite.js';
 import { dialWebSocket, platformWebSockets } from './websocket-kinds.js';
-import { authority, bench, only } from './websocket-setup.js';
+import { authority, bench, wsOptions } from './websocket-setup.js';
 
 /** Opens a raw TCP connection to a transport. */
-function dialTcp(address: string): ReturnType<typeof bareSocket> {
+function dialTcp(address: string): ReturnType<typeof wrapRawSocket> {
   const { hostname, port } = new URL(address);
-  return bareSocket(connect(Number(port), hostname), 'connect');
+  return wrapRawSocket(connect(Number(port), hostname), 'connect');
 }
 
 function portOf(server: Server): number {
@@ -69,14 +69,14 @@ describe('portable WebSocket client', () => {
     const a = await bench.node('a');
     const errors: QuorateError[] = [];
     let refusals = 2;
-    class Moody extends platformWebSockets[0]![1] {
+    class FlakyWebSocket extends platformWebSockets[0]![1] {
       constructor(url: string) {
         if (refusals-- > 0) throw new TypeError('blocked by the platform');
         super(url);
       }
     }
     const client = await openClient({
-      ...{ id: 'page', cluster: 'test', addresses: { a: a.address! }, WebSocket: Moody, reconnectMinMs: 5 },
+      ...{ id: 'page', cluster: 'test', addresses: { a: a.address! }, WebSocket: FlakyWebSocket, reconnectMinMs: 5 },
       onConnectionProblem: (error) => errors.push(error),
     });
     bench.open.push(client);
@@ -131,7 +131,7 @@ describe('invalid WebSocket traffic', () => {
   });
 
   it('rejects an upgrade on the wrong path', async () => {
-    const a = await bench.node('a', only({ listen: { ...LOOPBACK, path: '/cluster' } }));
+    const a = await bench.node('a', wsOptions({ listen: { ...LOOPBACK, path: '/cluster' } }));
     expect(a.address).toMatch(/^ws:\/\/127\.0\.0\.1:\d+\/cluster$/);
     const lost = await dialWebSocket(a.address!.replace('/cluster', '/elsewhere'));
     await lost.closed;
@@ -189,7 +189,7 @@ describe('origin checks', () => {
   it('accepts listed origins, and rejects others with a single report', async () => {
     const errors: QuorateError[] = [];
     const onConnectionProblem = (error: QuorateError): void => void errors.push(error);
-    const a = await bench.node('a', only({ origins: ['https://app.example'], onConnectionProblem }));
+    const a = await bench.node('a', wsOptions({ origins: ['https://app.example'], onConnectionProblem }));
     for (let round = 0; round < 2; round++) {
       const evil = await dialWebSocket(a.address!, { origin: 'https://evil.example' });
       await evil.closed;
@@ -211,7 +211,7 @@ describe('origin checks', () => {
     'file://',
     'null',
   ])('accepts the origin %s when it is listed', async (origin) => {
-    const a = await bench.node('a', only({ origins: [origin] }));
+    const a = await bench.node('a', wsOptions({ origins: [origin] }));
     const page = await dialWebSocket(a.address!, { origin });
     page.write(helloFrame());
     await a.connected('x');
@@ -219,7 +219,7 @@ describe('origin checks', () => {
   });
 
   it('accepts any origin when `origins` contains "*"', async () => {
-    const a = await bench.node('a', only({ origins: ['*'] }));
+    const a = await bench.node('a', wsOptions({ origins: ['*'] }));
     const page = await dialWebSocket(a.address!, { origin: 'https://any.example' });
     page.write(helloFrame());
     await a.connected('x');
@@ -230,15 +230,15 @@ describe('origin checks', () => {
 describe('WebSocket with TLS', () => {
   afterEach(bench.reset);
 
-  async function secured(id: string): Promise<object> {
-    return only({ tls: await authority.identity(id) });
+  async function tlsOptionsFor(id: string): Promise<object> {
+    return wsOptions({ tls: await authority.identity(id) });
   }
 
   it('rejects a client certificate from an untrusted CA, and counts it on both sides', async () => {
-    const a = await bench.node('a', await secured('a'));
+    const a = await bench.node('a', await tlsOptionsFor('a'));
     const foreign = await Authority.create('another authority');
     const tls = { ...(await foreign.identity('b')), ca: authority.pem };
-    const b = await bench.client('b', [a], only({ tls }));
+    const b = await bench.client('b', [a], wsOptions({ tls }));
     await untilRefused(a, 'certificate', 2);
     await untilRefused(b, 'refused-by-peer', 2);
     expect(a.status().peers).toEqual([]);
@@ -252,7 +252,7 @@ describe('WebSocket with TLS', () => {
       await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
       const addresses = { a: `wss://127.0.0.1:${portOf(server)}/` };
       const upgrades = new WebSocketServer({ server });
-      const b = await bench.node('b', { listen: null, addresses, ...(await secured('b')) });
+      const b = await bench.node('b', { listen: null, addresses, ...(await tlsOptionsFor('b')) });
       await untilRefused(b, 'certificate');
       await b.close();
       for (const client of upgrades.clients) client.terminate();
@@ -261,18 +261,18 @@ describe('WebSocket with TLS', () => {
   });
 
   it('rejects a ws:// address when `tls` is set', async () => {
-    const a = await bench.node('a', await secured('a'));
+    const a = await bench.node('a', await tlsOptionsFor('a'));
     expect(() => a.setAddress('b', 'ws://127.0.0.1:1/')).toThrow('a URL wss://..., because the option tls is set');
   });
 
   it('a plain node and one with TLS refuse each other', async () => {
-    const a = await bench.node('a', await secured('a'));
+    const a = await bench.node('a', await tlsOptionsFor('a'));
     const plain = await dialWebSocket(a.address!.replace('wss:', 'ws:'));
     await plain.closed;
     await untilRefused(a, 'tls');
     const b = await bench.node('b');
     const addresses = { b: b.address!.replace('ws:', 'wss:') };
-    await bench.node('c', { listen: null, addresses, ...(await secured('c')) });
+    await bench.node('c', { listen: null, addresses, ...(await tlsOptionsFor('c')) });
     await untilRefused(b, 'tls');
   });
 });
@@ -283,8 +283,8 @@ describe("WebSocket transport on a user's server", () => {
   it('shares the port with other handlers, and leaves the server open on close()', async () => {
     const server = createServer((_, response) => response.end('a page'));
     await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-    const a = await bench.node('a', only({ listen: { server, path: '/a' } }));
-    const other = await bench.node('other', only({ listen: { server, path: '/other' }, cluster: 'other' }));
+    const a = await bench.node('a', wsOptions({ listen: { server, path: '/a' } }));
+    const other = await bench.node('other', wsOptions({ listen: { server, path: '/other' }, cluster: 'other' }));
     expect(a.address).toBe(`ws://127.0.0.1:${portOf(server)}/a`);
     await (await bench.client('b', [a])).connected('a');
     await (await bench.client('b', [other], { cluster: 'other' })).connected('other');
@@ -298,13 +298,13 @@ describe("WebSocket transport on a user's server", () => {
   it('answers 404 for an unknown path, and rejects a second transport on the same path', async () => {
     const server = createServer();
     await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-    await bench.node('a', only({ listen: { server, path: '/a' } }));
-    await bench.node('b', only({ listen: { server, path: '/b' } }));
+    await bench.node('a', wsOptions({ listen: { server, path: '/a' } }));
+    await bench.node('b', wsOptions({ listen: { server, path: '/b' } }));
     const bare = await dialTcp(`ws://127.0.0.1:${portOf(server)}`);
     bare.write(Buffer.from(`${UPGRADE.replace('/', '/elsewhere')}\r\n\r\n`));
     await bare.closed;
     expect(Buffer.concat(bare.received).toString()).toMatch(/^HTTP\/1.1 404 Not Found/);
-    await expect(bench.node('c', only({ listen: { server, path: '/a' } }))).rejects.toMatchObject({
+    await expect(bench.node('c', wsOptions({ listen: { server, path: '/a' } }))).rejects.toMatchObject({
       code: 'address-in-use',
       message:
         'a transport listens on /a of this server already; close that transport first, or choose another listen.path',
@@ -319,7 +319,7 @@ describe("WebSocket transport on a user's server", () => {
       if (url !== '/a') stream.end('HTTP/1.1 299 Mine\r\n\r\n');
     });
     await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-    const a = await bench.node('a', only({ listen: { server, path: '/a' } }));
+    const a = await bench.node('a', wsOptions({ listen: { server, path: '/a' } }));
     for (const asked of [UPGRADE.replace('/', '/elsewhere'), UPGRADE.replace('websocket', 'h2c')]) {
       const bare = await dialTcp(`ws://127.0.0.1:${portOf(server)}`);
       bare.write(Buffer.from(`${asked}\r\n\r\n`));
@@ -340,17 +340,18 @@ describe("WebSocket transport on a user's server", () => {
     };
     for (const server of [createServer(answer), createSecureServer({ ...tls }, answer)]) {
       await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-      await bench.node('a', only({ listen: { server, path: '/a' } }));
+      await bench.node('a', wsOptions({ listen: { server, path: '/a' } }));
       const address = `127.0.0.1:${portOf(server)}`;
       const bare = server instanceof SecureServer ? await dialSecurely(address, {}) : await dialTcp(`ws://${address}`);
-      const wish = 'Host: a\r\nConnection: Upgrade, HTTP2-Settings\r\nUpgrade: h2c\r\nHTTP2-Settings: AAMAAABk\r\n';
-      const said = (): string => Buffer.concat(bare.received).toString();
-      bare.write(Buffer.from(`GET /one HTTP/1.1\r\n${wish}\r\n`));
-      await spinUntil(() => said().includes('GET /one '), said);
-      bare.write(Buffer.from(`POST /a HTTP/1.1\r\n${wish}Content-Length: 5\r\n\r\nhel`));
+      const h2cHeaders =
+        'Host: a\r\nConnection: Upgrade, HTTP2-Settings\r\nUpgrade: h2c\r\nHTTP2-Settings: AAMAAABk\r\n';
+      const responseText = (): string => Buffer.concat(bare.received).toString();
+      bare.write(Buffer.from(`GET /one HTTP/1.1\r\n${h2cHeaders}\r\n`));
+      await spinUntil(() => responseText().includes('GET /one '), responseText);
+      bare.write(Buffer.from(`POST /a HTTP/1.1\r\n${h2cHeaders}Content-Length: 5\r\n\r\nhel`));
       await new Promise((resolve) => setImmediate(resolve));
       bare.write(Buffer.from('lo'));
-      await spinUntil(() => said().includes('POST /a hello'), said);
+      await spinUntil(() => responseText().includes('POST /a hello'), responseText);
       bare.reset();
       await bench.reset();
       await new Promise((resolve) => server.close(resolve));
@@ -360,7 +361,7 @@ describe("WebSocket transport on a user's server", () => {
   it('rejects an upgrade request whose declared body never arrives', async () => {
     const server = createServer();
     await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-    const a = await bench.node('a', only({ listen: { server } }));
+    const a = await bench.node('a', wsOptions({ listen: { server } }));
     const bare = await dialTcp(a.address!);
     bare.write(Buffer.from(`${UPGRADE}\r\nContent-Length: 5\r\n\r\n`));
     await bare.closed;
@@ -372,7 +373,7 @@ describe("WebSocket transport on a user's server", () => {
   it('applies `maxConnections` to upgrades, and counts unknown paths as malformed', async () => {
     const server = createServer();
     await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-    const a = await bench.node('a', only({ listen: { server, path: '/a' }, maxConnections: 1 }));
+    const a = await bench.node('a', wsOptions({ listen: { server, path: '/a' }, maxConnections: 1 }));
     const lost = await dialWebSocket(`ws://127.0.0.1:${portOf(server)}/b`);
     await lost.closed;
     await untilRefused(a, 'malformed');
@@ -388,7 +389,7 @@ describe("WebSocket transport on a user's server", () => {
     const tls = await authority.identity('a');
     for (const server of [createServer(), createSecureServer({ ...tls })]) {
       await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-      const a = await bench.node('a', only({ listen: { server }, tls }));
+      const a = await bench.node('a', wsOptions({ listen: { server }, tls }));
       const bare = await dialWebSocket(a.address!, await authority.identity('x'));
       bare.write(helloFrame());
       await untilRefused(a, 'certificate');

@@ -6,7 +6,7 @@ import { PortNetwork, portSupports } from './port-network.js';
 import { transportSuite } from './transport-suite.js';
 
 /** Restricts a port to the browser API, without Node.js's EventEmitter methods. */
-function asInBrowsers(port: MessagePort): MessagePortLike {
+function toBrowserPort(port: MessagePort): MessagePortLike {
   return {
     postMessage: (message, transfer) => port.postMessage(message, transfer),
     addEventListener: (event, listener) => port.addEventListener(event, listener),
@@ -18,7 +18,7 @@ function asInBrowsers(port: MessagePort): MessagePortLike {
 
 describe.each<[string, (port: MessagePort) => MessagePortLike]>([
   ['with the Node.js API', (port) => port],
-  ['with the browser API', asInBrowsers],
+  ['with the browser API', toBrowserPort],
 ])('the transport over message ports %s', (_where, adapt) => {
   runCases(transportCases({ network: () => new PortNetwork(adapt) }, portSupports));
 });

@@ -5,13 +5,13 @@ import { systemClock } from '../../../src/entries/core.js';
 import { openRequests, type Requests } from '../../../src/entries/host.js';
 import { openPortTransport, type PortTransport } from '../../../src/entries/transport/worker.js';
 import { bundledForTests } from '../../e2e/process/bundle.js';
-import { endsByItself } from './ends-by-itself.js';
+import { expectExit } from './expect-exit.js';
 import type { MemberData } from './member-thread.js';
 import { watch } from './transport-suite.js';
 
 const program = bundledForTests(['test/io/transport/member-thread.ts']);
 const MEMBERS = ['a', 'b', 'c'];
-const BOUND_MS = 15_000;
+const TIMEOUT_MS = 15_000;
 
 /** Starts members, each in a thread, connected with each other by ports and with this thread by their `Worker`. */
 function start(members: readonly string[]): { main: PortTransport; workers: Record<string, Worker> } {
@@ -41,13 +41,13 @@ function start(members: readonly string[]): { main: PortTransport; workers: Reco
 }
 
 /** Sends a request to each member in turn until a reply satisfies `isExpected`. */
-async function ask<T>(requests: Requests, body: unknown, wished: (answer: unknown) => answer is T): Promise<T> {
-  const signal = AbortSignal.timeout(BOUND_MS);
+async function ask<T>(requests: Requests, body: unknown, isExpected: (answer: unknown) => answer is T): Promise<T> {
+  const signal = AbortSignal.timeout(TIMEOUT_MS);
   for (let turn = 0; ; turn++) {
     signal.throwIfAborted();
     const asked = requests.request(MEMBERS[turn % MEMBERS.length]!, body, { timeoutMs: 2000 });
     const answer: unknown = await asked.catch(() => undefined);
-    if (wished(answer)) return answer;
+    if (isExpected(answer)) return answer;
     await new Promise((resolve) => setImmediate(resolve));
   }
 }
@@ -82,7 +82,7 @@ it('reports a peer as down when its thread dies', async () => {
 });
 
 it('leaves nothing that keeps the process alive', async () => {
-  await endsByItself(`
+  await expectExit(`
     import { openPortTransport } from './src/entries/transport/worker.ts';
     const { port1, port2 } = new MessageChannel();
     const a = openPortTransport({ id: 'a', cluster: 'test', ports: { b: port1 } });

@@ -48,7 +48,7 @@ afterEach(async () => {
 });
 
 /** A raw message port that a transport sees as peer `x`. It records the packets that it receives. */
-class Stranger {
+class RawPeer {
   readonly port: MessagePort;
   readonly received: Uint8Array[] = [];
   readonly closed: Promise<void>;
@@ -70,7 +70,7 @@ class Stranger {
   }
 
   /** Resolves once `count` packets of this kind have arrived. Relies on the test's own timeout. */
-  async got(kind: number, count = 1): Promise<Uint8Array[]> {
+  async waitForPackets(kind: number, count = 1): Promise<Uint8Array[]> {
     for (;;) {
       const found = this.received.filter(([first]) => first === kind);
       if (found.length >= count) return found;
@@ -119,10 +119,10 @@ describe('refused message ports', () => {
   const check = async (reason: string, packets: readonly unknown[]): Promise<void> => {
     const errors: QuorateError[] = [];
     const [a, b] = await openPair({ maxMessageBytes: 1024, onConnectionProblem: (error) => errors.push(error) });
-    const stranger = new Stranger(a);
+    const rawPeer = new RawPeer(a);
     const atA = watch(a.channel('c'));
-    for (const data of packets) stranger.post(data);
-    await stranger.closed;
+    for (const data of packets) rawPeer.post(data);
+    await rawPeer.closed;
     expect(a.status().refused).toEqual({ [reason]: 1 });
     expect(errors).toMatchObject([{ code: 'connection-refused', reason }]);
     expect(a.status().peers).toMatchObject([{ id: 'b' }]);
@@ -136,17 +136,17 @@ describe('refused message ports', () => {
   );
 
   it('sends the refusal reason to the peer', async () => {
-    const stranger = new Stranger(openNode('a'));
-    stranger.post(hello({ cluster: 'other' }));
-    const [told] = await stranger.got(PacketKind.refused);
-    expect(Buffer.from(told!.subarray(1)).toString()).toBe('cluster');
+    const rawPeer = new RawPeer(openNode('a'));
+    rawPeer.post(hello({ cluster: 'other' }));
+    const [refusal] = await rawPeer.waitForPackets(PacketKind.refused);
+    expect(Buffer.from(refusal!.subarray(1)).toString()).toBe('cluster');
   });
 
   it("reports the peer's refusal reason, with control characters replaced", async () => {
     const errors: QuorateError[] = [];
-    const stranger = new Stranger(openNode('a', { onConnectionProblem: (error) => errors.push(error) }));
-    stranger.post(packetOf(PacketKind.refused, Buffer.from('cluster\u0007')));
-    await stranger.closed;
+    const rawPeer = new RawPeer(openNode('a', { onConnectionProblem: (error) => errors.push(error) }));
+    rawPeer.post(packetOf(PacketKind.refused, Buffer.from('cluster\u0007')));
+    await rawPeer.closed;
     expect(errors[0]!.message).toContain('the reason it gave is: cluster?');
   });
 });
@@ -154,10 +154,10 @@ describe('refused message ports', () => {
 describe('a message port connection', () => {
   it('connects even if the first hello is lost, as happens with browser workers', async () => {
     const a = openNode('a');
-    const stranger = new Stranger(a);
-    await stranger.got(PacketKind.hello); // ignore the first hello
-    stranger.post(hello());
-    await stranger.got(PacketKind.hello, 2);
+    const rawPeer = new RawPeer(a);
+    await rawPeer.waitForPackets(PacketKind.hello); // ignore the first hello
+    rawPeer.post(hello());
+    await rawPeer.waitForPackets(PacketKind.hello, 2);
     await a.connected('x');
   });
 
@@ -198,11 +198,11 @@ describe('a message port connection', () => {
 
   it('reports the peer as down when the remote port closes', async () => {
     const a = openNode('a');
-    const stranger = new Stranger(a);
-    stranger.port.close();
-    await stranger.closed;
+    const rawPeer = new RawPeer(a);
+    rawPeer.port.close();
+    await rawPeer.closed;
     const atA = watch(a.channel('c'));
-    const again = new Stranger(a);
+    const again = new RawPeer(a);
     again.post(hello());
     await atA.untilNotice('x up');
     again.port.close();
@@ -246,35 +246,35 @@ describe('message port backpressure', () => {
 
   it('limits unacknowledged data to `maxQueuedBytes`', async () => {
     const a = openNode('a', { maxMessageBytes: 1000, maxQueuedBytes: 3000 });
-    const stranger = new Stranger(a);
-    stranger.post(hello());
+    const rawPeer = new RawPeer(a);
+    rawPeer.post(hello());
     await a.connected('x');
     const send = (): boolean => a.channel('c').send('x', bytes);
     expect([send(), send(), send(), send()]).toEqual([true, true, true, false]);
-    await stranger.got(PacketKind.messages);
+    await rawPeer.waitForPackets(PacketKind.messages);
     expect(send()).toBe(false);
     expect(a.status().peers).toMatchObject([{ sent: 3, dropped: 2, queuedBytes: 3000 }]);
-    stranger.post(acknowledgement(1));
+    rawPeer.post(acknowledgement(1));
     const atA = watch(a.channel('c'));
-    stranger.post(packet(codec.encode('behind it')));
+    rawPeer.post(packet(codec.encode('behind it')));
     await atA.count(1);
     expect([send(), send(), send(), send()]).toEqual([true, true, true, false]);
   });
 
   it(`keeps at most ${MAX_PACKETS} packets in flight, and batches the messages sent meanwhile`, async () => {
     const a = openNode('a');
-    const stranger = new Stranger(a);
-    stranger.post(hello());
+    const rawPeer = new RawPeer(a);
+    rawPeer.post(hello());
     await a.connected('x');
     for (let i = 0; i < MAX_PACKETS + 10; i++) {
       a.channel('c').send('x', i);
       await Promise.resolve(); // flush each message in its own packet
       await Promise.resolve();
     }
-    await stranger.got(PacketKind.messages, MAX_PACKETS);
-    expect(stranger.received.filter(([kind]) => kind === PacketKind.messages)).toHaveLength(MAX_PACKETS);
-    stranger.post(acknowledgement(1));
-    const packets = await stranger.got(PacketKind.messages, MAX_PACKETS + 1);
+    await rawPeer.waitForPackets(PacketKind.messages, MAX_PACKETS);
+    expect(rawPeer.received.filter(([kind]) => kind === PacketKind.messages)).toHaveLength(MAX_PACKETS);
+    rawPeer.post(acknowledgement(1));
+    const packets = await rawPeer.waitForPackets(PacketKind.messages, MAX_PACKETS + 1);
     const last = new PacketReader(packets.at(-1)!, 100);
     const contents: unknown[] = [];
     while (last.hasMore) contents.push(codec.decode(last.next().body));

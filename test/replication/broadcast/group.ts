@@ -35,14 +35,14 @@ export class Group {
     }
   }
 
-  say(id: NodeId, value: string): void {
+  broadcast(id: NodeId, value: string): void {
     this.step(id, { type: 'command', command: { type: 'send', value } });
   }
 
   /** Delivers the messages that match the predicate, and removes them from `sent`. */
-  pass(isPassed: (from: NodeId, to: NodeId, message: BroadcastMessage) => boolean = () => true): void {
-    const passed = this.sent.filter(({ from, to, message }) => isPassed(from, to, message));
-    for (const { from, to, message } of passed) {
+  deliver(matches: (from: NodeId, to: NodeId, message: BroadcastMessage) => boolean = () => true): void {
+    const matching = this.sent.filter(({ from, to, message }) => matches(from, to, message));
+    for (const { from, to, message } of matching) {
       this.sent.splice(
         this.sent.findIndex((other) => other.message === message && other.to === to),
         1,
@@ -55,7 +55,7 @@ export class Group {
   settle(ms = 2000): void {
     const end = this.now + ms;
     while (this.now <= end) {
-      while (this.sent.length > 0) this.pass();
+      while (this.sent.length > 0) this.deliver();
       this.now = Math.min(...Object.values(this.machines).map(({ wakeAt }) => wakeAt));
       if (this.now > end) break;
       for (const id in this.machines) if (this.machines[id]!.wakeAt <= this.now) this.step(id, { type: 'wake' });

@@ -16,7 +16,7 @@ const nodes = ['b', 'c', 'd'];
 const outputs: Record<string, number> = {};
 
 /** Generates a random peer message, which may be valid, stale or fabricated. */
-function drawMessage(random: () => number, state: BroadcastState): BroadcastMessage {
+function randomMessage(random: () => number, state: BroadcastState): BroadcastMessage {
   const pick = (limit: number): number => Math.floor(random() * limit);
   const sender = nodes[pick(3)]!;
   const next = (state.seen[sender] ?? 0) + pick(4);
@@ -37,7 +37,7 @@ const setup: MachineSetup<BroadcastMessage, BroadcastCommand, BroadcastOutput, n
         return { type: 'command', command: { type: 'members', members } };
       }
       if (random() < 0.1) return { type: 'command', command: { type: 'send', value: 'mine' } };
-      return { type: 'message', from: nodes[Math.floor(random() * 3)]!, message: drawMessage(random, state) };
+      return { type: 'message', from: nodes[Math.floor(random() * 3)]!, message: randomMessage(random, state) };
     },
     did(effects) {
       for (const { output } of effects.outputs) outputs[output.type] = (outputs[output.type] ?? 0) + 1;

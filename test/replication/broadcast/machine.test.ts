@@ -7,23 +7,23 @@ const isValue = (message: BroadcastMessage): boolean => message.type === 'value'
 describe('a causal broadcast', () => {
   it('delivers a reply after its causes, even if the reply arrives first', () => {
     const group = new Group(['a', 'b', 'c']);
-    group.say('a', 'a1');
-    group.say('a', 'a2');
-    group.pass((_, to) => to === 'b');
-    group.say('b', 'b1'); // with the vector [2, 1, 0]
+    group.broadcast('a', 'a1');
+    group.broadcast('a', 'a2');
+    group.deliver((_, to) => to === 'b');
+    group.broadcast('b', 'b1'); // with the vector [2, 1, 0]
     group.sent.reverse();
-    group.pass((_, to, message) => to === 'c' && isValue(message) && message.type === 'value' && message.number > 1);
-    group.pass((from, to) => from === 'b' && to === 'c');
+    group.deliver((_, to, message) => to === 'c' && isValue(message) && message.type === 'value' && message.number > 1);
+    group.deliver((from, to) => from === 'b' && to === 'c');
     expect(group.values('c')).toEqual([]);
-    group.pass((_, to) => to === 'c');
+    group.deliver((_, to) => to === 'c');
     expect(group.values('c')).toEqual(['a1', 'a2', 'b1']);
   });
 
   it('delivers a value once, however often it arrives', () => {
     const group = new Group(['a', 'b']);
-    group.say('a', 'a1');
+    group.broadcast('a', 'a1');
     const { message } = group.sent[0]!;
-    group.pass();
+    group.deliver();
     for (let i = 0; i < 3; i++) group.step('b', { type: 'message', from: 'a', message });
     group.settle();
     expect(group.values('b')).toEqual(['a1']);
@@ -31,7 +31,7 @@ describe('a causal broadcast', () => {
 
   it('has no timers and no buffered values once all members have every value', () => {
     const group = new Group(['a', 'b', 'c']);
-    group.say('a', 'a1');
+    group.broadcast('a', 'a1');
     group.settle();
     for (const machine of Object.values(group.machines)) {
       expect(machine.wakeAt).toBe(Infinity);
@@ -52,8 +52,8 @@ describe('a causal broadcast', () => {
 
   it('gets a lost value from another member when its sender is gone', () => {
     const group = new Group(['a', 'b', 'c']);
-    group.say('a', 'a1');
-    group.pass((_, to) => to === 'b');
+    group.broadcast('a', 'a1');
+    group.deliver((_, to) => to === 'b');
     group.sent.length = 0; // the message to c is lost
     delete group.machines['a'];
     group.settle(1000);
@@ -62,12 +62,12 @@ describe('a causal broadcast', () => {
 
   it('retains a value until every member has received it', () => {
     const group = new Group(['a', 'b', 'c', 'd']);
-    group.say('a', 'a1');
-    group.pass((_, to) => to !== 'c');
+    group.broadcast('a', 'a1');
+    group.deliver((_, to) => to !== 'c');
     delete group.machines['a'];
     for (group.now = 5000; group.now < 6000; group.now += 200) {
       for (const id of ['b', 'd']) group.step(id, { type: 'wake' }); // b and d acknowledge the value to each other
-      group.pass((_, to) => to !== 'c');
+      group.deliver((_, to) => to !== 'c');
       group.sent.length = 0; // c is cut off
     }
     group.settle(1000);
@@ -76,12 +76,12 @@ describe('a causal broadcast', () => {
 
   it('reports a value as lost and continues when no member has it', () => {
     const group = new Group(['a', 'b', 'c']);
-    group.say('a', 'a1');
-    group.pass((_, to) => to === 'b');
-    group.say('b', 'b1');
+    group.broadcast('a', 'a1');
+    group.deliver((_, to) => to === 'b');
+    group.broadcast('b', 'b1');
     group.sent.splice(0, group.sent.length, ...group.sent.filter(({ from }) => from === 'b'));
     delete group.machines['a'];
-    group.pass((from, to) => from === 'b' && to === 'c');
+    group.deliver((from, to) => from === 'b' && to === 'c');
     delete group.machines['b'];
     group.settle(9000);
     expect(group.values('c')).toEqual([]);
@@ -91,22 +91,22 @@ describe('a causal broadcast', () => {
 
   it('stops waiting for the values of a removed member, and reports them as lost', () => {
     const group = new Group(['a', 'b', 'c']);
-    group.say('a', 'a1');
-    group.pass((_, to) => to === 'b');
-    group.say('b', 'b1');
-    group.pass((from, to) => from === 'b' && to === 'c');
+    group.broadcast('a', 'a1');
+    group.deliver((_, to) => to === 'b');
+    group.broadcast('b', 'b1');
+    group.deliver((from, to) => from === 'b' && to === 'c');
     group.step('c', { type: 'command', command: { type: 'members', members: ['b', 'c'] } });
     expect(group.values('c')).toEqual(['lost a', 'b1']);
   });
 
   it('reports `resumed` and exchanges new values after a member restarts', () => {
     const group = new Group(['a', 'b']);
-    group.say('a', 'a1');
+    group.broadcast('a', 'a1');
     group.settle();
     group.start('a', ['a', 'b'], 1000);
     group.settle();
-    group.say('a', 'a2');
-    group.say('b', 'b1');
+    group.broadcast('a', 'a2');
+    group.broadcast('b', 'b1');
     group.settle();
     expect(group.values('b')).toEqual(['a1', 'resumed a', 'a2']);
     expect(group.values('a')).toEqual(['b1']);
@@ -117,12 +117,12 @@ describe('a causal broadcast', () => {
     const group = new Group(ids);
     group.start('a', ids, 1000);
     group.settle();
-    group.say('a', 'a1');
+    group.broadcast('a', 'a1');
     group.settle();
     group.start('a', ids, 500);
     group.settle();
-    group.say('a', 'a2');
-    group.say('b', 'b1');
+    group.broadcast('a', 'a2');
+    group.broadcast('b', 'b1');
     group.settle();
     expect(group.values('a')).toEqual(['b1']);
     for (const id of ['b', 'c']) expect(group.values(id)).toEqual(expect.arrayContaining(['a1', 'a2']));
@@ -131,12 +131,12 @@ describe('a causal broadcast', () => {
 
   it('delivers to a new member only the values sent after it joined', () => {
     const group = new Group(['a', 'b']);
-    group.say('a', 'a1');
+    group.broadcast('a', 'a1');
     group.settle();
     group.start('c', ['a', 'b', 'c']);
     for (const id of ['a', 'b'])
       group.step(id, { type: 'command', command: { type: 'members', members: ['a', 'b', 'c'] } });
-    group.say('a', 'a2');
+    group.broadcast('a', 'a2');
     group.settle();
     expect(group.values('c')).toEqual(['a2']);
     expect(group.values('b')).toEqual(['a1', 'a2']);
@@ -164,12 +164,12 @@ it('a value relayed by a non-member is not delivered', () => {
 
 it('a machine resumes from saved state, and buffers at most `maxKept` out-of-order values', () => {
   const group = new Group(['a', 'b']);
-  for (const text of ['1', '2', '3', '4', '5']) group.say('a', text);
+  for (const text of ['1', '2', '3', '4', '5']) group.broadcast('a', text);
   group.sent.shift();
   const restore = (): unknown =>
     (group.machines['b'] = create({ maxKept: 2 }, structuredClone(group.machines['b']!.state())));
   restore();
-  group.pass();
+  group.deliver();
   expect(group.machines['b']!.state().early['a']).toHaveLength(2);
   restore();
   group.settle();
@@ -178,7 +178,7 @@ it('a machine resumes from saved state, and buffers at most `maxKept` out-of-ord
 
 it('a second gap gets its own timeout before its values are reported as lost', () => {
   const group = new Group(['a', 'b']);
-  for (const text of ['1', '2', '3', '4']) group.say('a', text);
+  for (const text of ['1', '2', '3', '4']) group.broadcast('a', text);
   const values = group.sent.splice(0);
   const arriveAndWait = (numbers: readonly number[], ms: number): void => {
     for (const number of numbers) group.step('b', { type: 'message', from: 'a', message: values[number - 1]!.message });
@@ -201,29 +201,29 @@ it("a removed member's value is not delivered when another member relays it", ()
 it('a sender that exceeds `maxKept` can still retransmit its newest value', () => {
   const group = new Group(['a', 'b']);
   group.machines['a'] = create({ maxKept: 2 }, structuredClone(group.machines['a']!.state()));
-  for (const text of ['1', '2', '3']) group.say('a', text);
+  for (const text of ['1', '2', '3']) group.broadcast('a', text);
   group.sent.pop();
-  group.pass();
+  group.deliver();
   group.step('a', { type: 'message', from: 'b', message: { type: 'missing', sender: 'a', first: 3, last: 3 } });
-  group.pass();
+  group.deliver();
   expect(group.values('b')).toEqual(['1', '2', '3']);
 });
 
 it('a causal chain across three members is delivered as soon as its first value arrives', () => {
   const group = new Group(['a', 'b', 'c', 'd']);
   for (const id of 'abcabc') {
-    group.say(id, id);
-    group.pass((_, to) => to !== 'd');
+    group.broadcast(id, id);
+    group.deliver((_, to) => to !== 'd');
   }
   group.sent.reverse();
-  group.pass();
+  group.deliver();
   expect(group.values('d').join('')).toBe('abcabc');
 });
 
 it('lost values are all retransmitted in order, even if they exceed one batch', () => {
   const group = new Group(['a', 'b']);
   const texts = Array.from({ length: 250 }, (_, i) => String(i));
-  for (const text of texts) group.say('a', text);
+  for (const text of texts) group.broadcast('a', text);
   group.sent.length = 0;
   group.settle();
   expect(group.values('b')).toEqual(texts);
@@ -231,9 +231,9 @@ it('lost values are all retransmitted in order, even if they exceed one batch', 
 
 it('each abandoned gap is reported with its own count of lost values', () => {
   const group = new Group(['a', 'b']);
-  for (const text of '1234567') group.say('a', text);
+  for (const text of '1234567') group.broadcast('a', text);
   delete group.machines['a'];
-  group.pass((_, __, message) => message.type === 'value' && [4, 7].includes(message.number));
+  group.deliver((_, __, message) => message.type === 'value' && [4, 7].includes(message.number));
   group.sent.length = 0;
   group.settle(30_000);
   expect(group.outputs['b']).toMatchObject([{ count: 3 }, { value: '4' }, { count: 2 }, { value: '7' }]);

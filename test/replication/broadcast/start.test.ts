@@ -14,12 +14,12 @@ function withoutA(group: Group, steps: () => void): void {
 
 it('a member that restarts while another is down gets the values of the rest', () => {
   const group = new Group(members);
-  group.say('a', 'old');
+  group.broadcast('a', 'old');
   group.settle();
   withoutA(group, () => {
     group.start('c', members, 1000);
     group.settle();
-    group.say('b', 'new');
+    group.broadcast('b', 'new');
     group.settle(11_000);
   });
   expect(group.values('c')).toEqual(['resumed a', 'new']);
@@ -29,10 +29,10 @@ it('a restarted member delivers in causal order even if its handshake with a sen
   const group = new Group(members);
   group.start('c', members, 1000);
   withoutA(group, () => group.settle(100));
-  group.say('a', 'question');
-  group.pass((_, to) => to === 'b');
+  group.broadcast('a', 'question');
+  group.deliver((_, to) => to === 'b');
   group.sent.length = 0;
-  group.say('b', 'reply');
+  group.broadcast('b', 'reply');
   group.settle();
   expect(group.values('c')).toEqual(['question', 'reply']);
 });
@@ -42,7 +42,7 @@ it('a restarted member skips the sequence numbers between two incarnations of a 
   group.start('c', members, 1000);
   withoutA(group, () => group.settle(100));
   group.start('a', members, 2000);
-  group.say('a', 'new');
+  group.broadcast('a', 'new');
   group.settle();
   expect(group.values('c')).toEqual(['resumed a', 'new']);
 });
@@ -50,7 +50,7 @@ it('a restarted member skips the sequence numbers between two incarnations of a 
 it('a member that started while a sender was unreachable reports the skipped values as lost', () => {
   const group = new Group([]);
   for (const id of ['a', 'b']) group.start(id, members);
-  group.say('a', 'early');
+  group.broadcast('a', 'early');
   group.settle();
   group.start('c', members);
   withoutA(group, () => group.settle(11_000));
@@ -64,10 +64,10 @@ it('a member reports `resumed` for a sender that restarted before their handshak
     group.start('c', members, 1000);
     group.settle(1000);
   });
-  group.say('a', 'question');
-  group.pass((_, to) => to === 'b');
+  group.broadcast('a', 'question');
+  group.deliver((_, to) => to === 'b');
   group.sent.length = 0;
-  group.say('b', 'reply');
+  group.broadcast('b', 'reply');
   group.start('a', members, 2000);
   group.settle();
   expect(group.values('c')).toEqual(['resumed a', 'reply']);
@@ -76,8 +76,8 @@ it('a member reports `resumed` for a sender that restarted before their handshak
 it('a member reports a sender that restarts in the middle of its first handshake', () => {
   const group = new Group([]);
   for (const id of ['a', 'c']) group.start(id, ['a', 'c'], 1000);
-  group.pass((from) => from === 'a');
-  group.say('a', 'old');
+  group.deliver((from) => from === 'a');
+  group.broadcast('a', 'old');
   group.sent.length = 0;
   group.start('a', ['a', 'c'], 2000);
   group.settle();
@@ -91,7 +91,7 @@ it('a stale message from its previous incarnation does not make a restarted memb
   group.start('b', ['a', 'b'], 1000);
   group.settle();
   group.step('a', { type: 'message', from: 'b', message: late });
-  group.say('a', 'lost at first');
+  group.broadcast('a', 'lost at first');
   group.sent.pop();
   group.settle();
   expect(group.values('b')).toEqual(['lost at first']);
@@ -99,12 +99,12 @@ it('a stale message from its previous incarnation does not make a restarted memb
 
 it('a restarted member ignores a handshake addressed to its previous incarnation', () => {
   const group = new Group(['a', 'b']);
-  group.say('a', 'old');
+  group.broadcast('a', 'old');
   group.settle();
   group.start('b', ['a', 'b'], 1000);
   group.step('b', { type: 'message', from: 'a', message: late });
   group.settle();
-  group.say('a', 'new');
+  group.broadcast('a', 'new');
   group.settle();
   expect(group.values('b')).toEqual(['new']);
 });
@@ -112,6 +112,6 @@ it('a restarted member ignores a handshake addressed to its previous incarnation
 it('a member ignores an incarnation number that would overflow its sequence numbers', () => {
   const group = new Group(['a', 'b']);
   group.step('a', { type: 'message', from: 'b', message: { ...late, knows: Number.MAX_SAFE_INTEGER } });
-  group.say('a', 'next');
+  group.broadcast('a', 'next');
   expect(parseMessage(group.sent.at(-1)?.message)).toMatchObject({ value: 'next' });
 });

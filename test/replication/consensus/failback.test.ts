@@ -3,7 +3,7 @@ import { RaftNode, type FollowerStatus, type RaftNodeOptions } from '../../../sr
 import { ZabNode } from '../../../src/entries/zab.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { resolveFailback, runFailback } from '../../../src/replication/consensus/leader-log/node/failback.js';
-import { many, startLogCluster, write, type AnyNode, type Open } from '../log/log-cluster.js';
+import { numberedLines, startLogCluster, write, type AnyNode, type Open } from '../log/log-cluster.js';
 
 it.each<[string, Open<AnyNode, RaftNodeOptions<string>>]>([
   ['Raft', (options) => RaftNode.open(options)],
@@ -16,7 +16,7 @@ it.each<[string, Open<AnyNode, RaftNodeOptions<string>>]>([
     await write(cluster, await cluster.leader(), 'before');
     await cluster.stop('b');
     const other = await cluster.leader();
-    await write(cluster, other, ...many(3));
+    await write(cluster, other, ...numberedLines(3));
     const { node, notebook } = await cluster.start('b');
     await cluster.run(290);
     expect(node.status().leader).toBe(other.id);
@@ -31,7 +31,7 @@ type Status = ReturnType<Parameters<typeof runFailback>[0]['status']>;
 type Script = (now: number) => Partial<Omit<Status, 'id'> & Omit<FollowerStatus, 'id'>>;
 
 /** Simulates a leader that commits one entry a millisecond, and whose transfers fail. Heartbeats are 10 ms apart. */
-async function play(script: Script, untilMs = 2000, afterMs = 500) {
+async function simulateLeader(script: Script, untilMs = 2000, afterMs = 500) {
   const clock = new VirtualClock();
   const driver = { over: null as unknown };
   const heartbeat = async (): Promise<void> => {
@@ -86,20 +86,20 @@ describe('failback', () => {
     ['waits for a membership change to finish', (now) => ({ changing: now < 700 }), [700]],
     ['waits for another leadership transfer to finish', (now) => ({ transferringTo: now < 700 ? 'c' : null }), [700]],
   ])('%s', async (_, script, expected) => {
-    expect((await play(script)).transfers).toEqual(expected);
+    expect((await simulateLeader(script)).transfers).toEqual(expected);
   });
 
   it.each([
     [500, [520, 3520, 6520]],
     [4000, [4020, 8020]],
   ])('reports a failed transfer, and backs off before retrying (afterMs %i)', async (afterMs, expected) => {
-    const { transfers, onError } = await play(() => ({}), 9000, afterMs);
+    const { transfers, onError } = await simulateLeader(() => ({}), 9000, afterMs);
     expect(transfers).toEqual(expected);
     expect(onError).toHaveBeenCalledTimes(expected.length);
   });
 
   it('reports nothing once the node is closed', async () => {
-    expect((await play(() => ({}), 520)).onError).not.toHaveBeenCalled();
+    expect((await simulateLeader(() => ({}), 520)).onError).not.toHaveBeenCalled();
   });
 
   it.each([
@@ -107,7 +107,7 @@ describe('failback', () => {
     [{ members: ['a'], learners: ['b'] }, 0],
     [{ members: ['a'], peers: [] }, 1],
   ])('warns once, and only if the preferred id is not a member: %j', async (status, warnings) => {
-    expect((await play(() => status)).log).toHaveBeenCalledTimes(warnings);
+    expect((await simulateLeader(() => status)).log).toHaveBeenCalledTimes(warnings);
   });
 
   it('waits for 30 election timeouts by default', () => {

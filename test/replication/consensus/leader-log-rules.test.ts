@@ -44,5 +44,5 @@ it('skips already applied entries in the result of a log read', () => {
   const server = new Server('a', { log: [1, 1, 1, 1], committed: 1 });
   Object.assign(server.state, { commitIndex: 3, readingForApply: true });
   const taken = server.command({ type: 'logRead', reader: 'a', entries: entries(0, 1, 1, 1, 1) });
-  expect(taken.said('apply')).toEqual([{ type: 'apply', entries: entries(1, 1, 1) }]);
+  expect(taken.outputsOf('apply')).toEqual([{ type: 'apply', entries: entries(1, 1, 1) }]);
 });

@@ -4,14 +4,14 @@ import { PrimaryBackupNode } from '../../../src/entries/primary-backup.js';
 import { RaftNode, type RaftNodeOptions } from '../../../src/entries/raft.js';
 import { ZabNode } from '../../../src/entries/zab.js';
 import { budget } from '../../support/budget.js';
-import { line, many, startLogCluster, type MemberOptions } from '../log/log-cluster.js';
+import { line, numberedLines, startLogCluster, type MemberOptions } from '../log/log-cluster.js';
 
 type Options = RaftNodeOptions<string>;
 type Node = RaftNode<string> | ZabNode<string> | PrimaryBackupNode<string>;
 type Open = (options: Options) => Promise<Node>;
 
 /** Returns an opener for primary-backup nodes that share a store and commit with a majority. */
-function backups(): Open {
+function primaryBackupOpener(): Open {
   let store: ReturnType<typeof memoryStore> | undefined;
   return (options) => {
     store ??= memoryStore({ clock: options.clock! });
@@ -27,7 +27,7 @@ const codesOf = async (calls: readonly Promise<unknown>[]): Promise<string[]> =>
 const protocols: [string, () => Open][] = [
   ['Raft', () => (options) => RaftNode.open(options)],
   ['Zab', () => (options) => ZabNode.open(options)],
-  ['a primary with backups', backups],
+  ['a primary with backups', primaryBackupOpener],
 ];
 
 // All three inherit lead() from one class.
@@ -37,21 +37,21 @@ describe.each(protocols.slice(0, budget(1, 3)))('lead() on %s', (_, opener) => {
     return { cluster, leader: await cluster.leader() };
   }
 
-  async function leading(options: MemberOptions<Options> = {}) {
+  async function startLeading(options: MemberOptions<Options> = {}) {
     const { cluster, leader } = await start(options);
     return { cluster, leader, turn: await cluster.settled(leader.node.lead()) };
   }
 
   it('has all members apply updates in the order in which they were sent', async () => {
-    const { cluster, leader, turn } = await leading();
+    const { cluster, leader, turn } = await startLeading();
     const sent = [];
-    for (const text of many(9)) {
+    for (const text of numberedLines(9)) {
       sent.push(turn.send(line(text)));
       if (sent.length % 3 === 0) await cluster.run(1);
     }
     await cluster.settled(Promise.all(sent));
     await cluster.run(50);
-    for (const { notebook } of cluster.running.values()) expect(notebook.lines).toEqual(many(9));
+    for (const { notebook } of cluster.running.values()) expect(notebook.lines).toEqual(numberedLines(9));
     expect(turn.epoch).toBe(leader.node.status().term);
   });
 
@@ -77,7 +77,7 @@ describe.each(protocols.slice(0, budget(1, 3)))('lead() on %s', (_, opener) => {
   });
 
   it("resolves on a follower once it leads and has applied the former primary's updates", async () => {
-    const { cluster, leader, turn } = await leading();
+    const { cluster, leader, turn } = await startLeading();
     const seen = cluster.others(leader.id).map(async (id) => {
       const { node, notebook } = cluster.get(id);
       return { epoch: (await node.lead()).epoch, lines: [...notebook.lines] };
@@ -90,13 +90,13 @@ describe.each(protocols.slice(0, budget(1, 3)))('lead() on %s', (_, opener) => {
   });
 
   it("aborts the leadership's signal when the node stops leading", async () => {
-    const { cluster, leader, turn } = await leading();
+    const { cluster, leader, turn } = await startLeading();
     await cluster.settled(leader.node.transferLeadership());
     expect(turn.signal.reason).toMatchObject({ code: 'leadership-ended' });
   });
 
   it('rejects updates from an earlier leadership after the node is re-elected', async () => {
-    const { cluster, leader, turn } = await leading();
+    const { cluster, leader, turn } = await startLeading();
     const successor = await cluster.settled(leader.node.transferLeadership());
     await cluster.run(50);
     await cluster.settled(cluster.get(successor).node.transferLeadership(leader.id));
@@ -104,34 +104,34 @@ describe.each(protocols.slice(0, budget(1, 3)))('lead() on %s', (_, opener) => {
   });
 
   it('names the closed node as the reason when rejecting a late update', async () => {
-    const { cluster, leader, turn } = await leading();
+    const { cluster, leader, turn } = await startLeading();
     await cluster.stop(leader.id);
     await expect(turn.send(line('late'))).rejects.toThrow('since the node was closed');
   });
 
   it("names the node's failure as the reason when rejecting a late update", async () => {
-    const { cluster, leader, turn } = await leading({ onError() {} });
+    const { cluster, leader, turn } = await startLeading({ onError() {} });
     leader.journal.append = () => Promise.reject(new Error('the disk is full'));
     await cluster.settled(codesOf([turn.send(line('lost'))]));
     await expect(turn.send(line('late'))).rejects.toThrow('since the node has failed');
   });
 
   it('rejects all updates that follow an oversized update', async () => {
-    const { cluster, leader, turn } = await leading({ maxUncommittedBytes: 1000 });
+    const { cluster, leader, turn } = await startLeading({ maxUncommittedBytes: 1000 });
     const sent = [line('first'), new Uint8Array(2000), line('third')].map((update) => turn.send(update));
     expect(await cluster.settled(codesOf(sent))).toEqual(['ok', 'too-large', 'leadership-ended']);
     expect(leader.notebook.lines).toEqual(['first']);
   });
 
   it('rejects a small update that follows an `overloaded` update in the same tick', async () => {
-    const { cluster, leader, turn } = await leading({ maxUncommittedBytes: 1000 });
+    const { cluster, leader, turn } = await startLeading({ maxUncommittedBytes: 1000 });
     const sent = ['a'.repeat(500), 'b'.repeat(500), 'c'].map((text) => turn.send(line(text)));
     expect(await cluster.settled(codesOf(sent))).toEqual(['ok', 'overloaded', 'leadership-ended']);
     expect(leader.notebook.lines).toHaveLength(1);
   });
 
   it('rejects a small update that follows an update whose rejection is still pending', async () => {
-    const { cluster, leader, turn } = await leading({ maxUncommittedBytes: 1000 });
+    const { cluster, leader, turn } = await startLeading({ maxUncommittedBytes: 1000 });
     const sent = [];
     for (const text of ['a'.repeat(500), 'b'.repeat(500), 'c']) {
       sent.push(turn.send(line(text)));
@@ -142,7 +142,7 @@ describe.each(protocols.slice(0, budget(1, 3)))('lead() on %s', (_, opener) => {
   });
 
   it('can be called again after a rejected update, and continues after the accepted updates', async () => {
-    const { cluster, leader, turn } = await leading({ maxUncommittedBytes: 1000 });
+    const { cluster, leader, turn } = await startLeading({ maxUncommittedBytes: 1000 });
     void codesOf([turn.send(line('taken')), turn.send(new Uint8Array(2000))]);
     const next = await cluster.settled(leader.node.lead());
     expect(leader.notebook.lines).toEqual(['taken']);
@@ -151,7 +151,7 @@ describe.each(protocols.slice(0, budget(1, 3)))('lead() on %s', (_, opener) => {
   });
 
   it('rejects direct and forwarded proposals until the leadership is closed', async () => {
-    const { cluster, leader, turn } = await leading({ forwardProposals: true });
+    const { cluster, leader, turn } = await startLeading({ forwardProposals: true });
     const follower = cluster.get(cluster.others(leader.id)[0]!);
     const propose = () => codesOf([leader, follower].map(({ node }) => node.propose(line('other'))));
     expect(await cluster.settled(propose())).toEqual(['leadership-open', 'leadership-open']);
@@ -160,7 +160,7 @@ describe.each(protocols.slice(0, budget(1, 3)))('lead() on %s', (_, opener) => {
   });
 
   it('blocks a second call until the first leadership is closed', async () => {
-    const { cluster, leader, turn } = await leading();
+    const { cluster, leader, turn } = await startLeading();
     let hasBegun = false;
     const second = leader.node.lead().then(() => (hasBegun = true));
     await cluster.run(300);
@@ -179,7 +179,7 @@ describe.each(protocols.slice(0, budget(1, 3)))('lead() on %s', (_, opener) => {
   });
 
   it('ends the leadership and rejects waiting calls when the node closes', async () => {
-    const { cluster, leader, turn } = await leading();
+    const { cluster, leader, turn } = await startLeading();
     const waiting = codesOf([leader.node.lead()]);
     await cluster.stop(leader.id);
     expect(await waiting).toEqual(['closed']);
@@ -207,7 +207,7 @@ describe.each(protocols.slice(0, budget(1, 3)))('lead() on %s', (_, opener) => {
     }
     await cluster.run(50);
     for (const { notebook } of cluster.running.values()) {
-      expect(notebook.lines).toEqual(many(Math.max(40, notebook.lines.length)));
+      expect(notebook.lines).toEqual(numberedLines(Math.max(40, notebook.lines.length)));
     }
   });
 });

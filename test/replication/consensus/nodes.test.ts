@@ -25,18 +25,18 @@ interface AnyNode {
 const clock = new VirtualClock();
 
 /** Options for a single-node cluster. */
-const alone = ({ journal = new MemoryJournal(), members = { a: null } }: Options) => {
+const singleNodeOptions = ({ journal = new MemoryJournal(), members = { a: null } }: Options) => {
   return { transport: new MemoryNetwork({ clock }).transport('a'), journal, members, clock };
 };
 
 describe.each<[string, Open]>([
-  ['RaftNode', (options) => RaftNode.open({ ...alone(options), stateMachine: new Notebook() })],
-  ['ZabNode', (options) => ZabNode.open({ ...alone(options), stateMachine: new Notebook() })],
-  ['MultiPaxosNode', (options) => MultiPaxosNode.open({ ...alone(options), stateMachine: new Notebook() })],
+  ['RaftNode', (options) => RaftNode.open({ ...singleNodeOptions(options), stateMachine: new Notebook() })],
+  ['ZabNode', (options) => ZabNode.open({ ...singleNodeOptions(options), stateMachine: new Notebook() })],
+  ['MultiPaxosNode', (options) => MultiPaxosNode.open({ ...singleNodeOptions(options), stateMachine: new Notebook() })],
   [
     'RegisterNode',
     async (options) => {
-      const node = await RegisterNode.open({ ...alone(options), changes: { set: () => 1 } });
+      const node = await RegisterNode.open({ ...singleNodeOptions(options), changes: { set: () => 1 } });
       clock.after(1, () => void node.change('k', 'set').catch(() => {}));
       return node;
     },
@@ -44,7 +44,7 @@ describe.each<[string, Open]>([
   [
     'PaxosNode',
     async (options) => {
-      const node = await PaxosNode.open(alone(options));
+      const node = await PaxosNode.open(singleNodeOptions(options));
       clock.after(1, () => void node.propose(Uint8Array.of(1)).catch(() => {}));
       return node;
     },

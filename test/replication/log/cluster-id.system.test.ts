@@ -132,13 +132,13 @@ describe('a client', () => {
       { owner: ({ seats }) => seats.get('1A') },
     );
     const cluster = new StateCluster<typeof state>();
-    const found = () => cluster.open('a', state, { members: { a: null }, journal: new MemoryJournal() });
+    const bootstrap = () => cluster.open('a', state, { members: { a: null }, journal: new MemoryJournal() });
     const onError = vi.fn();
-    await found();
+    await bootstrap();
     const client = cluster.client(state, { members: ['a'], onError, callTimeoutMs: 300 });
     await cluster.settled(client.state.book('ann'));
     await cluster.crash('a');
-    const empty = await found();
+    const empty = await bootstrap();
     expect(String(await cluster.rejection(client.state.owner()))).toMatch(/cluster \w{12}, but .* cluster \w{12}/);
     await cluster.rejection(client.state.book('bob'));
     expect(empty.local.owner()).toBeUndefined();

@@ -14,7 +14,7 @@ describe.each([
   ['Multi-Paxos', MultiPaxosNode],
 ])('a busy %s leader', (_, Node) => {
   /** Proposes 200 commands, each after the previous one is applied. */
-  async function work() {
+  async function proposeSerially() {
     const time = new VirtualTime();
     const clock: Clock = {
       now: () => time.clock.now(),
@@ -66,17 +66,17 @@ describe.each([
   });
 
   it('sends a follower little more than one message for each proposal', async () => {
-    expect((await work()).sent).toBeLessThan(250);
+    expect((await proposeSerially()).sent).toBeLessThan(250);
   });
 
   it('notifies the follower of the last commit within 2 ms', async () => {
-    const { time, lag } = await work();
+    const { time, lag } = await proposeSerially();
     await time.clock.run(2.2);
     expect(lag()).toBe(0);
   });
 
   it('notifies the follower of the last commit on close', async () => {
-    const { time, leader, lag } = await work();
+    const { time, leader, lag } = await proposeSerially();
     await leader.node.close();
     await time.clock.run(0.2);
     expect(lag()).toBe(0);

@@ -24,7 +24,7 @@ class Leader {
   }
 
   /** Runs `times` rounds of a notice followed by an append `pauseMs` later, then clears `sent`. */
-  work(times: number, pauseMs = 1): this {
+  warmUp(times: number, pauseMs = 1): this {
     for (let i = 0; i < times; i++) {
       this.send('notice');
       this.time.advance(pauseMs);
@@ -38,9 +38,9 @@ class Leader {
 
 describe('CommitNotices', () => {
   it.each([
-    ['the leader has just become busy', () => new Leader().work(15)],
-    ['appends follow after 2 ms', () => new Leader().work(50, 2)],
-    ['no append superseded the previous notice', () => new Leader().work(50).work(1, 2)],
+    ['the leader has just become busy', () => new Leader().warmUp(15)],
+    ['appends follow after 2 ms', () => new Leader().warmUp(50, 2)],
+    ['no append superseded the previous notice', () => new Leader().warmUp(50).warmUp(1, 2)],
   ])('sends a notice immediately when %s', (_, begin) => {
     const leader = begin();
     leader.send('notice 1');
@@ -48,7 +48,7 @@ describe('CommitNotices', () => {
   });
 
   it("drops a busy leader's notice when an append to the same member supersedes it", () => {
-    const leader = new Leader().work(16);
+    const leader = new Leader().warmUp(16);
     leader.send('notice 1');
     leader.send('notice 1', 'c');
     leader.send('append 2');
@@ -57,7 +57,7 @@ describe('CommitNotices', () => {
   });
 
   it('sends only the newest notice after 2 ms if no append follows', () => {
-    const leader = new Leader().work(16);
+    const leader = new Leader().warmUp(16);
     leader.send('notice 1');
     leader.time.advance(1.5);
     leader.send('notice 2');
@@ -67,7 +67,7 @@ describe('CommitNotices', () => {
   });
 
   it('delays a notice for the full 2 ms even if the previous notice was superseded', () => {
-    const leader = new Leader().work(16);
+    const leader = new Leader().warmUp(16);
     leader.send('notice 1');
     leader.time.advance(1);
     leader.send('append 2');
@@ -80,14 +80,14 @@ describe('CommitNotices', () => {
   });
 
   it('sends a delayed notice before any other kind of message to the same member', () => {
-    const leader = new Leader().work(16);
+    const leader = new Leader().warmUp(16);
     leader.send('notice 1');
     leader.send('timeoutNow');
     expect(leader.sent).toEqual(['b: notice 1', 'b: timeoutNow']);
   });
 
   it('sends a delayed notice exactly once on `flush()`', () => {
-    const leader = new Leader().work(16);
+    const leader = new Leader().warmUp(16);
     leader.send('notice 1');
     leader.notices.flush();
     expect(leader.sent).toEqual(['b: notice 1']);

@@ -6,7 +6,7 @@ import { RaftNode } from '../../../src/entries/raft.js';
 import { createTransport, type CustomTransport } from '../../../src/entries/transport/custom.js';
 import { ZabNode } from '../../../src/entries/zab.js';
 import { openOnStore } from '../../services/primary-backup/node-store.js';
-import { line, LogCluster, many, write } from './log-cluster.js';
+import { line, LogCluster, numberedLines, write } from './log-cluster.js';
 
 type Options = LogNodeOptions<string> & {
   electionTimeoutMs?: number;
@@ -58,7 +58,7 @@ async function start(open: Open, declared: { maxMessageBytes?: number } = {}) {
   const fallBehind = async (lacks: string) => {
     await cluster.stop(late);
     await cluster.run(1000);
-    await write(cluster, leader, ...many(20, 'x'.repeat(3000)));
+    await write(cluster, leader, ...numberedLines(20, 'x'.repeat(3000)));
     if (lacks === 'a snapshot') await cluster.settled(leader.node.snapshot());
     return cluster.start(late);
   };
@@ -149,8 +149,10 @@ describe.each<[string, Open]>([
   it('commits any command that fits, after a 413 for a batch', async () => {
     const { cluster, leader, carrier } = await start(open);
     carrier.refuse = () => ({ status: 413 });
-    await cluster.settled(Promise.all(many(3, 'x'.repeat(7000)).map((text) => leader.node.propose(line(text)))));
-    await write(cluster, leader, ...many(3, 'x'.repeat(LIMIT - 200)));
+    await cluster.settled(
+      Promise.all(numberedLines(3, 'x'.repeat(7000)).map((text) => leader.node.propose(line(text)))),
+    );
+    await write(cluster, leader, ...numberedLines(3, 'x'.repeat(LIMIT - 200)));
     await cluster.run(1000);
     for (const { notebook } of cluster.running.values())
       expect([notebook.lines.length, notebook.restored]).toEqual([6, 0]);
@@ -159,7 +161,7 @@ describe.each<[string, Open]>([
   it('sends a command again after a single 413', async () => {
     const { cluster, leader, carrier } = await start(open);
     carrier.refuse = () => ({ status: 413 });
-    for (const text of many(3, 'x'.repeat(LIMIT))) {
+    for (const text of numberedLines(3, 'x'.repeat(LIMIT))) {
       carrier.limit = LIMIT;
       const proposal = leader.node.propose(line(text));
       await cluster.run(10);
@@ -174,7 +176,7 @@ describe.each<[string, Open]>([
     const { cluster, leader, late, carrier } = await start(open);
     carrier.refuse = () => ({ status: 413 });
     carrier.unlimited = late;
-    for (const text of many(3, 'x'.repeat(LIMIT))) {
+    for (const text of numberedLines(3, 'x'.repeat(LIMIT))) {
       await write(cluster, leader, text);
       await cluster.run(7000);
     }

@@ -13,17 +13,17 @@ type Open = (options: Options) => Promise<ReplicatedLog<string>>;
 const ids = ['a', 'b', 'c'];
 
 /** Wraps `open` so that the state machine has a `firstCommand` and, if given, peers announce `features`. */
-function beginning(open: Open, features?: readonly string[]): Open {
+function withFirstCommand(open: Open, features?: readonly string[]): Open {
   return ({ transport, stateMachine, ...options }) =>
     open({
       ...options,
-      transport: features === undefined ? transport : announcing(transport, features),
+      transport: features === undefined ? transport : withPeerFeatures(transport, features),
       stateMachine: Object.assign(stateMachine, { firstCommand: () => line('begin') }),
     });
 }
 
 /** Wraps a transport so that its peers announce `features`. Adds a non-member peer that announces none. */
-function announcing(transport: Transport, features: readonly string[]): Transport {
+function withPeerFeatures(transport: Transport, features: readonly string[]): Transport {
   const status: Transport['status'] = () => {
     const { peers, ...rest } = transport.status();
     const all = peers.map((peer) => ({ ...peer, features }));
@@ -45,7 +45,7 @@ describe.each<[string, Open]>([
   ['MultiPaxosNode', (options) => MultiPaxosNode.open(options)],
 ])('`firstCommand` on %s', (_, open) => {
   it('is applied automatically, before any other command', async () => {
-    const cluster = await startLogCluster(beginning(open), {});
+    const cluster = await startLogCluster(withFirstCommand(open), {});
     const leader = await cluster.leader();
     await write(cluster, leader, 'one');
     await cluster.run(50);
@@ -53,7 +53,7 @@ describe.each<[string, Open]>([
   });
 
   it('is not repeated after a leader change', async () => {
-    const cluster = await startLogCluster(beginning(open), {});
+    const cluster = await startLogCluster(withFirstCommand(open), {});
     const former = await cluster.leader();
     await cluster.run(50);
     await cluster.stop(former.id);
@@ -67,7 +67,7 @@ describe.each<[string, Open]>([
     const cluster = await startLogCluster<ReplicatedLog<string>, Options>((options) => current(options), {});
     await write(cluster, await cluster.leader(), 'one');
     for (const id of ids) await cluster.stop(id);
-    current = beginning(open);
+    current = withFirstCommand(open);
     for (const id of ids) await cluster.start(id);
     const leader = await cluster.leader();
     await write(cluster, leader, 'two');
@@ -81,7 +81,7 @@ describe.each<[string, Open]>([
     await cluster.run(50);
     for (const { node } of cluster.running.values()) expect(await node.snapshot()).toBe(0);
     for (const id of ids) await cluster.stop(id);
-    current = beginning(open);
+    current = withFirstCommand(open);
     for (const id of ids) await cluster.start(id);
     const leader = await cluster.leader();
     await write(cluster, leader, 'one');
@@ -96,7 +96,7 @@ describe.each<[string, Open]>([
       ['begin', 'one'],
     ],
   ])('%s', async (_title, features, lines) => {
-    const cluster = await startLogCluster(beginning(open, features), {});
+    const cluster = await startLogCluster(withFirstCommand(open, features), {});
     const leader = await cluster.leader();
     await write(cluster, leader, 'one');
     expect(leader.notebook.lines).toEqual(lines);

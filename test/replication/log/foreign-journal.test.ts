@@ -19,13 +19,13 @@ interface Node {
 }
 
 const nodes: Record<string, (id: NodeId, journal: Journal) => Promise<Node>> = {
-  Raft: (id, journal) => RaftNode.open({ ...at(id, journal), stateMachine }),
-  Zab: (id, journal) => ZabNode.open({ ...at(id, journal), stateMachine }),
-  'Multi-Paxos': (id, journal) => MultiPaxosNode.open({ ...at(id, journal), stateMachine }),
-  'a single decree': (id, journal) => PaxosNode.open(at(id, journal)),
+  Raft: (id, journal) => RaftNode.open({ ...nodeOptions(id, journal), stateMachine }),
+  Zab: (id, journal) => ZabNode.open({ ...nodeOptions(id, journal), stateMachine }),
+  'Multi-Paxos': (id, journal) => MultiPaxosNode.open({ ...nodeOptions(id, journal), stateMachine }),
+  'a single decree': (id, journal) => PaxosNode.open(nodeOptions(id, journal)),
 };
 
-function at(id: NodeId, journal: Journal) {
+function nodeOptions(id: NodeId, journal: Journal) {
   return { transport: new MemoryNetwork().transport(id), journal, members };
 }
 
@@ -41,7 +41,7 @@ describe.each(Object.entries(nodes))('a journal written by %s', (_, open) => {
 it('a register journal cannot be opened by another member after its first proposal', async () => {
   catchWarnings();
   const journal = new MemoryJournal();
-  const open = (id: NodeId) => RegisterNode.open({ ...at(id, journal), members: { [id]: null }, changes });
+  const open = (id: NodeId) => RegisterNode.open({ ...nodeOptions(id, journal), members: { [id]: null }, changes });
   const node = await open('a');
   await node.change('key', 'set', 1);
   await node.close();
@@ -63,7 +63,7 @@ const logs = {
 type Protocol = keyof typeof logs;
 
 function openAlone(protocol: Protocol, journal: Journal, more: Partial<Options> = {}): Promise<ReplicatedLog<string>> {
-  return logs[protocol]({ ...at('a', journal), members: { a: null }, stateMachine: new Notebook(), ...more });
+  return logs[protocol]({ ...nodeOptions('a', journal), members: { a: null }, stateMachine: new Notebook(), ...more });
 }
 
 /** Returns a journal in which `protocol` has committed one line. */

@@ -3,7 +3,7 @@ import type { LogNodeOptions, ReplicatedLog, StateMachine } from '../../../src/e
 import type { RaftNode } from '../../../src/entries/raft.js';
 import { MemoryJournal } from '../../../src/entries/storage/memory.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import type { Row, Scene, Wait, Waiting } from '../../conventions/table.js';
+import type { Row, RowFixture, WaitCheck, BlockedCall } from '../../conventions/table.js';
 import { VirtualTime } from '../../support/virtual-time.js';
 
 /** The reason why the convention tests skip the components of a node. */
@@ -12,7 +12,7 @@ export const PART = 'a part of nodes, made with all options of its node: see Raf
 export const MACHINE = 'a machine, which gets all options of its node';
 
 /** A state machine that stores nothing. */
-export const forgetful: StateMachine = {
+export const noopStateMachine: StateMachine = {
   apply: (all) => all.map(() => null),
   snapshot: () => [Uint8Array.of(0)],
   restore: async (chunks) => {
@@ -21,20 +21,22 @@ export const forgetful: StateMachine = {
 };
 
 /** Returns the transport, journal and members for a node in an in-memory cluster. */
-export function partsOf(id: NodeId, ids: readonly NodeId[] = [id], network = new MemoryNetwork()) {
+export function memoryNodeOptions(id: NodeId, ids: readonly NodeId[] = [id], network = new MemoryNetwork()) {
   const members = Object.fromEntries(ids.map((member) => [member, null]));
   return { transport: network.transport(id), journal: new MemoryJournal(), members };
 }
 
 type Open<Node> = (options: LogNodeOptions & { readonly electionTimeoutMs?: number }) => Promise<Node>;
-type Call<Node> = (leader: Node, other: NodeId) => Waiting['call'] | Promise<Waiting['call']>;
+type Call<Node> = (leader: Node, other: NodeId) => BlockedCall['call'] | Promise<BlockedCall['call']>;
 
 /** Prepares a call on a partitioned leader. Virtual time stops after the election, so the leader never steps down. */
-function onLoneLeader<Node extends ReplicatedLog>(open: Open<Node>, call: Call<Node>): Wait {
-  const prepare = async ({ keep }: Scene): Promise<Waiting> => {
+function onIsolatedLeader<Node extends ReplicatedLog>(open: Open<Node>, call: Call<Node>): WaitCheck {
+  const prepare = async ({ keep }: RowFixture): Promise<BlockedCall> => {
     const [time, network, ids] = [new VirtualTime(), new MemoryNetwork(), ['a', 'b']];
     const clock: Clock = { now: () => time.clock.now(), wall: () => 0, after: time.clock.after.bind(time.clock) };
-    const opened = ids.map((id) => open({ ...partsOf(id, ids, network), stateMachine: forgetful, clock }));
+    const opened = ids.map((id) =>
+      open({ ...memoryNodeOptions(id, ids, network), stateMachine: noopStateMachine, clock }),
+    );
     const nodes = (await Promise.all(opened)).map(keep);
     await time.settled(Promise.all(nodes.map((node) => node.ready!())));
     network.disconnect('a', 'b');
@@ -53,13 +55,13 @@ function onLoneLeader<Node extends ReplicatedLog>(open: Open<Node>, call: Call<N
 /** Returns the convention test row for any replicated log node. */
 export function logRow<Node extends ReplicatedLog>(open: Open<Node>, waits: Row['waits'] = {}): Row {
   const alone = (more: object, ids = ['a']): Promise<Node> =>
-    open({ ...partsOf('a', ids), stateMachine: forgetful, ...more });
+    open({ ...memoryNodeOptions('a', ids), stateMachine: noopStateMachine, ...more });
   const member = { id: 'z', address: null };
   return {
     make: (more) => alone(more),
     async fails(options: ReportOptions, { keep }) {
       const time = new VirtualTime();
-      const stateMachine = { ...forgetful, snapshot: () => JSON.parse('no snapshot') as never };
+      const stateMachine = { ...noopStateMachine, snapshot: () => JSON.parse('no snapshot') as never };
       const node = keep(await alone({ ...options, stateMachine, clock: time.clock, snapshotEveryEntries: 1 }));
       await time.settled(node.ready!());
       await node.propose(Uint8Array.of(1));
@@ -72,9 +74,9 @@ export function logRow<Node extends ReplicatedLog>(open: Open<Node>, waits: Row[
           return { call: (options) => node.ready!(options) };
         },
       },
-      propose: onLoneLeader(open, (node) => (options) => node.propose(Uint8Array.of(1), options)),
-      read: onLoneLeader(open, (node) => (options) => node.read(options)),
-      changeMembers: onLoneLeader(
+      propose: onIsolatedLeader(open, (node) => (options) => node.propose(Uint8Array.of(1), options)),
+      read: onIsolatedLeader(open, (node) => (options) => node.read(options)),
+      changeMembers: onIsolatedLeader(
         open,
         (node) => (options) => node.changeMembers({ type: 'add', member, as: 'voter' }, options),
       ),
@@ -91,8 +93,8 @@ export function leaderLogRow(
 ): Row {
   const open: Open<LeaderLog> = (options) => openNode({ ...options, maxUncommittedBytes: 100 });
   return logRow(open, {
-    transferLeadership: onLoneLeader(open, (node, other) => (options) => node.transferLeadership(other, options)),
-    drained: onLoneLeader(open, async (node) => {
+    transferLeadership: onIsolatedLeader(open, (node, other) => (options) => node.transferLeadership(other, options)),
+    drained: onIsolatedLeader(open, async (node) => {
       node.propose(new Uint8Array(30)).catch(() => {});
       await new Promise(setImmediate);
       await node.propose(new Uint8Array(30)).catch(() => {});
@@ -100,7 +102,7 @@ export function leaderLogRow(
     }),
     lead: {
       async prepare({ keep }) {
-        const node = keep(await open({ ...partsOf('a', ['a', 'b']), stateMachine: forgetful }));
+        const node = keep(await open({ ...memoryNodeOptions('a', ['a', 'b']), stateMachine: noopStateMachine }));
         return { call: (options) => node.lead(options) };
       },
     },

@@ -152,23 +152,23 @@ export class LogCluster<Node extends AnyNode, All extends Options> {
   }
 
   /** Advances the clock until the condition holds. Throws after ten seconds. */
-  async until(what: string, holds: () => boolean): Promise<void> {
-    for (let waited = 0; !holds(); waited++) {
-      if (waited > 10_000) throw new Error(`${what}: not within 10 s; ${JSON.stringify(this.status())}`);
+  async until(description: string, condition: () => boolean): Promise<void> {
+    for (let waited = 0; !condition(); waited++) {
+      if (waited > 10_000) throw new Error(`${description}: not within 10 s; ${JSON.stringify(this.status())}`);
       await this.run(1);
     }
   }
 
   /** Waits until all running members, except those in `without`, agree on a leader, and returns it. */
   async leader(without: readonly NodeId[] = []): Promise<Member<Node> & { readonly id: NodeId }> {
-    const asked = (): Node[] => [...this.running].filter(([id]) => !without.includes(id)).map(([, { node }]) => node);
+    const nodes = (): Node[] => [...this.running].filter(([id]) => !without.includes(id)).map(([, { node }]) => node);
     await this.until('one leader', () => {
-      const [first, ...others] = asked();
+      const [first, ...others] = nodes();
       const id = first?.status().leader ?? null;
       if (id === null || !this.running.has(id) || without.includes(id)) return false;
       return others.every((node) => node.status().leader === id);
     });
-    const id = asked()[0]!.status().leader!;
+    const id = nodes()[0]!.status().leader!;
     return { id, ...this.get(id) };
   }
 
@@ -235,5 +235,5 @@ export async function write<Node extends AnyNode, All extends Options>(
 }
 
 /** Returns `count` numbered lines. */
-export const many = (count: number, name = 'line'): string[] =>
+export const numberedLines = (count: number, name = 'line'): string[] =>
   Array.from({ length: count }, (_, i) => `${name} ${i + 1}`);

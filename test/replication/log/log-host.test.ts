@@ -16,7 +16,7 @@ describe.each<[string, (options: Options) => Promise<Node>]>([
     const cluster = await startLogCluster<Node, Options>(open, { ids: ['a'], onError, ...options });
     return { cluster, onError, ...cluster.get('a') };
   }
-  const withAbsentFounder = { members: { a: null, b: null } };
+  const withAbsentMember = { members: { a: null, b: null } };
 
   it('becomes leader immediately if it is the only voter', async () => {
     const { node } = await start();
@@ -25,14 +25,14 @@ describe.each<[string, (options: Options) => Promise<Node>]>([
   });
 
   it('lists its problems when `ready()` times out', async () => {
-    const { cluster, node } = await start(withAbsentFounder);
+    const { cluster, node } = await start(withAbsentMember);
     expect(await cluster.failure(node.ready({ timeoutMs: 15 }))).toMatchObject({
       problems: [{ member: 'b', reason: 'never-up' }],
     });
   });
 
   it('rejects a pending `ready()` on abort or on close', async () => {
-    const { cluster, node } = await start(withAbsentFounder);
+    const { cluster, node } = await start(withAbsentMember);
     const end = new AbortController();
     const waits = Promise.allSettled([node.ready({ signal: end.signal }), node.ready()]);
     end.abort('enough');

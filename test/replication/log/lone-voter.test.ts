@@ -24,44 +24,44 @@ const members = { a: null };
 const b = { id: 'b', address: null };
 
 /** Node options with a clock that never advances. */
-const parts = () => ({
+const nodeOptions = () => ({
   transport: new MemoryNetwork().transport('a'),
   journal: new MemoryJournal(),
   clock: new VirtualClock(),
 });
 
-const next = (node: object, event: 'leader' | 'role'): Promise<unknown> =>
-  new Promise((resolve) => (node as RaftNode).once(event, (...told) => resolve(told[0])));
+const nextEvent = (node: object, event: 'leader' | 'role'): Promise<unknown> =>
+  new Promise((resolve) => (node as RaftNode).once(event, (...args) => resolve(args[0])));
 
 describe.each(protocols)('%s: the only voter', (_, open) => {
   const start = (options: MemberOptions<Options> & { readonly ids?: string[] }): Promise<LogCluster<Node, Options>> =>
     startLogCluster<Node, Options>(open, options);
 
-  async function alone(stateMachine = new Notebook()): Promise<Node> {
-    const node = await open({ ...parts(), members, stateMachine });
+  async function openAlone(stateMachine = new Notebook()): Promise<Node> {
+    const node = await open({ ...nodeOptions(), members, stateMachine });
     onTestFinished(() => node.close());
     return node;
   }
 
   it('accepts a proposal immediately after opening', async () => {
-    const node = await alone();
+    const node = await openAlone();
     expect(await node.propose(line('one'))).toBe('1: one');
   });
 
   it.each(['read', 'ready'] as const)('resolves `%s()` immediately after opening', async (call) => {
-    const node = await alone();
+    const node = await openAlone();
     await node[call]();
     expect(node.status()).toMatchObject({ role: 'leader', leader: 'a', problems: [] });
   });
 
   it('emits `leader` and `role` to listeners added right after opening', async () => {
-    const node = await alone();
-    const told = await Promise.all([next(node, 'leader'), next(node, 'role')]);
-    expect(told).toMatchObject(['a', { role: 'leader', leader: 'a' }]);
+    const node = await openAlone();
+    const args = await Promise.all([nextEvent(node, 'leader'), nextEvent(node, 'role')]);
+    expect(args).toMatchObject(['a', { role: 'leader', leader: 'a' }]);
   });
 
   it('starts a new log with `firstCommand`', async () => {
-    const node = await alone(Object.assign(new Notebook(), { firstCommand: () => line('first') }));
+    const node = await openAlone(Object.assign(new Notebook(), { firstCommand: () => line('first') }));
     expect(await node.propose(line('one'))).toBe('2: one');
   });
 
@@ -144,24 +144,28 @@ describe('a single-member cluster whose clock never advances', () => {
   );
 
   it('a Raft replica emits `leader` and applies a command', async () => {
-    await using replica = await openReplica({ ...parts(), members, state });
-    expect(await Promise.all([next(replica.node, 'leader'), replica.state.hold('1A')])).toEqual(['a', undefined]);
+    await using replica = await openReplica({ ...nodeOptions(), members, state });
+    expect(await Promise.all([nextEvent(replica.node, 'leader'), replica.state.hold('1A')])).toEqual(['a', undefined]);
   });
 
   it('a Multi-Paxos replica emits `leader` and applies a command', async () => {
-    await using replica = await openReplicaOn({ ...parts(), state }, (own) => MultiPaxosNode.open({ ...own, members }));
-    expect(await Promise.all([next(replica.node, 'leader'), replica.state.hold('1A')])).toEqual(['a', undefined]);
+    await using replica = await openReplicaOn({ ...nodeOptions(), state }, (options) =>
+      MultiPaxosNode.open({ ...options, members }),
+    );
+    expect(await Promise.all([nextEvent(replica.node, 'leader'), replica.state.hold('1A')])).toEqual(['a', undefined]);
   });
 
   it('a Raft store emits `leader` and accepts a write', async () => {
-    await using store = await openStoreReplica({ ...parts(), members });
-    expect(await next(store.node, 'leader')).toBe('a');
+    await using store = await openStoreReplica({ ...nodeOptions(), members });
+    expect(await nextEvent(store.node, 'leader')).toBe('a');
     await store.put('key', 'value');
   });
 
   it('a Multi-Paxos store emits `leader` and accepts a write', async () => {
-    await using store = await openStoreReplicaOn(parts(), (own) => MultiPaxosNode.open({ ...own, members }));
-    expect(await next(store.node, 'leader')).toBe('a');
+    await using store = await openStoreReplicaOn(nodeOptions(), (options) =>
+      MultiPaxosNode.open({ ...options, members }),
+    );
+    expect(await nextEvent(store.node, 'leader')).toBe('a');
     await store.put('key', 'value');
   });
 });

@@ -9,11 +9,18 @@ import {
 import { replay } from '../../../src/replication/consensus/leader-log/state.js';
 import { initialState } from '../../../src/replication/raft/state.js';
 import { seedsFor } from '../../support/budget.js';
-import { many, startLogCluster } from './log-cluster.js';
-import { afterMistake, commit, protocols, type Mistake, type Node, type Options } from './lost-commits.js';
+import { numberedLines, startLogCluster } from './log-cluster.js';
+import {
+  runDataLossScenario,
+  commit,
+  protocols,
+  type DataLossScenario,
+  type Node,
+  type Options,
+} from './lost-commits.js';
 
 describe.each(protocols)('%s', (_, open) => {
-  it.each<[string, Mistake]>([
+  it.each<[string, DataLossScenario]>([
     ['it was killed', { isKilled: true }],
     [
       'all members have compacted their logs',
@@ -25,8 +32,8 @@ describe.each(protocols)('%s', (_, open) => {
       'a term was reused for the same number of commands',
       { forgetsVote: true, meanwhile: [6, 'restart with little memory'] },
     ],
-  ])('the only member with some committed commands halts and keeps them, even if %s', async (_, mistake) => {
-    const { failures, isOnDisk } = await afterMistake(open, mistake);
+  ])('the only member with some committed commands halts and keeps them, even if %s', async (_, scenario) => {
+    const { failures, isOnDisk } = await runDataLossScenario(open, scenario);
     expect([failures[0], isOnDisk]).toEqual(['journal-diverged', true]);
   });
 
@@ -34,7 +41,7 @@ describe.each(protocols)('%s', (_, open) => {
     "a diverged member halts if the leader's snapshot ends near its last entry (%i commands)",
     async (count) => {
       for (const goodTakesSnapshot of [false, true]) {
-        const { failures } = await afterMistake(open, { goodTakesSnapshot, meanwhile: [count, 'snapshot', 2] });
+        const { failures } = await runDataLossScenario(open, { goodTakesSnapshot, meanwhile: [count, 'snapshot', 2] });
         expect(failures).toEqual(['journal-diverged', 'journal-diverged']);
       }
     },
@@ -44,17 +51,17 @@ describe.each(protocols)('%s', (_, open) => {
     const random = seedRandom(seed, 0);
     const draw = <Value>(...values: Value[]): Value => values[Math.floor(nextRandom(random) * values.length)]!;
     const step = () => draw<number | 'snapshot' | 'restart'>(1, 5, 12, 'snapshot', 'restart');
-    const mistake = {
+    const scenario = {
       keeps: draw(0, nextRandom(random), 1),
       goodIsLeader: draw(false, true),
       isKilled: draw(false, true),
       goodTakesSnapshot: draw(false, true),
       meanwhile: [step(), step(), step(), step(), 1],
     };
-    const { failures, isKept, isOnDisk } = await afterMistake(open, mistake, seed);
+    const { failures, isKept, isOnDisk } = await runDataLossScenario(open, scenario, seed);
     expect(isOnDisk).toBe(true);
-    if (!isKept) expect(failures, JSON.stringify(mistake)).toEqual(['journal-diverged', 'journal-diverged']);
-    if (mistake.keeps === 1) expect(failures).toEqual([undefined, undefined]);
+    if (!isKept) expect(failures, JSON.stringify(scenario)).toEqual(['journal-diverged', 'journal-diverged']);
+    if (scenario.keeps === 1) expect(failures).toEqual([undefined, undefined]);
   });
 
   it('a member carries the term history of an installed snapshot into its next snapshot', async () => {
@@ -63,11 +70,11 @@ describe.each(protocols)('%s', (_, open) => {
     const late = cluster.others(leader.id)[0]!;
     await cluster.stop(late);
     await cluster.run(110);
-    await commit(cluster, many(3));
+    await commit(cluster, numberedLines(3));
     await cluster.settled(leader.node.snapshot());
     const member = await cluster.start(late);
     await cluster.until('the snapshot', () => member.notebook.restored > 0);
-    await commit(cluster, many(3));
+    await commit(cluster, numberedLines(3));
     await cluster.settled(member.node.read().then(() => member.node.snapshot()));
     const histories = [leader, member].map(async ({ journal }) => {
       const piece = await journal.readCheckpoint(journal.appended[0]![0]!.group, 0, 1000);
@@ -82,7 +89,7 @@ it('persisting the commit index needs no extra append until the node closes', as
   await commit(cluster, ['first']);
   const { appended } = cluster.get('a').journal;
   appended.length = 0;
-  for (const text of many(3)) await commit(cluster, [text]);
+  for (const text of numberedLines(3)) await commit(cluster, [text]);
   await cluster.run(200);
   await cluster.stop('a');
   expect(appended.map((records) => records.length)).toEqual([2, 2, 2, 1]);

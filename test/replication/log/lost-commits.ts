@@ -4,7 +4,7 @@ import { MultiPaxosNode } from '../../../src/entries/paxos.js';
 import { RaftNode } from '../../../src/entries/raft.js';
 import { MemoryJournal } from '../../../src/entries/storage/memory.js';
 import { ZabNode } from '../../../src/entries/zab.js';
-import { line, many, startLogCluster, type LogCluster } from './log-cluster.js';
+import { line, numberedLines, startLogCluster, type LogCluster } from './log-cluster.js';
 
 export type Options = LogNodeOptions<string> & {
   readonly electionTimeoutMs?: number;
@@ -61,7 +61,7 @@ async function compactAll(cluster: Cluster): Promise<void> {
 }
 
 /** A scenario in which two members continue without six commands that the third ("good") member has committed. */
-export interface Mistake {
+export interface DataLossScenario {
   /** The fraction of its later records that the damaged member keeps: 0 for a stale copy, more for a truncated file. */
   readonly keeps?: number;
   /** Whether the copy is older than the election of the lost term. */
@@ -75,29 +75,29 @@ export interface Mistake {
 }
 
 /** Runs the scenario and restarts the good member twice. Returns its failures, and whether the commands survived. */
-export async function afterMistake(open: Open, mistake: Mistake, seed = 1) {
+export async function runDataLossScenario(open: Open, scenario: DataLossScenario, seed = 1) {
   const cluster = await startLogCluster<Node, Options>(open, { seed, trailingEntries: 0, onError: () => {} });
-  await commit(cluster, many(3));
+  await commit(cluster, numberedLines(3));
   const { id: leader } = await cluster.leader();
   const [follower, behind] = cluster.others(leader) as [string, string];
-  const [good, damaged] = mistake.goodIsLeader ? [leader, follower] : [follower, leader];
+  const [good, damaged] = scenario.goodIsLeader ? [leader, follower] : [follower, leader];
   await cluster.stop(behind);
   const { appended } = cluster.get(damaged).journal;
   const copy = appended.splice(0);
-  if (mistake.forgetsVote) await restartAll(cluster);
-  const lines = many(6, 'sold');
+  if (scenario.forgetsVote) await restartAll(cluster);
+  const lines = numberedLines(6, 'sold');
   await commit(cluster, lines);
-  if (mistake.goodTakesSnapshot) await cluster.settled(cluster.get(good).node.snapshot());
-  if (mistake.isKilled) {
+  if (scenario.goodTakesSnapshot) await cluster.settled(cluster.get(good).node.snapshot());
+  if (scenario.isKilled) {
     await commit(cluster, ['last']);
     cluster.get(good).journal.beforeAppend = () => Promise.reject(new Error('killed'));
   }
   await cluster.stop(good);
   const later = appended.flat();
-  await revert(cluster, damaged, [...copy, later.slice(0, later.length * (mistake.keeps ?? 0))]);
+  await revert(cluster, damaged, [...copy, later.slice(0, later.length * (scenario.keeps ?? 0))]);
   for (const id of [damaged, behind]) await cluster.start(id);
-  for (const step of mistake.meanwhile ?? [2]) {
-    if (typeof step === 'number') await commit(cluster, many(step, 'new'));
+  for (const step of scenario.meanwhile ?? [2]) {
+    if (typeof step === 'number') await commit(cluster, numberedLines(step, 'new'));
     else if (step !== 'snapshot') await restartAll(cluster, step === 'restart' ? {} : { logMemoryBytes: 1 });
     else await compactAll(cluster);
   }

@@ -9,14 +9,14 @@ const paxosNode = 'test/replication/paxos/multi-paxos/node.';
 export const hostMutants: readonly Mutant[] = [
   {
     name: 'a node that closes forgets its last commits',
-    suite: 'test/conventions/destroying.system.test.ts',
+    suite: 'test/conventions/data-safety.system.test.ts',
     file: 'replication/log/log-host.ts',
     find: 'void storeLastCommit(this.#options);',
     replace: '',
   },
   {
     name: 'a snapshot replaces committed entries that it lacks',
-    suite: 'test/conventions/destroying.system.test.ts',
+    suite: 'test/conventions/data-safety.system.test.ts',
     file: 'replication/consensus/history.ts',
     find: 'index <= snapshot.index &&',
     replace: 'index > snapshot.index &&',
@@ -448,7 +448,7 @@ export const hostMutants: readonly Mutant[] = [
   },
   {
     name: 'counts a member twice in a liveness probe',
-    suite: 'test/replication/log/roll-call.test.ts',
+    suite: 'test/replication/log/liveness-probe.test.ts',
     file: 'replication/log/liveness-probe.ts',
     find: 'if (alive.includes(from)) return;',
     replace: '',
@@ -469,7 +469,7 @@ export const hostMutants: readonly Mutant[] = [
   },
   {
     name: 'compares only the first read of a follower',
-    suite: 'test/replication/log/witness.test.ts',
+    suite: 'test/replication/log/divergence-detector.test.ts',
     file: 'replication/log/divergence-detector.ts',
     find: '    this.#pendingRead = null;\n',
     replace: '',

@@ -23,7 +23,7 @@ const protocols: [string, (options: Options) => Promise<Node>][] = [
 ];
 
 /** Returns a proxy of `target` with some members overridden. */
-function having<Target extends object>(target: Target, changed: Partial<Target>): Target {
+function withOverrides<Target extends object>(target: Target, changed: Partial<Target>): Target {
   const get = (_: Target, key: string | symbol): unknown => {
     const value: unknown = changed[key as keyof Target] ?? target[key as keyof Target];
     return typeof value === 'function' ? value.bind(target) : value;
@@ -44,9 +44,9 @@ function unreliable(transport: Transport, cluster: () => Cluster | undefined, ra
       });
       return dice < 0.08 ? trySend(real, to, message) : null;
     };
-    return having(real, { trySend: send });
+    return withOverrides(real, { trySend: send });
   };
-  return having(transport, { channel });
+  return withOverrides(transport, { channel });
 }
 
 describe.each(protocols)('%s', (_, open) => {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { many, startLogCluster, write } from './log-cluster.js';
+import { numberedLines, startLogCluster, write } from './log-cluster.js';
 import { protocols, revert, type Cluster, type Node, type Options } from './lost-commits.js';
 
 async function rejoin(cluster: Cluster, leader: Node, id: string): Promise<void> {
@@ -19,7 +19,7 @@ describe.each(protocols)('%s', (_, open) => {
       onError: (error) => errors.push(error),
     });
     const leader = await cluster.leader();
-    await write(cluster, leader, ...many(3));
+    await write(cluster, leader, ...numberedLines(3));
     await cluster.run(30);
     const [one, other] = cluster.others(leader.id) as [string, string];
     return { cluster, leader, errors, one, other, copy: [...cluster.get(one).journal.appended] };
@@ -27,7 +27,7 @@ describe.each(protocols)('%s', (_, open) => {
 
   it('reports a member with a stale journal once, and clears the problem after it rejoins', async () => {
     const { cluster, leader, errors, one, copy } = await start();
-    await write(cluster, leader, ...many(10));
+    await write(cluster, leader, ...numberedLines(10));
     await revert(cluster, one, copy);
     await cluster.start(one);
     await cluster.run(100);
@@ -44,13 +44,13 @@ describe.each(protocols)('%s', (_, open) => {
     async (count) => {
       const { cluster, leader, one, other, copy } = await start();
       await cluster.stop(other);
-      await write(cluster, leader, ...many(10, 'lost'));
+      await write(cluster, leader, ...numberedLines(10, 'lost'));
       cluster.isolate(leader.id);
       await revert(cluster, one, copy);
       await cluster.start(one);
       await cluster.start(other);
       cluster.isolate(leader.id);
-      await write(cluster, await cluster.leader([leader.id]), ...many(count, 'new'));
+      await write(cluster, await cluster.leader([leader.id]), ...numberedLines(count, 'new'));
       await cluster.run(300);
       cluster.rejoin(leader.id);
       await cluster.run(count === 0 ? 30 : 300);
@@ -60,22 +60,22 @@ describe.each(protocols)('%s', (_, open) => {
   );
 
   /** Stops the leader with 20 committed commands, and lets the other two members continue without them. */
-  async function lose(count: number, hasSnapshot: boolean, options?: Partial<Options>) {
+  async function loseCommands(count: number, hasSnapshot: boolean, options?: Partial<Options>) {
     const { cluster, leader, one, other, copy, errors } = await start(options);
     await cluster.stop(other);
-    await write(cluster, leader, ...many(20, 'lost'));
+    await write(cluster, leader, ...numberedLines(20, 'lost'));
     if (hasSnapshot) await cluster.settled(leader.node.snapshot());
     await cluster.run(30);
     await cluster.stop(leader.id);
     await revert(cluster, one, copy);
     for (const id of [one, other]) await cluster.start(id);
-    await write(cluster, await cluster.leader(), ...many(count, 'new'));
+    await write(cluster, await cluster.leader(), ...numberedLines(count, 'new'));
     await cluster.run(30);
     return { cluster, errors, former: leader.id };
   }
 
   /** Returns the distinct states of the members that can serve a read. */
-  async function answers(cluster: Cluster): Promise<Set<string>> {
+  async function readableStates(cluster: Cluster): Promise<Set<string>> {
     const shown = new Set<string>();
     for (const { node, notebook } of cluster.running.values()) {
       const read = node.read().then(() => void shown.add(notebook.lines.join()));
@@ -96,11 +96,11 @@ describe.each(protocols)('%s', (_, open) => {
     ])(
       'reads agree when a diverged member restarts after %i new commands (snapshot: %s)',
       async (count, hasSnapshot) => {
-        const { cluster, former } = await lose(count, hasSnapshot, options);
+        const { cluster, former } = await loseCommands(count, hasSnapshot, options);
         for (let restart = 0; restart < 2; restart++) {
           await cluster.start(former);
           await cluster.run(100);
-          expect((await answers(cluster)).size).toBe(1);
+          expect((await readableStates(cluster)).size).toBe(1);
           await cluster.stop(former);
         }
       },
@@ -108,7 +108,7 @@ describe.each(protocols)('%s', (_, open) => {
   });
 
   it('reads never disagree when a diverged former leader campaigns again', async () => {
-    const { cluster, former } = await lose(40, false);
+    const { cluster, former } = await loseCommands(40, false);
     const others = cluster.others(former);
     for (const id of others) await cluster.stop(id);
     await cluster.start(former, { electionTimeoutMs: 50 });
@@ -116,7 +116,7 @@ describe.each(protocols)('%s', (_, open) => {
     await cluster.run(400);
     await cluster.start(others[1]!);
     await cluster.run(400);
-    expect((await answers(cluster)).size).toBeLessThan(2);
+    expect((await readableStates(cluster)).size).toBeLessThan(2);
   });
 
   it('reports no errors for ordinary restarts, snapshots and partitions', async () => {

@@ -8,7 +8,7 @@ const down = (id: string, reason?: string) => ({ ...up(id), connected: false, pr
 const dropping = (...reasons: string[]) => ({
   transport: { address: 'a:1', peers: [up('b'), up('c')], problems: reasons.map((reason) => ({ reason })) },
 });
-const founding = { leader: null, admitted: false, introduced: false, introductions: { b: false } };
+const bootstrapping = { leader: null, admitted: false, introduced: false, introductions: { b: false } };
 
 it.each<[string, { state?: object; c?: object; b?: object; rest?: object }, string[]]>([
   ['a healthy leader', {}, []],
@@ -41,17 +41,21 @@ it.each<[string, { state?: object; c?: object; b?: object; rest?: object }, stri
   ['a connected peer with a problem', { c: { ...down('c', 'other-cluster'), connected: true } }, ['c other-cluster']],
   [
     'initial members that are down',
-    { state: founding, b: down('b'), c: down('c', 'not-listening') },
+    { state: bootstrapping, b: down('b'), c: down('c', 'not-listening') },
     ['b unreachable', 'c never-up'],
   ],
   [
     'an initial member that was up before',
-    { state: { ...founding, acquaintances: { c: 'x' } }, c: down('c') },
+    { state: { ...bootstrapping, acquaintances: { c: 'x' } }, c: down('c') },
     ['c unreachable'],
   ],
-  ['an initial member whose host is down', { state: founding, c: down('c', 'unreachable') }, ['c never-up']],
-  ['an initial member from another cluster', { state: founding, c: down('c', 'other-cluster') }, ['c other-cluster']],
-  ['an initial member that is connected but silent', { state: founding }, ['c not-answering']],
+  ['an initial member whose host is down', { state: bootstrapping, c: down('c', 'unreachable') }, ['c never-up']],
+  [
+    'an initial member from another cluster',
+    { state: bootstrapping, c: down('c', 'other-cluster') },
+    ['c other-cluster'],
+  ],
+  ['an initial member that is connected but silent', { state: bootstrapping }, ['c not-answering']],
   [
     'members without usable addresses',
     { b: {}, c: {}, rest: { clusterProblems: [] } },

@@ -4,7 +4,7 @@ import { Proposals } from '../../../src/entries/host.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 
 /** Wraps `Proposals`, with the test acting as the protocol machine. */
-class Proposing {
+class ProposalsHarness {
   readonly clock = new VirtualClock();
   /** The number of batches submitted to the machine, which is also the last batch id. */
   asked = 0;
@@ -24,7 +24,7 @@ class Proposing {
   }
 
   /** Proposes a command, and accepts it at this index and term. */
-  async accepted(index: number, term: number): Promise<void> {
+  async proposeAt(index: number, term: number): Promise<void> {
     this.propose();
     await this.clock.run(0);
     this.proposals.accepted(this.asked, index, term);
@@ -32,24 +32,24 @@ class Proposing {
 }
 
 it('a proposal fails with `proposal-lost` when a later proposal gets its log index', async () => {
-  const node = new Proposing();
-  await node.accepted(7, 1);
-  await node.accepted(7, 3);
+  const node = new ProposalsHarness();
+  await node.proposeAt(7, 1);
+  await node.proposeAt(7, 3);
   await node.clock.run(0);
   expect(node.ends).toMatchObject([{ code: 'proposal-lost', outcome: 'unknown' }]);
 });
 
 it('an installed snapshot fails only the proposals it covers with `proposal-lost`', async () => {
-  const node = new Proposing();
-  await node.accepted(7, 1);
-  await node.accepted(8, 1);
+  const node = new ProposalsHarness();
+  await node.proposeAt(7, 1);
+  await node.proposeAt(8, 1);
   node.proposals.overtaken(7);
   await node.clock.run(0);
   expect(node.ends).toMatchObject([{ code: 'proposal-lost', outcome: 'unknown' }]);
 });
 
 it('a proposal is rejected without being submitted if its node closes in the same tick', async () => {
-  const node = new Proposing();
+  const node = new ProposalsHarness();
   node.propose();
   node.proposals.close('closed');
   await node.clock.run(0);
@@ -57,7 +57,7 @@ it('a proposal is rejected without being submitted if its node closes in the sam
 });
 
 it('proposals in one tick may total `maxBytes`, but no more', async () => {
-  const node = new Proposing();
+  const node = new ProposalsHarness();
   for (const bytes of [400, 600]) node.propose(bytes);
   await node.clock.run(0);
   expect(node.ends).toEqual([]);
@@ -67,15 +67,15 @@ it('proposals in one tick may total `maxBytes`, but no more', async () => {
 });
 
 it('a refusal is ignored once the proposal is in the log', async () => {
-  const node = new Proposing();
-  await node.accepted(7, 1);
+  const node = new ProposalsHarness();
+  await node.proposeAt(7, 1);
   node.proposals.refused(node.asked, () => new QuorateError('not-leader', 'too late'));
   await node.clock.run(0);
   expect(node.ends).toEqual([]);
 });
 
 it('an acceptance is ignored once the proposal has been refused', async () => {
-  const node = new Proposing();
+  const node = new ProposalsHarness();
   node.propose();
   await node.clock.run(0);
   node.proposals.refused(node.asked, () => new QuorateError('not-leader', 'another node leads'));
@@ -84,11 +84,11 @@ it('an acceptance is ignored once the proposal has been refused', async () => {
 });
 
 it('records the latency of applied proposals, and counts the rest as failed', async () => {
-  const node = new Proposing();
+  const node = new ProposalsHarness();
   const { proposals } = node;
-  await node.accepted(1, 1);
-  await node.accepted(2, 1);
-  await node.accepted(3, 1);
+  await node.proposeAt(1, 1);
+  await node.proposeAt(2, 1);
+  await node.proposeAt(3, 1);
   await node.clock.run(20);
   proposals.applied(1, 1, 'result', node.clock.now());
   proposals.applied(2, 2, 'of another leader', node.clock.now());
@@ -104,7 +104,7 @@ it('records the latency of applied proposals, and counts the rest as failed', as
 });
 
 it('the first proposal in a tick is accepted even if it exceeds `maxBytes`', async () => {
-  const node = new Proposing();
+  const node = new ProposalsHarness();
   node.propose(1001);
   await node.clock.run(0);
   expect([node.ends, node.proposals.open]).toEqual([[], 1]);

@@ -6,7 +6,7 @@ import { RaftNode } from '../../../src/entries/raft.js';
 import { ZabNode } from '../../../src/entries/zab.js';
 import { registerIdentity, MAX_KNOWN_IDENTITIES } from '../../../src/replication/consensus/admission.js';
 import { openOnStore } from '../../services/primary-backup/node-store.js';
-import { many, startLogCluster, write, type LogCluster } from './log-cluster.js';
+import { numberedLines, startLogCluster, write, type LogCluster } from './log-cluster.js';
 
 type Options = LogNodeOptions<string> & { readonly electionTimeoutMs?: number };
 type Node = RaftNode<string> | ZabNode<string> | PrimaryBackupNode<string> | MultiPaxosNode<string>;
@@ -61,7 +61,7 @@ describe.each(protocols)('%s: a member that rejoins under the same id with an em
     const { cluster, leader, errors, one, other } = await start(ids, hasSnapshots ? { trailingEntries: 0 } : {});
     if (ids.length === 5) await cluster.stop(other);
     for (const round of ['one', 'two']) {
-      await write(cluster, leader, ...many(5, round));
+      await write(cluster, leader, ...numberedLines(5, round));
       if (hasSnapshots) await cluster.settled(leader.node.snapshot());
       const removals = await rejoin(cluster, leader.node, one);
       await cluster.settled(cluster.get(one).node.ready());
@@ -96,10 +96,10 @@ describe.each(protocols)('%s: a member that rejoins under the same id with an em
     const { cluster, leader, one, other } = await start('abc');
     for (const id of 'de') await cluster.start(id, { members: {} });
     await cluster.settled(leader.node.changeMembers(add('d', 'learner')));
-    await write(cluster, leader, ...many(lines === 1 ? 20 : 2, 'early'));
+    await write(cluster, leader, ...numberedLines(lines === 1 ? 20 : 2, 'early'));
     await cluster.run(30);
     await cluster.stop(other);
-    await write(cluster, leader, ...many(40));
+    await write(cluster, leader, ...numberedLines(40));
     for (const id of 'de') await cluster.settled(leader.node.changeMembers(add(id)));
     await rejoinPartly(cluster, leader.node, one, lines);
     for (const id of [leader.id, 'd', 'e']) await cluster.stop(id);
@@ -116,7 +116,7 @@ describe.each(protocols)('%s: a member that rejoins under the same id with an em
     const { cluster, leader: founder } = await start('a');
     for (const id of 'bc') await cluster.start(id, { members: {} });
     await cluster.settled(founder.node.changeMembers(add('b', 'learner')));
-    await write(cluster, founder, ...many(40));
+    await write(cluster, founder, ...numberedLines(40));
     for (const id of 'bc') await cluster.settled(founder.node.changeMembers(add(id)));
     await cluster.run(30);
     await cluster.stop('a');
@@ -150,7 +150,7 @@ describe.each(protocols.slice(0, 3))(
       const onError = (error: unknown): void => void errors.push(error);
       const cluster = await startLogCluster<Node, Options>(open, { ids: [...ids], onError });
       const leader = await cluster.leader();
-      await write(cluster, leader, ...many(20));
+      await write(cluster, leader, ...numberedLines(20));
       await cluster.run(30);
       const [lost, other] = cluster.others(leader.id) as [string, string];
       const lose = async (): Promise<void> => {

@@ -9,8 +9,8 @@ import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
 import { ZabNode } from '../../../src/entries/zab.js';
 import { catchWarnings } from '../../support/warnings.js';
 import { openOnStore } from '../../services/primary-backup/node-store.js';
-import { partsOf } from './house-scenes.js';
-import { line, many, Notebook, startLogCluster, write, type MemberOptions } from './log-cluster.js';
+import { memoryNodeOptions } from './house-scenes.js';
+import { line, numberedLines, Notebook, startLogCluster, write, type MemberOptions } from './log-cluster.js';
 
 type Node = RaftNode<string>;
 type Options = LogNodeOptions<string> & { readonly trailingEntries?: number; readonly maxTrailingEntries?: number };
@@ -33,29 +33,29 @@ describe.each([
     await write(cluster, leader, 'first');
     return { cluster, leader, onError, follower: cluster.others(leader.id)[0]! };
   }
-  const noRoom = new Error('no room');
+  const diskFull = new Error('no room');
 
   it('reports a failed snapshot each time, unless a listener or a caller gets the error', async () => {
     const { cluster, leader, onError } = await start({ snapshotEveryEntries: 10 });
-    vi.spyOn(leader.journal, 'checkpoint').mockRejectedValue(noRoom);
-    expect(await cluster.failure(leader.node.snapshot())).toBe(noRoom);
+    vi.spyOn(leader.journal, 'checkpoint').mockRejectedValue(diskFull);
+    expect(await cluster.failure(leader.node.snapshot())).toBe(diskFull);
     expect(onError).not.toHaveBeenCalled();
-    await write(cluster, leader, ...many(21));
-    expect(onError.mock.calls).toEqual([[noRoom], [noRoom]]);
+    await write(cluster, leader, ...numberedLines(21));
+    expect(onError.mock.calls).toEqual([[diskFull], [diskFull]]);
     leader.node.on('snapshotFailed', () => {});
-    await write(cluster, leader, ...many(10));
+    await write(cluster, leader, ...numberedLines(10));
     expect(onError).toHaveBeenCalledTimes(2);
   });
 
   it("reports a failure to store the leader's snapshot, and requests it again", async () => {
     const { cluster, leader, onError, follower } = await start({ trailingEntries: 0, maxTrailingEntries: 0 });
     cluster.isolate(follower);
-    await write(cluster, leader, ...many(5));
+    await write(cluster, leader, ...numberedLines(5));
     for (const id of cluster.others(follower)) await cluster.settled(cluster.get(id).node.snapshot());
-    vi.spyOn(cluster.get(follower).journal, 'checkpoint').mockRejectedValueOnce(noRoom);
+    vi.spyOn(cluster.get(follower).journal, 'checkpoint').mockRejectedValueOnce(diskFull);
     cluster.rejoin(follower);
     await cluster.until('it has all', () => cluster.get(follower).notebook.lines.length === 6);
-    expect(onError.mock.calls).toEqual([[noRoom]]);
+    expect(onError.mock.calls).toEqual([[diskFull]]);
   });
 
   it('passes its failure to `onError` if it has no listener, and lists it in `problems`', async () => {
@@ -91,7 +91,7 @@ describe.each([
       'fits into one message',
     ],
   ])('releases all its channels when `open()` fails: case %#', async (wrong, message) => {
-    const options = { ...partsOf('a'), stateMachine: new Notebook(), ...withSecondChannel };
+    const options = { ...memoryNodeOptions('a'), stateMachine: new Notebook(), ...withSecondChannel };
     await expect(open({ ...options, ...(wrong as object) })).rejects.toThrow(message);
     await (await open(options)).close();
   });

@@ -2,21 +2,21 @@ import { expect, it } from 'vitest';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { roundNumber, RoundTrips } from '../../../src/replication/log/round-trips.js';
 
-interface Beat {
+interface Heartbeat {
   readonly term: number;
   readonly round: number;
   readonly isAnswer: boolean;
 }
 
-function timed(): { readonly clock: VirtualClock; readonly trips: RoundTrips<Beat> } {
+function setup(): { readonly clock: VirtualClock; readonly trips: RoundTrips<Heartbeat> } {
   const clock = new VirtualClock(1000);
-  const numberOf = (isAnswer: boolean) => (beat: Beat) =>
+  const numberOf = (isAnswer: boolean) => (beat: Heartbeat) =>
     beat.isAnswer === isAnswer ? roundNumber(beat.term, beat.round) : 0;
   return { clock, trips: new RoundTrips(clock, { asked: numberOf(false), answered: numberOf(true) }) };
 }
 
 it("a round trip is measured from a round's first heartbeat to each member's reply", async () => {
-  const { clock, trips } = timed();
+  const { clock, trips } = setup();
   for (const to of ['b', 'c']) trips.sent(to, { term: 1, round: 1, isAnswer: false });
   await clock.run(10);
   trips.received('b', { term: 1, round: 1, isAnswer: true });
@@ -27,7 +27,7 @@ it("a round trip is measured from a round's first heartbeat to each member's rep
 });
 
 it('replies from an earlier term or an expired round are not measured', async () => {
-  const { clock, trips } = timed();
+  const { clock, trips } = setup();
   trips.sent('b', { term: 1, round: 1, isAnswer: false });
   await clock.run(5000);
   trips.sent('b', { term: 2, round: 1, isAnswer: false });
@@ -38,7 +38,7 @@ it('replies from an earlier term or an expired round are not measured', async ()
 });
 
 it('round trips are not tracked for unknown senders or removed members', () => {
-  const { trips } = timed();
+  const { trips } = setup();
   trips.sent('b', { term: 1, round: 1, isAnswer: false });
   trips.received('stranger', { term: 1, round: 1, isAnswer: true });
   expect(Object.keys(trips.status(['b', 'stranger']))).toEqual(['b']);

@@ -49,14 +49,14 @@ function* throughOneBuffer(bytes: Uint8Array): Generator<Uint8Array> {
 
 type Pause = (ms: number) => Promise<void>;
 
-async function* slowly(bytes: Uint8Array, pause: Pause, ms = 10): AsyncGenerator<Uint8Array> {
+async function* slowChunks(bytes: Uint8Array, pause: Pause, ms = 10): AsyncGenerator<Uint8Array> {
   for (let at = 0; at < bytes.length; at++) yield pause(ms).then(() => bytes.slice(at, at + 1));
 }
 
 type Methods = (state: Counters, pause: Pause) => Partial<AnyStateMachine>;
 
 const plain: Methods = ({ bytes, restore }) => ({ snapshot: () => bytes, restore });
-const applyAlone: Methods = () => ({});
+const applyOnly: Methods = () => ({});
 const hanging: Methods = ({ restore }) => ({ snapshot: () => new Promise<never>(() => {}), restore });
 
 const forms: Record<string, Methods> = {
@@ -65,13 +65,13 @@ const forms: Record<string, Methods> = {
   'a live list': ({ list, restore }) => ({ restore, snapshot: () => list }),
   'a promise': ({ bytes, restore }, pause) => ({ restore, snapshot: () => pause(10).then(() => [bytes]) }),
   'a generator that reuses its buffer': ({ bytes, restore }) => ({ restore, snapshot: () => throughOneBuffer(bytes) }),
-  'an async generator': ({ bytes, restore }, pause) => ({ restore, snapshot: () => slowly(bytes, pause) }),
-  'a stream': ({ bytes, restore }, pause) => ({ restore, snapshot: () => Readable.from(slowly(bytes, pause)) }),
+  'an async generator': ({ bytes, restore }, pause) => ({ restore, snapshot: () => slowChunks(bytes, pause) }),
+  'a stream': ({ bytes, restore }, pause) => ({ restore, snapshot: () => Readable.from(slowChunks(bytes, pause)) }),
   'a generator that freezes a copy': ({ bytes, restore }, pause) => ({
     restore,
     snapshotIsFrozen: true,
     async *snapshot() {
-      yield* slowly(bytes.slice(), pause);
+      yield* slowChunks(bytes.slice(), pause);
     },
   }),
 };
@@ -137,7 +137,7 @@ describe.each(Object.entries(logs))('%s', (_, open) => {
   }
 
   /** Starts three members, one of which misses the last 9 of 12 commands. */
-  async function withLaggard(methods: Methods, ofLaggard: Methods, more = {}) {
+  async function withLaggard(methods: Methods, laggardMethods: Methods, more = {}) {
     const ids = ['a', 'b', 'c'];
     const cluster = clusterOf(open, ids, { trailingEntries: 0, maxTrailingEntries: 0, ...more });
     const all = await Promise.all(ids.map((id) => cluster.start(methods, id)));
@@ -146,7 +146,7 @@ describe.each(Object.entries(logs))('%s', (_, open) => {
     const follower = all.find((member) => member !== leader)!;
     const others = all.filter((member) => member !== follower);
     await follower.stop();
-    const laggard = await cluster.start(ofLaggard, follower.id);
+    const laggard = await cluster.start(laggardMethods, follower.id);
     await leader.add(3);
     await cluster.settled(laggard.node.ready());
     for (const { id } of others) cluster.network.disconnect(id, laggard.id);
@@ -183,7 +183,7 @@ describe.each(Object.entries(logs))('%s', (_, open) => {
   it('stores a slow but progressing snapshot, and suggests `snapshotIsFrozen` once', async () => {
     const slow: Methods = ({ bytes, restore }, pause) => ({
       restore,
-      snapshot: () => slowly(bytes.slice(), pause, 3000),
+      snapshot: () => slowChunks(bytes.slice(), pause, 3000),
     });
     const { node, add, restarted, warnings } = await afterThreeCommands(slow);
     await Promise.all([node.snapshot(), add(4)]);
@@ -199,11 +199,11 @@ describe.each(Object.entries(logs))('%s', (_, open) => {
     await add(1);
     expect(errors).toMatchObject([failure('no progress')]);
     expect(node.status().lastSnapshot).toBeNull();
-    expect(await restarted(applyAlone)).toEqual([4, 14, 24]);
+    expect(await restarted(applyOnly)).toEqual([4, 14, 24]);
   });
 
   it('keeps applying commands while a frozen snapshot hangs', async () => {
-    const frozen: Methods = (...given) => ({ ...hanging(...given), snapshotIsFrozen: true });
+    const frozen: Methods = (...args) => ({ ...hanging(...args), snapshotIsFrozen: true });
     const { add, errors, warnings } = await afterThreeCommands(frozen, { snapshotEveryBytes: 3 });
     await add(4);
     expect([...errors, ...warnings]).toEqual([]);
@@ -218,7 +218,7 @@ describe.each(Object.entries(logs))('%s', (_, open) => {
   });
 
   it('never compacts the log if the state machine has only `apply`', async () => {
-    const { node, settled, restarted, errors, warnings } = await afterThreeCommands(applyAlone, {
+    const { node, settled, restarted, errors, warnings } = await afterThreeCommands(applyOnly, {
       snapshotEveryEntries: 2,
     });
     await expect(settled(node.snapshot())).rejects.toMatchObject(failure('add snapshot and restore'));
@@ -227,13 +227,13 @@ describe.each(Object.entries(logs))('%s', (_, open) => {
   });
 
   it('catches a follower up from the log if state machines have only `apply`', async () => {
-    const { laggard, rejoin } = await withLaggard(applyAlone, applyAlone, { snapshotEveryEntries: 2 });
+    const { laggard, rejoin } = await withLaggard(applyOnly, applyOnly, { snapshotEveryEntries: 2 });
     await rejoin();
     expect(laggard.counts()).toEqual([12, 22, 32]);
   });
 
   it('fails a follower that receives a snapshot but has no `restore`', async () => {
-    const { cutLogs, rejoin, errors } = await withLaggard(plain, applyAlone);
+    const { cutLogs, rejoin, errors } = await withLaggard(plain, applyOnly);
     await cutLogs();
     await rejoin();
     expect(errors).toContainEqual(expect.objectContaining(failure('has no restore')));
@@ -242,8 +242,8 @@ describe.each(Object.entries(logs))('%s', (_, open) => {
   it.each([false, true])(
     'installs an incoming snapshot while a local snapshot hangs (frozen: %s)',
     async (snapshotIsFrozen) => {
-      const { laggard, cutLogs, rejoin, clock } = await withLaggard(plain, (...given) => ({
-        ...hanging(...given),
+      const { laggard, cutLogs, rejoin, clock } = await withLaggard(plain, (...args) => ({
+        ...hanging(...args),
         snapshotIsFrozen,
       }));
       await cutLogs();
@@ -273,7 +273,7 @@ describe.each(Object.entries(logs))('%s', (_, open) => {
   });
 
   it.each<[string, Methods, string]>([
-    ['is missing', applyAlone, 'has no restore'],
+    ['is missing', applyOnly, 'has no restore'],
     [
       'does not await its stream',
       ({ bytes }) => ({ snapshot: () => bytes, restore: (chunks) => void Readable.from(chunks).resume() }),
@@ -294,7 +294,7 @@ describe.each(Object.entries(logs))('%s', (_, open) => {
     ['a stub', () => {}],
     ['conditional', skipIfCurrent],
     ['bound', skipIfCurrent.bind(null)],
-    ['wrapped', (...given) => skipIfCurrent(...given)],
+    ['wrapped', (...args) => skipIfCurrent(...args)],
   ])('opens with a warning if `restore` skips the data and is %s', async (_, restore) => {
     const { node, settled, restarted, warnings } = await afterThreeCommands(plain);
     await settled(node.snapshot());

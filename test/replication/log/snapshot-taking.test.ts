@@ -14,7 +14,7 @@ import { encodeHeader } from '../../../src/replication/log/snapshot-header.js';
 import { SerialQueue } from '../../../src/replication/log/serial-queue.js';
 import { SnapshotTaking, type SnapshotTakingOptions } from '../../../src/replication/log/snapshot-taking.js';
 import { isThorough } from '../../support/budget.js';
-import { journalOptions, temporaryDirectory } from '../../io/storage/temporary-place.js';
+import { journalOptions, temporaryDirectory } from '../../io/storage/temporary-journal.js';
 
 function collectGarbage(): void {
   setFlagsFromString('--expose-gc');
@@ -321,17 +321,17 @@ describe('taking snapshots', () => {
     expect(host.asked.at(-1)).toBe(15);
   });
 
-  const noRoom = new Error('no room');
+  const diskFull = new Error('no room');
   const throwing = {
     'at once': () => {
-      throw noRoom;
+      throw diskFull;
     },
     'before its first piece': function* () {
-      throw noRoom;
+      throw diskFull;
     },
     'while its pieces are taken': function* () {
       yield Uint8Array.of(1);
-      throw noRoom;
+      throw diskFull;
     },
   };
 
@@ -346,9 +346,9 @@ describe('taking snapshots', () => {
       host.snapshot = snapshot;
       await host.apply(35);
       expect(host.asked).toEqual([10, 20, 30]); // a failure does not shorten the interval
-      expect(host.failures).toEqual([noRoom, noRoom, noRoom]);
-      expect(host.taking.failure).toEqual({ error: noRoom, at: 29 });
-      await expect(host.taking.take()).rejects.toBe(noRoom);
+      expect(host.failures).toEqual([diskFull, diskFull, diskFull]);
+      expect(host.taking.failure).toEqual({ error: diskFull, at: 29 });
+      await expect(host.taking.take()).rejects.toBe(diskFull);
       host.snapshot = good;
       await host.apply(10);
       expect(host.taking.failure).toBeNull();
@@ -362,16 +362,16 @@ describe('taking snapshots', () => {
   it.runIf(isThorough)('does not retain chunks in memory after storing them', async () => {
     await using journal = await openFileJournal(journalOptions(join(await temporaryDirectory(), 'journal')));
     const host = new Host(journal);
-    const pieces: WeakRef<Uint8Array>[] = [];
+    const chunkRefs: WeakRef<Uint8Array>[] = [];
     let most = 0;
     host.snapshot = async function* () {
       for (let i = 0; i < 6; i++) {
-        const piece = new Uint8Array(1000);
-        pieces.push(new WeakRef(piece));
-        yield piece;
+        const chunk = new Uint8Array(1000);
+        chunkRefs.push(new WeakRef(chunk));
+        yield chunk;
         await new Promise(setImmediate); // a WeakRef keeps its target alive until the current task ends
         collectGarbage();
-        most = Math.max(most, pieces.filter((known) => known.deref() !== undefined).length);
+        most = Math.max(most, chunkRefs.filter((known) => known.deref() !== undefined).length);
       }
     };
     await host.apply(1);
@@ -398,12 +398,12 @@ it('a checkpoint stays in progress until it finishes, even if a concurrent one i
 });
 
 describe('a journal that requests a checkpoint', () => {
-  const wanting = (wanted: { keepFrom: number }) =>
+  const journalRequesting = (wanted: { keepFrom: number }) =>
     Object.assign(new MemoryJournal(), { wantedCheckpoint: () => wanted });
 
   it('triggers one snapshot per request', async () => {
     const wanted = { keepFrom: 1 };
-    const host = new Host(wanting(wanted));
+    const host = new Host(journalRequesting(wanted));
     await host.apply(3);
     wanted.keepFrom = 3;
     await host.apply(3);
@@ -413,7 +413,7 @@ describe('a journal that requests a checkpoint', () => {
   it.each([0, 1000])(
     'compacts trailing entries, but none beyond the snapshot (snapshotEveryBytes %i)',
     async (snapshotEveryBytes) => {
-      const host = new Host(wanting({ keepFrom: 5 }), { snapshotEveryBytes });
+      const host = new Host(journalRequesting({ keepFrom: 5 }), { snapshotEveryBytes });
       await host.apply(1);
       expect([host.taking.firstToKeep(9, 1), host.taking.firstToKeep(9, 7), host.taking.firstToKeep(2, 1)]).toEqual([
         5, 7, 3,
@@ -422,7 +422,7 @@ describe('a journal that requests a checkpoint', () => {
   );
 
   it('triggers no snapshot if automatic snapshots are off', async () => {
-    const host = new Host(wanting({ keepFrom: 1 }), { snapshotEveryEntries: 0 });
+    const host = new Host(journalRequesting({ keepFrom: 1 }), { snapshotEveryEntries: 0 });
     await host.apply(3);
     expect(host.asked).toEqual([]);
   });

@@ -11,7 +11,7 @@ import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
 import { ZabNode } from '../../../src/entries/zab.js';
 import { openOnStore } from '../../services/primary-backup/node-store.js';
 
-type Wrong = Readonly<Partial<Record<keyof StateMachine, unknown>>>;
+type Overrides = Readonly<Partial<Record<keyof StateMachine, unknown>>>;
 
 const command = Uint8Array.of(1);
 type Node = ReplicatedLog & { on(event: 'failed', listener: (error: unknown) => void): unknown };
@@ -25,13 +25,13 @@ const nodes = {
 const kinds = Object.keys(nodes) as (keyof typeof nodes)[];
 
 /** Builds a state machine with ill-typed methods, as plain JavaScript could. */
-function machine(wrong: Wrong): StateMachine {
+function machine(wrong: Overrides): StateMachine {
   const apply: StateMachine['apply'] = (commands) => commands.map(() => null);
   return { apply, snapshot: () => [command], restore: buffer, ...wrong } as StateMachine;
 }
 
 /** Opens a single-member cluster. Its `failed` events are collected in `failures`. */
-async function alone(
+async function openAlone(
   kind: keyof typeof nodes,
   stateMachine: StateMachine,
   store = new MemoryStore(),
@@ -56,21 +56,21 @@ async function failureOf(clock: VirtualClock, call: Promise<unknown>): Promise<u
   return settled;
 }
 
-const list = 'apply must return a list with one result for each command; it returned';
+const applyErrorPrefix = 'apply must return a list with one result for each command; it returned';
 
 it.each(kinds)('%s fails with a clear error if `apply` does not return one result per command', async (kind) => {
   const answers = { undefined: undefined, 'an object': {}, '"x"': 'x', '0 results for 1 commands': [] };
   for (const [returned, value] of Object.entries(answers)) {
-    const { log, failures, clock } = await alone(kind, machine({ apply: () => value }));
+    const { log, failures, clock } = await openAlone(kind, machine({ apply: () => value }));
     await failureOf(clock, log.propose(command));
-    expect(failures).toMatchObject([{ code: 'state-machine', message: `${list} ${returned}` }]);
+    expect(failures).toMatchObject([{ code: 'state-machine', message: `${applyErrorPrefix} ${returned}` }]);
   }
 });
 
 it('accepts a non-native thenable from `apply`', async () => {
   const later = { then: (resolve: (results: string[]) => void) => resolve(['done']) };
   for (const wrap of [(inner: StateMachine) => inner, withSessions]) {
-    const { log, clock } = await alone('RaftNode', wrap(machine({ apply: () => later })));
+    const { log, clock } = await openAlone('RaftNode', wrap(machine({ apply: () => later })));
     expect(await failureOf(clock, log.propose(plainCommand(command)))).toBe('nothing failed');
   }
 });
@@ -82,7 +82,7 @@ it.each<[string, unknown, string]>([
   ['holes', [undefined], 'each chunk of snapshot must be a Uint8Array; it returned undefined'],
 ])('rejects with a clear error if `snapshot` returns %s', async (_, returned, message) => {
   for (const wrap of [(inner: StateMachine) => inner, withSessions]) {
-    const { log, clock } = await alone('RaftNode', wrap(machine({ snapshot: () => returned })));
+    const { log, clock } = await openAlone('RaftNode', wrap(machine({ snapshot: () => returned })));
     await failureOf(clock, log.propose(plainCommand(command)));
     const error = (await failureOf(clock, log.snapshot())) as QuorateError;
     expect(error).toMatchObject({ code: 'state-machine', message: expect.stringContaining(message) as string });
@@ -91,15 +91,15 @@ it.each<[string, unknown, string]>([
 
 it.each(kinds)('%s suggests `for await` if `restore` treats its chunks as an array', async (kind) => {
   const store = new MemoryStore();
-  const { log, clock } = await alone(kind, machine({ snapshot: () => [command] }), store);
+  const { log, clock } = await openAlone(kind, machine({ snapshot: () => [command] }), store);
   await failureOf(clock, log.propose(command));
   expect(await failureOf(clock, log.snapshot())).toBe('nothing failed');
   await log.close();
   const restore = (chunks: unknown): unknown => new Uint8Array((chunks as Uint8Array[])[0]!.length);
   const message = expect.stringMatching(/^the state machine threw in restore: .*with `for await`/) as string;
-  await expect(alone(kind, machine({ restore }), store)).rejects.toMatchObject({ code: 'state-machine', message });
+  await expect(openAlone(kind, machine({ restore }), store)).rejects.toMatchObject({ code: 'state-machine', message });
   const own = new Error('an old format');
-  await expect(alone(kind, machine({ restore: () => Promise.reject(own) }), store)).rejects.toBe(own);
+  await expect(openAlone(kind, machine({ restore: () => Promise.reject(own) }), store)).rejects.toBe(own);
 });
 
 it('rejects with a clear error if `checkCommand` returns `false` or a promise', async () => {
@@ -107,7 +107,7 @@ it('rejects with a clear error if `checkCommand` returns `false` or a promise', 
     /^checkCommand must throw to refuse a command, and not be async; it returned (false|a value of type Promise)$/;
   for (const returned of [() => false, () => Promise.reject(new Error('not this one'))]) {
     for (const wrap of [(inner: StateMachine) => inner, withSessions]) {
-      const { log } = await alone('RaftNode', wrap(machine({ checkCommand: returned })));
+      const { log } = await openAlone('RaftNode', wrap(machine({ checkCommand: returned })));
       await expect(async () => log.propose(plainCommand(command))).rejects.toThrow(message);
     }
   }
@@ -115,7 +115,7 @@ it('rejects with a clear error if `checkCommand` returns `false` or a promise', 
 
 it('fails to open if `firstCommand` does not return a `Uint8Array`', async () => {
   for (const wrap of [(inner: StateMachine) => inner, withSessions]) {
-    const wrong = alone('RaftNode', wrap(machine({ firstCommand: () => 'v1' })));
+    const wrong = openAlone('RaftNode', wrap(machine({ firstCommand: () => 'v1' })));
     await expect(wrong).rejects.toThrow('what firstCommand returned is "v1"; it must be a Uint8Array');
   }
 });

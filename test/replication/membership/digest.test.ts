@@ -5,11 +5,11 @@ import { create, type Member } from '../../../src/entries/membership.js';
 import { differenceOf, Digest, isDigest, bucketCountFor } from '../../../src/replication/membership/digest.js';
 import { MemberTable } from '../../../src/replication/membership/member-table.js';
 import { isLiving } from '../../../src/replication/membership/member.js';
-import { memberOf, runOf, Solo } from './solo.js';
+import { memberOf, runOf, MembershipHarness } from './machine-harness.js';
 
 const many = Array.from({ length: 1000 }, (_, i) => memberOf(`m${i}`));
 
-const digestOf = (members: readonly Member[], parts: number): Uint8Array => new Digest(members).bytes(parts);
+const digestOf = (members: readonly Member[], buckets: number): Uint8Array => new Digest(members).bytes(buckets);
 
 function tableOf(members: readonly Member[]): MemberTable {
   const table = new MemberTable([], 0, {});
@@ -19,22 +19,22 @@ function tableOf(members: readonly Member[]): MemberTable {
 }
 
 /** A reference implementation of the digest's wire format, which is the same in all versions. */
-function naiveDigest(members: readonly Member[], parts: number): Uint8Array {
-  const view = new DataView(new ArrayBuffer(4 * parts));
+function naiveDigest(members: readonly Member[], buckets: number): Uint8Array {
+  const view = new DataView(new ArrayBuffer(4 * buckets));
   for (const { name, run, incarnation } of members) {
-    const place = hashKey32(name);
-    const at = 4 * (place % parts);
-    view.setInt32(at, view.getInt32(at, true) ^ hashKey32(`${run} ${incarnation}`, place), true);
+    const hash = hashKey32(name);
+    const at = 4 * (hash % buckets);
+    view.setInt32(at, view.getInt32(at, true) ^ hashKey32(`${run} ${incarnation}`, hash), true);
   }
   return new Uint8Array(view.buffer);
 }
 
 describe('a digest', () => {
-  it.each([16, 512, 2048])('matches the wire format of earlier versions, with %i buckets', (parts) => {
+  it.each([16, 512, 2048])('matches the wire format of earlier versions, with %i buckets', (buckets) => {
     const members = many.map((_, i) =>
       memberOf(`${'~'.repeat(i % 7)}${i}`, { run: runOf(i ** 5), incarnation: i * i }),
     );
-    expect(digestOf(members, parts)).toEqual(naiveDigest(members, parts));
+    expect(digestOf(members, buckets)).toEqual(naiveDigest(members, buckets));
   });
 
   it('stays correct as members are added, updated and removed', () => {
@@ -60,9 +60,9 @@ describe('a digest', () => {
       if (below(10) === 0) table.delete(member.name);
       else table.set({ member, accuser: null }, null, i);
       table.next(random);
-      const part = below(16);
-      const theirs = new Uint8Array(64).fill(1, 4 * part + (i % 4), 4 * part + (i % 4) + 1);
-      const expected = [...table.members()].filter(({ name }) => hashKey32(name) % 16 === part);
+      const bucket = below(16);
+      const theirs = new Uint8Array(64).fill(1, 4 * bucket + (i % 4), 4 * bucket + (i % 4) + 1);
+      const expected = [...table.members()].filter(({ name }) => hashKey32(name) % 16 === bucket);
       expect(table.differing(theirs, new Uint8Array(64))).toEqual(expected);
     }
   });
@@ -107,21 +107,21 @@ describe('a digest', () => {
 
 describe('anti-entropy sync between two members', () => {
   /** Runs a sync exchange to completion, and returns the number of members in each message. */
-  function compare(a: Solo, b: Solo): number[] {
+  function compare(a: MembershipHarness, b: MembershipHarness): number[] {
     const sizes: number[] = [];
-    a.clear().pass(10_000);
+    a.clear().advance(10_000);
     let message = a.sent.map((sent) => sent.message).find(({ type }) => type === 'sync');
     for (let [to, from] = [b, a]; message !== undefined; [to, from] = [from, to]) {
       if (message.type === 'sync') sizes.push(message.members.length);
-      to.clear().hear(from.machine.self.name, message);
+      to.clear().receive(from.machine.self.name, message);
       message = to.sent.map((sent) => sent.message).find(({ type }) => type === 'sync');
     }
     return sizes;
   }
 
   it('exchanges little more than the missing members, and both sides converge', () => {
-    const a = new Solo({ name: 'a' }).meet(memberOf('b'), ...many.slice(1));
-    const b = new Solo({ name: 'b' }).meet(memberOf('a'), ...many.slice(0, -1));
+    const a = new MembershipHarness({ name: 'a' }).meet(memberOf('b'), ...many.slice(1));
+    const b = new MembershipHarness({ name: 'b' }).meet(memberOf('a'), ...many.slice(0, -1));
     const sizes = compare(a, b);
     expect(sizes).toHaveLength(3);
     expect(Math.max(...sizes)).toBeLessThan(20);
@@ -129,9 +129,9 @@ describe('anti-entropy sync between two members', () => {
   });
 
   it('stops gossiping updates that both members already have', () => {
-    const a = new Solo({ name: 'a' }).meet(memberOf('b'), ...many);
-    const b = new Solo({ name: 'b' }).meet(memberOf('a'), ...many);
-    a.pass(3000);
+    const a = new MembershipHarness({ name: 'a' }).meet(memberOf('b'), ...many);
+    const b = new MembershipHarness({ name: 'b' }).meet(memberOf('a'), ...many);
+    a.advance(3000);
     const before = a.machine.waiting.updates;
     compare(a, b);
     expect(a.machine.waiting.updates).toBeLessThan(before);
@@ -140,9 +140,9 @@ describe('anti-entropy sync between two members', () => {
   it.each([
     [128, false],
     [129, true],
-  ])('after matching digests with %i updates queued, syncs again soon: %s', (news, isSoon) => {
-    const known = many.slice(0, news);
-    const solo = new Solo().meet(...known);
+  ])('after matching digests with %i updates queued, syncs again soon: %s', (updates, isSoon) => {
+    const known = many.slice(0, updates);
+    const solo = new MembershipHarness().meet(...known);
     const state = solo.machine.state();
     const machine = create(solo.options, { ...state, timers: { ...state.timers, sync: 180_000 } });
     const digest = digestOf([machine.self, ...known], 64);
@@ -152,8 +152,8 @@ describe('anti-entropy sync between two members', () => {
   });
 
   it('sends the full member list to an older peer that sends no digest', () => {
-    const solo = new Solo().meet(...many).clear();
-    solo.hear('m1', { type: 'sync', ask: true, time: 0, members: [many[1]!] });
+    const solo = new MembershipHarness().meet(...many).clear();
+    solo.receive('m1', { type: 'sync', ask: true, time: 0, members: [many[1]!] });
     expect(solo.sent).toMatchObject([
       { message: { type: 'sync', members: expect.toSatisfy((all: unknown[]) => all.length === 1001) } },
     ]);

@@ -1,14 +1,14 @@
 import { expect, it } from 'vitest';
 import { exploreMachines } from '../../../src/entries/testing.js';
 import { budget } from '../../support/budget.js';
-import { membershipModel, twoSuspicions, type Bounds, type Happening } from './explored.js';
+import { membershipModel, twoSuspicions, type Bounds, type ScriptedEvent } from './explorer-model.js';
 
 const two = ['a', 'b'];
 const three = ['a', 'b', 'c'];
 
 /** Returns bounds in which the scripted events happen to `b`, while `a` suspects one member. */
-function happening(living: readonly string[], maxInFlight: number, ...happenings: Happening[]): Bounds {
-  return { living, probes: { a: 1 }, script: happenings.map((what) => ['b', what]), hasHelpers: false, maxInFlight };
+function scripted(living: readonly string[], maxInFlight: number, ...events: ScriptedEvent[]): Bounds {
+  return { living, probes: { a: 1 }, script: events.map((event) => ['b', event]), hasHelpers: false, maxInFlight };
 }
 
 const cases: [string, Bounds][] = [
@@ -27,20 +27,20 @@ const cases: [string, Bounds][] = [
     { living: three, probes: { a: 2 }, hasHelpers: false, maxInFlight: budget(1, 2) },
   ],
   ['two of three members suspect others', twoSuspicions(budget(1, 2))],
-  ['one of three members restarts', happening(three, budget(1, 2), 'restarts')],
-  ['a member restarts twice', happening(budget(two, three), 2, 'restarts', 'restarts')],
-  ['a member restarts with its clock set back', happening(budget(two, three), 2, 'restarts earlier')],
+  ['one of three members restarts', scripted(three, budget(1, 2), 'restarts')],
+  ['a member restarts twice', scripted(budget(two, three), 2, 'restarts', 'restarts')],
+  ['a member restarts with its clock set back', scripted(budget(two, three), 2, 'restarts earlier')],
   [
     'a member restarts with its clock set back, at its address',
-    { ...happening(budget(two, three), 2, 'restarts earlier'), hasAddresses: true },
+    { ...scripted(budget(two, three), 2, 'restarts earlier'), hasAddresses: true },
   ],
-  ['one of three members leaves', happening(three, budget(2, Infinity), 'leaves')],
-  ['a member leaves and returns', happening(budget(two, three), 2, 'leaves', 'returns')],
-  ['a member leaves and restarts', happening(budget(two, three), 2, 'leaves', 'restarts')],
+  ['one of three members leaves', scripted(three, budget(2, Infinity), 'leaves')],
+  ['a member leaves and returns', scripted(budget(two, three), 2, 'leaves', 'returns')],
+  ['a member leaves and restarts', scripted(budget(two, three), 2, 'leaves', 'restarts')],
   [
     'one of three members leaves, and another one restarts',
     {
-      ...happening(three, budget(1, 2)),
+      ...scripted(three, budget(1, 2)),
       script: [
         ['c', 'leaves'],
         ['b', 'restarts'],

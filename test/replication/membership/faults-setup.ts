@@ -10,7 +10,7 @@ export function links(from: readonly NodeId[], to: readonly NodeId[]): (readonly
 }
 
 /** Returns a group that has run long enough to converge. */
-export function settled(
+export function convergedGroup(
   size: number,
   seed: number,
   options: Partial<ConstructorParameters<typeof Group>[0]> = {},

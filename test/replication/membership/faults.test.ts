@@ -1,30 +1,30 @@
 import { describe, expect, it } from 'vitest';
 import { isThorough } from '../../support/budget.js';
 import { Group } from './group-simulation.js';
-import { SEEDS, settled } from './faults-setup.js';
+import { SEEDS, convergedGroup } from './faults-setup.js';
 
 describe.each(SEEDS)('a group, seed %i', (seed) => {
   it.runIf(isThorough)('rarely declares a member failed under 30 % message loss', () => {
-    const group = settled(30, seed, { conditions: { loss: 0.3 } });
+    const group = convergedGroup(30, seed, { conditions: { loss: 0.3 } });
     group.simulation.run(50_000);
-    expect(group.said('suspected').length).toBeGreaterThan(100);
-    expect(group.said('failed').length).toBeLessThan(5);
+    expect(group.outputsOf('suspected').length).toBeGreaterThan(100);
+    expect(group.outputsOf('failed').length).toBeLessThan(5);
     group.simulation.heal();
     group.simulation.run(60_000);
-    expect(group.strangers()).toEqual([]);
+    expect(group.staleViews()).toEqual([]);
   });
 
   it('tracks a flapping member without suspecting any other', () => {
-    const group = settled(20, seed);
+    const group = convergedGroup(20, seed);
     for (let i = 0; i < 10; i++) {
       group.simulation.fault({ type: 'crash', node: 'm7', downMs: 2000 });
       group.simulation.run(5000);
     }
     group.simulation.run(5000);
-    expect(group.strangers()).toEqual([]);
+    expect(group.staleViews()).toEqual([]);
     expect(
       new Set(
-        [...group.said('failed'), ...group.said('suspected')].map(
+        [...group.outputsOf('failed'), ...group.outputsOf('suspected')].map(
           ({ output }) => 'member' in output && output.member.name,
         ),
       ),
@@ -45,16 +45,16 @@ describe('a large group', () => {
   });
 
   it.runIf(isThorough)('delivers events during a burst of metadata updates', () => {
-    const group = settled(100, 1);
+    const group = convergedGroup(100, 1);
     for (const id of group.names) group.host(id).command({ type: 'describe', metadata: { text: 'x'.repeat(400) } });
     group.simulation.run(100);
     group.host('m1').command({ type: 'tell', name: 'e', body: new Uint8Array(300), relays: null });
     group.simulation.run(3000);
-    expect(group.said('event')).toHaveLength(100);
+    expect(group.outputsOf('event')).toHaveLength(100);
   });
 
   it('produces the same trace for the same seed, and a different trace for another', () => {
-    const trace = (seed: number): number => settled(20, seed).simulation.trace;
+    const trace = (seed: number): number => convergedGroup(20, seed).simulation.trace;
     expect(trace(1)).toBe(trace(1));
     expect(trace(1)).not.toBe(trace(2));
   });

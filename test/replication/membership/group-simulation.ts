@@ -22,10 +22,10 @@ export interface Process {
 }
 
 /** Output types that are not recorded, because large groups produce too many. */
-const UNTOLD: ReadonlySet<string> = new Set(['joined', 'answered', 'synced']);
+const UNRECORDED: ReadonlySet<string> = new Set(['joined', 'answered', 'synced']);
 
 /** An output, with the member that emitted it and the time. */
-export interface Told {
+export interface RecordedOutput {
   readonly at: number;
   readonly by: NodeId;
   readonly output: MembershipOutput;
@@ -42,7 +42,7 @@ export interface GroupOptions extends Partial<Omit<SimulationOptions, 'nodes'>> 
 export class Group {
   readonly simulation;
   readonly names: readonly NodeId[];
-  readonly told: Told[] = [];
+  readonly told: RecordedOutput[] = [];
   readonly #runs = new Map<NodeId, number>();
   readonly #options: GroupOptions;
   #started = false;
@@ -71,7 +71,7 @@ export class Group {
       {
         start: (id) => this.#start(id),
         deliver: ({ id: by }, output) => {
-          if (!UNTOLD.has(output.type)) this.told.push({ at: this.simulation.now, by, output });
+          if (!UNRECORDED.has(output.type)) this.told.push({ at: this.simulation.now, by, output });
         },
         check() {},
       },
@@ -94,7 +94,7 @@ export class Group {
   }
 
   /** Describes each pair of running members in which one does not see the other's current process as alive. */
-  strangers(): string[] {
+  staleViews(): string[] {
     const up = this.names.filter((name) => this.host(name).up);
     return up.flatMap((by) =>
       up.flatMap((of) => {
@@ -107,7 +107,7 @@ export class Group {
   }
 
   /** Returns the recorded outputs of a type, optionally only those about one member. */
-  said(type: MembershipOutput['type'], of?: NodeId): Told[] {
+  outputsOf(type: MembershipOutput['type'], of?: NodeId): RecordedOutput[] {
     return this.told.filter(
       ({ output }) => output.type === type && (of === undefined || ('member' in output && output.member.name === of)),
     );

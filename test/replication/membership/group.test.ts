@@ -5,8 +5,8 @@ describe('a group', () => {
   it('converges within 3 s, with no suspicions', () => {
     const group = new Group({ size: 20 });
     group.simulation.run(3000);
-    expect(group.strangers()).toEqual([]);
-    expect(group.said('suspected')).toEqual([]);
+    expect(group.staleViews()).toEqual([]);
+    expect(group.outputsOf('suspected')).toEqual([]);
   });
 
   it('detects a crashed member', () => {
@@ -15,7 +15,7 @@ describe('a group', () => {
     group.simulation.fault({ type: 'crash', node: 'm3', downMs: Infinity });
     group.simulation.run(30_000);
     for (const name of group.names) if (name !== 'm3') expect(group.view(name, 'm3')?.state).toBe('failed');
-    expect(new Set(group.said('failed').map(({ output }) => 'member' in output && output.member.name))).toEqual(
+    expect(new Set(group.outputsOf('failed').map(({ output }) => 'member' in output && output.member.name))).toEqual(
       new Set(['m3']),
     );
   });
@@ -25,11 +25,11 @@ describe('a group', () => {
     group.simulation.run(5000);
     group.host('m4').command({ type: 'leave' });
     group.simulation.run(3000);
-    expect(group.said('departed')).toHaveLength(1);
+    expect(group.outputsOf('departed')).toHaveLength(1);
     group.simulation.fault({ type: 'crash', node: 'm4', downMs: Infinity });
     group.simulation.run(30_000);
     for (const name of group.names) if (name !== 'm4') expect(group.view(name, 'm4')?.state).toBe('left');
-    expect(group.said('suspected')).toEqual([]);
+    expect(group.outputsOf('suspected')).toEqual([]);
   });
 
   it('lets a member leave promptly despite a large event backlog', () => {
@@ -41,10 +41,12 @@ describe('a group', () => {
     group.host('m4').command({ type: 'tell', name: 'last words', body: new Uint8Array(1), relays: null });
     group.host('m4').command({ type: 'leave' });
     group.simulation.run(1000);
-    expect(group.said('departed')).toHaveLength(1);
+    expect(group.outputsOf('departed')).toHaveLength(1);
     group.simulation.fault({ type: 'crash', node: 'm4', downMs: Infinity });
     group.simulation.run(10_000);
-    const heard = group.said('event').filter(({ output }) => 'event' in output && output.event.name === 'last words');
+    const heard = group
+      .outputsOf('event')
+      .filter(({ output }) => 'event' in output && output.event.name === 'last words');
     expect(heard.length).toBeGreaterThan(7); // the backlog takes minutes to drain
   });
 
@@ -53,8 +55,8 @@ describe('a group', () => {
     group.simulation.run(5000);
     group.simulation.fault({ type: 'crash', node: 'm5', downMs: 50 });
     group.simulation.run(5000);
-    expect(group.strangers()).toEqual([]);
-    expect(group.said('restarted', 'm5')).toHaveLength(9);
-    expect(group.said('failed')).toEqual([]);
+    expect(group.staleViews()).toEqual([]);
+    expect(group.outputsOf('restarted', 'm5')).toHaveLength(9);
+    expect(group.outputsOf('failed')).toEqual([]);
   });
 });

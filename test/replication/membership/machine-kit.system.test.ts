@@ -24,7 +24,7 @@ function runOf(startTimeUs: number): string {
 }
 
 /** Returns options with short intervals and small limits, so that a short run reaches them all. */
-function narrow(seed: number): MembershipMachineOptions {
+function tightOptions(seed: number): MembershipMachineOptions {
   return {
     name: 'a',
     address: 'here',
@@ -43,7 +43,7 @@ function narrow(seed: number): MembershipMachineOptions {
 }
 
 /** Returns an update in which a newer process takes this member's name. Random updates rarely produce that. */
-function displacing(self: Member): MembershipInput {
+function nameConflictInput(self: Member): MembershipInput {
   const member: Member = { ...self, run: runOf(100), address: 'there', state: 'alive' };
   return { type: 'message', from: 'b', message: { type: 'gossip', updates: [{ member, accuser: null }], events: [] } };
 }
@@ -57,16 +57,16 @@ class RandomInputs {
 
   next(state: MembershipState): MembershipInput {
     if (this.#random() < 0.8)
-      return { type: 'message', from: this.#one(...NAMES.slice(1)), message: this.#message(state) };
-    const command = this.#one<MembershipCommand>(
+      return { type: 'message', from: this.#pick(...NAMES.slice(1)), message: this.#message(state) };
+    const command = this.#pick<MembershipCommand>(
       { type: 'join', seeds: ['a', 'b', 'f'] },
       { type: 'describe', metadata: { zone: 'x' } },
-      { type: 'tell', name: 'x', body: new Uint8Array(3), relays: this.#one(null, 0, 2) },
+      { type: 'tell', name: 'x', body: new Uint8Array(3), relays: this.#pick(null, 0, 2) },
       { type: 'locate', coordinate: [1, 2] },
       this.#random() < 0.5 ? { type: 'leave' } : { type: 'locate', coordinate: null },
     );
-    if (command.type === 'leave' && this.#random() < 0.5) return displacing(state.self);
-    return this.#one<MembershipInput>(
+    if (command.type === 'leave' && this.#random() < 0.5) return nameConflictInput(state.self);
+    return this.#pick<MembershipInput>(
       { type: 'command', command },
       { type: 'peer', id: 'b', up: true },
       { type: 'wake' },
@@ -74,47 +74,47 @@ class RandomInputs {
   }
 
   #message(state: MembershipState): MembershipMessage {
-    const updates = [this.#update(state), this.#update(state)].slice(this.#one(0, 1, 2));
-    const time = this.#one(1, 2, 3, state.time + 1);
-    const event = { name: 'e', body: new Uint8Array(1), origin: 'b', run: runOf(1), time, relays: this.#one(null, 1) };
-    const news = { updates, events: this.#random() < 0.1 ? [event] : [] };
-    const sequence = state.probing.sequence + this.#one(0, 0, -1);
+    const updates = [this.#update(state), this.#update(state)].slice(this.#pick(0, 1, 2));
+    const time = this.#pick(1, 2, 3, state.time + 1);
+    const event = { name: 'e', body: new Uint8Array(1), origin: 'b', run: runOf(1), time, relays: this.#pick(null, 1) };
+    const piggyback = { updates, events: this.#random() < 0.1 ? [event] : [] };
+    const sequence = state.probing.sequence + this.#pick(0, 0, -1);
     const members = updates.map(({ member }) => member);
-    return this.#one<MembershipMessage>(
-      { type: 'gossip', ...news },
-      { type: 'ping', sequence: 1, run: this.#one(state.self.run, runOf(1)), ...news },
-      { type: 'ack', sequence: Math.max(0, sequence), coordinate: null, ...news },
+    return this.#pick<MembershipMessage>(
+      { type: 'gossip', ...piggyback },
+      { type: 'ping', sequence: 1, run: this.#pick(state.self.run, runOf(1)), ...piggyback },
+      { type: 'ack', sequence: Math.max(0, sequence), coordinate: null, ...piggyback },
       { type: 'nack', sequence: Math.max(0, sequence) },
-      { type: 'pingRequest', sequence: 7, target: this.#one(...NAMES), run: runOf(1), ...news },
-      { type: 'sync', ask: this.#one(true, false), time, members },
-      { type: 'sync', ask: this.#one(true, false), time, members, digest: new Uint8Array(64).fill(this.#one(0, 1)) },
-      { type: 'answer', to: this.#one('a', 'b'), by: 'c', time, body: new Uint8Array(2) },
+      { type: 'pingRequest', sequence: 7, target: this.#pick(...NAMES), run: runOf(1), ...piggyback },
+      { type: 'sync', ask: this.#pick(true, false), time, members },
+      { type: 'sync', ask: this.#pick(true, false), time, members, digest: new Uint8Array(64).fill(this.#pick(0, 1)) },
+      { type: 'answer', to: this.#pick('a', 'b'), by: 'c', time, body: new Uint8Array(2) },
     );
   }
 
   #update(state: MembershipState) {
-    const name = this.#one(...NAMES);
+    const name = this.#pick(...NAMES);
     const known =
       name === 'a' ? state.self : state.members.find(({ update }) => update.member.name === name)?.update.member;
     const member: Member = {
       name,
-      run: this.#random() < 0.8 && known ? known.run : runOf(this.#one(1, 2, 3, 4)),
-      address: this.#one(null, 'here', 'there'),
-      state: this.#one('alive', 'alive', 'suspect', 'failed', 'left'),
-      incarnation: Math.max(0, (known?.incarnation ?? 0) + this.#one(0, 0, 1, -1)),
+      run: this.#random() < 0.8 && known ? known.run : runOf(this.#pick(1, 2, 3, 4)),
+      address: this.#pick(null, 'here', 'there'),
+      state: this.#pick('alive', 'alive', 'suspect', 'failed', 'left'),
+      incarnation: Math.max(0, (known?.incarnation ?? 0) + this.#pick(0, 0, 1, -1)),
       metadata: {},
     };
-    return { member, accuser: member.state === 'suspect' ? this.#one(...NAMES.filter((one) => one !== name)) : null };
+    return { member, accuser: member.state === 'suspect' ? this.#pick(...NAMES.filter((one) => one !== name)) : null };
   }
 
-  #one<T>(...choices: readonly T[]): T {
+  #pick<T>(...choices: readonly T[]): T {
     return choices[Math.floor(this.#random() * choices.length)]!;
   }
 }
 
 const setup: MachineSetup<MembershipMessage, MembershipCommand, MembershipOutput, never, MembershipState> = {
-  start: (seed) => create(narrow(seed), initialState(narrow(seed))),
-  resume: (state, seed) => create(narrow(seed), state),
+  start: (seed) => create(tightOptions(seed), initialState(tightOptions(seed))),
+  resume: (state, seed) => create(tightOptions(seed), state),
   inputs(random) {
     const drawn = new RandomInputs(random);
     return {

@@ -1,16 +1,18 @@
 import { expect, it } from 'vitest';
 import { create } from '../../../src/entries/membership.js';
-import { eventAt, memberOf, NO_NEWS, runOf, Solo } from './solo.js';
+import { eventAt, memberOf, NO_GOSSIP, runOf, MembershipHarness } from './machine-harness.js';
 
 it('a restored machine behaves identically, with suspects, relayed pings and evicted events', () => {
-  const solo = new Solo().meet(...['a', 'b', 'c', 'd'].map((name) => memberOf(name)));
-  for (let time = 1; time <= 1100; time++) solo.hear('a', { type: 'gossip', updates: [], events: [eventAt(time)] });
+  const solo = new MembershipHarness().meet(...['a', 'b', 'c', 'd'].map((name) => memberOf(name)));
+  for (let time = 1; time <= 1100; time++) solo.receive('a', { type: 'gossip', updates: [], events: [eventAt(time)] });
   solo.gossip('a', memberOf('b', { state: 'suspect' }), 'a').gossip('a', memberOf('c', { state: 'left' }));
-  solo.hear('a', { type: 'pingRequest', sequence: 7, target: 'd', run: runOf(100), ...NO_NEWS }).clear();
+  solo.receive('a', { type: 'pingRequest', sequence: 7, target: 'd', run: runOf(100), ...NO_GOSSIP }).clear();
   const state = structuredClone(solo.machine.state());
-  const copy = Object.assign(new Solo().clear(), { machine: create(solo.options, structuredClone(state)) });
+  const copy = Object.assign(new MembershipHarness().clear(), {
+    machine: create(solo.options, structuredClone(state)),
+  });
   expect(copy.machine.state()).toEqual(state);
   for (const one of [solo, copy])
-    one.hear('a', { type: 'gossip', updates: [], events: [1, 1100].map(eventAt) }).pass(30_000);
-  expect([copy.sent, copy.outputs, copy.told('event')]).toEqual([solo.sent, solo.outputs, []]);
+    one.receive('a', { type: 'gossip', updates: [], events: [1, 1100].map(eventAt) }).advance(30_000);
+  expect([copy.sent, copy.outputs, copy.outputsOf('event')]).toEqual([solo.sent, solo.outputs, []]);
 });

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import { create, type GroupEvent } from '../../../src/entries/membership.js';
 import { resolveOptions } from '../../../src/replication/membership/options.js';
-import { memberOf, NO_NEWS, runOf, Solo } from './solo.js';
+import { memberOf, NO_GOSSIP, runOf, MembershipHarness } from './machine-harness.js';
 
-const noNews = { updates: [], events: [] };
+const noGossip = { updates: [], events: [] };
 const namesake = memberOf('self', { run: runOf(200), address: 'other:1' });
-const pingRequest = { type: 'pingRequest', sequence: 1, target: 'c', run: runOf(100), ...noNews } as const;
-const inGroup = () => new Solo().meet(...[...'bcdefg'].map((name) => memberOf(name))).clear();
+const pingRequest = { type: 'pingRequest', sequence: 1, target: 'c', run: runOf(100), ...noGossip } as const;
+const inGroup = () => new MembershipHarness().meet(...[...'bcdefg'].map((name) => memberOf(name))).clear();
 const eventOf = (start: number, time: number) => ({
   name: 'e',
   body: new Uint8Array(),
@@ -20,12 +20,12 @@ describe('a member that is leaving', () => {
   const leaving = () => inGroup().command({ type: 'leave' }).clear();
 
   it('departs though a newer process takes its name meanwhile', () => {
-    expect(leaving().gossip('b', namesake).pass(5000).outputs).toEqual([{ type: 'departed' }]);
+    expect(leaving().gossip('b', namesake).advance(5000).outputs).toEqual([{ type: 'departed' }]);
   });
 
   it('does not rejoin when a newer process with its name appears and then fails', () => {
     const solo = leaving()
-      .pass(5000)
+      .advance(5000)
       .gossip('b', namesake)
       .gossip('b', { ...namesake, state: 'failed' });
     expect(solo.machine.standing).toBe('left');
@@ -35,19 +35,19 @@ describe('a member that is leaving', () => {
     const solo = leaving()
       .gossip('b', memberOf('new'))
       .gossip('b', memberOf('c', { incarnation: 1 }));
-    solo.hear('b', { type: 'gossip', updates: [], events: [eventOf(1, 1)] });
+    solo.receive('b', { type: 'gossip', updates: [], events: [eventOf(1, 1)] });
     expect(solo.machine.waiting).toEqual({ updates: 1, events: 0 });
   });
 
   it('is alive again when it joins before it has departed', () => {
-    const { machine } = leaving().command({ type: 'join', seeds: [] }).pass(1000);
+    const { machine } = leaving().command({ type: 'join', seeds: [] }).advance(1000);
     expect([machine.standing, machine.self.state]).toEqual(['member', 'alive']);
   });
 
   it('does not resume probing after its process was paused', () => {
     const solo = leaving();
     solo.now += 5000;
-    expect(solo.pass(5000).sent.filter(({ message }) => message.type === 'ping')).toEqual([]);
+    expect(solo.advance(5000).sent.filter(({ message }) => message.type === 'ping')).toEqual([]);
   });
 
   it('departs immediately, sending nothing, if another process has its name', () => {
@@ -59,26 +59,26 @@ describe('a member that is leaving', () => {
 describe('an indirect probe', () => {
   function probing() {
     const solo = inGroup();
-    while (!solo.sent.some(({ message }) => message.type === 'pingRequest')) solo.pass(100);
+    while (!solo.sent.some(({ message }) => message.type === 'pingRequest')) solo.advance(100);
     return { solo, ...solo.machine.state().probing.probe! };
   }
 
   it("succeeds on one helper's ack, without measuring a round trip", () => {
     const { solo, sequence, helpers } = probing();
-    solo.hear(helpers[2]!, { type: 'ack', sequence, coordinate: null, ...noNews });
-    expect(solo.pass(600).outputs).toEqual([]);
+    solo.receive(helpers[2]!, { type: 'ack', sequence, coordinate: null, ...noGossip });
+    expect(solo.advance(600).outputs).toEqual([]);
   });
 
   it('counts nacks only from helpers, up to the number of helpers', () => {
     const { solo, sequence, helpers } = probing();
     const nacksAfter = (from: string) =>
-      solo.hear(from, { type: 'nack', sequence }).machine.state().probing.probe?.nacks;
+      solo.receive(from, { type: 'nack', sequence }).machine.state().probing.probe?.nacks;
     expect(['stranger', ...helpers, ...helpers].map(nacksAfter)).toEqual([0, 1, 2, 3, 3, 3, 3]);
   });
 
   it('is ignored by a helper with 1024 pings in flight', () => {
-    const solo = new Solo();
-    for (let sequence = 0; sequence <= 1024; sequence++) solo.hear('b', { ...pingRequest, sequence });
+    const solo = new MembershipHarness();
+    for (let sequence = 0; sequence <= 1024; sequence++) solo.receive('b', { ...pingRequest, sequence });
     expect(solo.sent).toHaveLength(1024);
   });
 });
@@ -93,14 +93,14 @@ describe('suspected members', () => {
   it('are not declared failed just because the local process was paused', () => {
     const solo = suspecting();
     solo.now += 60_000;
-    expect(solo.pass(100).told('failed')).toEqual([]);
+    expect(solo.advance(100).outputsOf('failed')).toEqual([]);
   });
 
   it('are declared failed even while another member is suspected repeatedly', () => {
     const solo = suspecting();
     for (let incarnation = 0; incarnation < 100; incarnation++)
       solo.gossip('g', memberOf('e', { state: 'suspect', incarnation }), 'g');
-    solo.pass(24_000);
+    solo.advance(24_000);
     expect([...'bcde'].map((name) => solo.machine.member(name)?.state)).toEqual(Array(4).fill('failed'));
   });
 });
@@ -114,36 +114,38 @@ describe('a remote member', () => {
   it('is reported as left only once', () => {
     const solo = inGroup();
     for (const incarnation of [1, 2]) solo.gossip('c', memberOf('b', { state: 'left', incarnation }));
-    expect(solo.told('left')).toHaveLength(1);
+    expect(solo.outputsOf('left')).toHaveLength(1);
   });
 
   it('is not suspected when its own sync lists it as suspect', () => {
     const members = [memberOf('b', { state: 'suspect' })];
-    expect(inGroup().hear('b', { type: 'sync', ask: false, time: 0, members }).told('suspected')).toEqual([]);
+    expect(inGroup().receive('b', { type: 'sync', ask: false, time: 0, members }).outputsOf('suspected')).toEqual([]);
   });
 
   it('is reported as updated when only its address changes', () => {
-    const solo = new Solo().meet(memberOf('a')).gossip('a', memberOf('a', { incarnation: 1, address: 'new:1' }));
-    expect(solo.told('updated')).toHaveLength(1);
+    const solo = new MembershipHarness()
+      .meet(memberOf('a'))
+      .gossip('a', memberOf('a', { incarnation: 1, address: 'new:1' }));
+    expect(solo.outputsOf('updated')).toHaveLength(1);
   });
 
   it('is reported as failed only once, even if a later incarnation also fails', () => {
-    const solo = new Solo().meet(memberOf('a'));
+    const solo = new MembershipHarness().meet(memberOf('a'));
     for (const incarnation of [0, 1]) solo.gossip('b', memberOf('a', { state: 'failed', incarnation }));
-    expect(solo.told('failed')).toHaveLength(1);
+    expect(solo.outputsOf('failed')).toHaveLength(1);
   });
 });
 
 describe('a machine that has evicted events from many processes', () => {
   const events = Array.from({ length: 2051 }, (_, at) => eventOf(at + 1, [1, 5, 3][at] ?? 9));
-  const forgetful = () => new Solo().hear('b', { type: 'gossip', updates: [], events }).clear();
+  const afterEviction = () => new MembershipHarness().receive('b', { type: 'gossip', updates: [], events }).clear();
 
   it('does not deliver evicted events again', () => {
-    expect(forgetful().hear('b', { type: 'gossip', updates: [], events }).outputs).toEqual([]);
+    expect(afterEviction().receive('b', { type: 'gossip', updates: [], events }).outputs).toEqual([]);
   });
 
   it('can be restored from its state, including in-flight pings', () => {
-    const { options, machine } = forgetful().hear('b', pingRequest);
+    const { options, machine } = afterEviction().receive('b', pingRequest);
     expect(JSON.stringify(create(options, machine.state()).state())).toBe(JSON.stringify(machine.state()));
   });
 });
@@ -156,21 +158,21 @@ it.each([
     { probeIntervalMs: 5000, gossipFanout: 2 },
   ],
 ] as const)('the options %j result in %j', (given, resolved) => {
-  expect(resolveOptions(new Solo(given).options)).toMatchObject(resolved);
+  expect(resolveOptions(new MembershipHarness(given).options)).toMatchObject(resolved);
 });
 
 it.each(['WAN', 'toString'])('the unknown preset %s is refused', (preset) => {
-  expect(() => new Solo({ preset: preset as never })).toThrow('preset');
+  expect(() => new MembershipHarness({ preset: preset as never })).toThrow('preset');
 });
 
 it("a helper relays the target's ack once, and ignores acks from other members", () => {
-  const solo = new Solo().meet(memberOf('a'), memberOf('b'), memberOf('c')).clear();
-  solo.hear('a', { type: 'pingRequest', sequence: 77, target: 'b', run: runOf(100), ...NO_NEWS });
+  const solo = new MembershipHarness().meet(memberOf('a'), memberOf('b'), memberOf('c')).clear();
+  solo.receive('a', { type: 'pingRequest', sequence: 77, target: 'b', run: runOf(100), ...NO_GOSSIP });
   const { sequence } = solo.sent.find(({ to }) => to === 'b')!.message as { readonly sequence: number };
   const passedOn = (from: string): unknown[] =>
     solo
       .clear()
-      .hear(from, { type: 'ack', sequence, coordinate: null, ...NO_NEWS })
+      .receive(from, { type: 'ack', sequence, coordinate: null, ...NO_GOSSIP })
       .sent.filter(({ message }) => message.type === 'ack');
   expect(['c', 'b', 'b'].map(passedOn)).toMatchObject([[], [{ to: 'a', message: { sequence: 77 } }], []]);
 });
@@ -178,33 +180,33 @@ it("a helper relays the target's ack once, and ignores acks from other members",
 it.each([{ gpid: null }, { probeTimeoutMs: 1000, probeIntervalMs: 1000 }, { metadata: { text: 'x'.repeat(600) } }])(
   'a machine rejects the options %j',
   (options) => {
-    expect(() => new Solo(options as never)).toThrow(Object.keys(options)[0]);
+    expect(() => new MembershipHarness(options as never)).toThrow(Object.keys(options)[0]);
   },
 );
 
 describe('an event', () => {
-  const told = { name: 'e', body: new Uint8Array(1), relays: null };
+  const event = { name: 'e', body: new Uint8Array(1), relays: null };
 
   it('is not redelivered if it was evicted before an older event', () => {
-    const at = (time: number): GroupEvent => ({ ...told, origin: 'a', run: runOf(100), time });
+    const at = (time: number): GroupEvent => ({ ...event, origin: 'a', run: runOf(100), time });
     const times = [2, 1, ...Array.from({ length: 1024 }, (_, i) => i + 3)];
-    const solo = new Solo().hear('a', { type: 'gossip', updates: [], events: times.map(at) }).clear();
-    expect(solo.hear('a', { type: 'gossip', updates: [], events: [at(2)] }).told('event')).toEqual([]);
+    const solo = new MembershipHarness().receive('a', { type: 'gossip', updates: [], events: times.map(at) }).clear();
+    expect(solo.receive('a', { type: 'gossip', updates: [], events: [at(2)] }).outputsOf('event')).toEqual([]);
   });
 
   it('is not mistaken for a duplicate after a sync with a peer whose event clock is behind', () => {
-    const solo = new Solo().command({ type: 'tell', ...told }).meet(memberOf('a'));
-    expect(solo.command({ type: 'tell', ...told }).told('event')).toHaveLength(2);
+    const solo = new MembershipHarness().command({ type: 'tell', ...event }).meet(memberOf('a'));
+    expect(solo.command({ type: 'tell', ...event }).outputsOf('event')).toHaveLength(2);
   });
 });
 
 it('a second join does not cancel retries to the seeds of the first', () => {
-  const solo = new Solo().command({ type: 'join', seeds: ['a'] }).command({ type: 'join', seeds: ['b'] });
+  const solo = new MembershipHarness().command({ type: 'join', seeds: ['a'] }).command({ type: 'join', seeds: ['b'] });
   expect(
     new Set(
       solo
         .clear()
-        .pass(1000)
+        .advance(1000)
         .sent.map(({ to }) => to),
     ),
   ).toEqual(new Set(['a', 'b']));

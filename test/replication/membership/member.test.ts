@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { hasStart, isNewerRun, startOf } from '../../../src/replication/membership/member.js';
-import { memberOf, runOf, Solo } from './solo.js';
+import { memberOf, runOf, MembershipHarness } from './machine-harness.js';
 
 /** Returns the numbers around each limit, plus strings that are not decimal numbers. */
 function around(...limits: number[]): string[] {
@@ -30,7 +30,7 @@ describe('the fast validation of a run id', () => {
 describe('the name of a member', () => {
   it('may look like a number', () => {
     const names = ['0', '00', '-0', '1e3', '1000', '4294967295'];
-    const { machine } = new Solo().meet(...names.map((name) => memberOf(name)));
+    const { machine } = new MembershipHarness().meet(...names.map((name) => memberOf(name)));
     expect(names.map((name) => machine.member(name)?.name)).toEqual(names);
   });
 });

@@ -4,21 +4,21 @@ import { messagePackCodec } from '../../../src/entries/codec.js';
 import { packMessage, parseMessage, type MembershipMessage } from '../../../src/entries/membership.js';
 import { eventBytes, MESSAGE_BYTES, updateBytes } from '../../../src/replication/membership/messages.js';
 import { budget } from '../../support/budget.js';
-import { eventAt, memberOf, runOf, Solo } from './solo.js';
+import { eventAt, memberOf, runOf, MembershipHarness } from './machine-harness.js';
 
 const event = { name: 'é', body: new Uint8Array([1]), origin: 'b', run: runOf(1), time: 3, relays: 2 };
 const updates = [
   { member: memberOf('b', { metadata: { zone: 'ü' } }), accuser: null },
   { member: memberOf('c', { state: 'suspect', address: null }), accuser: 'b' },
 ];
-const news = { updates, events: [event] };
+const piggyback = { updates, events: [event] };
 const messages: readonly MembershipMessage[] = [
-  { type: 'ping', sequence: 1, run: runOf(1), ...news },
-  { type: 'ack', sequence: 1, coordinate: [0.5, -1], ...news },
-  { type: 'ack', sequence: 1, coordinate: null, ...news },
+  { type: 'ping', sequence: 1, run: runOf(1), ...piggyback },
+  { type: 'ack', sequence: 1, coordinate: [0.5, -1], ...piggyback },
+  { type: 'ack', sequence: 1, coordinate: null, ...piggyback },
   { type: 'nack', sequence: 1 },
-  { type: 'pingRequest', sequence: 1, run: runOf(1), target: 'c', ...news },
-  { type: 'gossip', ...news },
+  { type: 'pingRequest', sequence: 1, run: runOf(1), target: 'c', ...piggyback },
+  { type: 'gossip', ...piggyback },
   { type: 'sync', ask: true, time: 3, members: updates.map(({ member }) => member) },
   { type: 'sync', ask: false, time: 3, members: [], digest: new Uint8Array(64).fill(7) },
   { type: 'answer', to: 'a', by: 'b', time: 3, body: new Uint8Array(2) },
@@ -57,12 +57,12 @@ describe('membership messages', () => {
         fc.constantFrom<unknown>(0, 1, 3, 2 ** 40, 0.5, 'b', 'self', runOf(5), null, true, [], {}, new Uint8Array(1)),
       )
       .map(([message, path, value]) => damage(packMessage(message), path, value));
-    const solo = new Solo();
+    const solo = new MembershipHarness();
     let taken = 0;
     for (const value of fc.sample(damaged, { numRuns: budget(1000, 10_000) })) {
       const message = parseMessage(value);
       if (message === undefined) continue;
-      solo.hear('b', message).pass(20);
+      solo.receive('b', message).advance(20);
       taken++;
     }
     expect(taken).toBeGreaterThan(100);
@@ -93,7 +93,7 @@ it.each<[string, number, (size: number) => MembershipMessage]>([
   ['relays', 8, (relays) => withEvent({ relays })],
   ['events', 4096, (length) => ({ type: 'gossip', updates: [], events: Array.from({ length }, () => event) })],
   ['an answer', 512, (size) => ({ type: 'answer', to: 'a', by: 'b', time: 1, body: new Uint8Array(size) })],
-  ['a coordinate', 16, (size) => ({ type: 'ack', sequence: 1, coordinate: Array<number>(size).fill(1), ...news })],
+  ['a coordinate', 16, (size) => ({ type: 'ack', sequence: 1, coordinate: Array<number>(size).fill(1), ...piggyback })],
   ['an address', 300, (size) => withMember({ address: 'x'.repeat(size) })],
   ['a run id', 96, (size) => withMember({ run: 'x'.repeat(size) })],
   ['an incarnation', 2 ** 40, (incarnation) => withMember({ incarnation })],

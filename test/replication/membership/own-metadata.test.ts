@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { OwnMetadata } from '../../../src/replication/membership/own-metadata.js';
-import { Solo } from './solo.js';
+import { MembershipHarness } from './machine-harness.js';
 
 it('keeps individual entries separate from the base metadata, even after a read-modify-write', () => {
   const own = new OwnMetadata({ zone: 'x', role: 'plain' }).withEntry('role', 'web').withEntry('port', '80');
@@ -25,5 +25,5 @@ describe('individual metadata entries', () => {
 });
 
 it('the metadata size limit counts UTF-8 bytes, not characters', () => {
-  expect(() => new Solo({ metadata: { text: '€'.repeat(170) } })).toThrow('512 bytes');
+  expect(() => new MembershipHarness({ metadata: { text: '€'.repeat(170) } })).toThrow('512 bytes');
 });

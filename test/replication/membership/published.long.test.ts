@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { mean, quantile, sum } from '../../../bench/membership/figures.js';
-import { blockOften, blockOnce, configurations, lifeguard } from '../../../bench/membership/lifeguard.js';
+import { blockRepeatedly, blockOnce, configurations, lifeguard } from '../../../bench/membership/lifeguard.js';
 import type { Configuration } from '../../../bench/membership/lifeguard.js';
 import * as serf from '../../../bench/membership/serf.js';
 import * as swim from '../../../bench/membership/swim.js';
@@ -14,15 +14,15 @@ describe('results from the SWIM paper', () => {
   it('a crash is first noticed in period e / (e - 1), within three standard errors', () => {
     const periods = runs(budget(300, 2000), (seed) => swim.periodsToDetect(16, seed));
     const standardError = Math.sqrt(Math.E) / (Math.E - 1) / Math.sqrt(periods.length);
-    expect(Math.abs(mean(periods) - swim.detectionLaw(16))).toBeLessThan(3 * standardError);
+    expect(Math.abs(mean(periods) - swim.expectedPeriodsToDetect(16))).toBeLessThan(3 * standardError);
   });
 
   it.each([8, 32])('each of %i members gets two messages a period', (size) => {
-    expect(swim.quiet(size, 1).messages).toBeCloseTo(2, 2);
+    expect(swim.measureIdle(size, 1).messages).toBeCloseTo(2, 2);
   });
 
   it('a member pings each other one within 2n - 1 periods', () => {
-    expect(swim.quiet(16, 1).longestGap).toBeLessThanOrEqual(31);
+    expect(swim.measureIdle(16, 1).longestGap).toBeLessThanOrEqual(31);
   });
 
   it.each([8, 56])('an update reaches half of %i members in about 0.57 ln n periods', (size) => {
@@ -35,13 +35,13 @@ describe('results from the SWIM paper', () => {
     [0.1, 1],
     [0.1, 3],
   ])('a loss rate of %d with %i helpers causes the predicted number of suspicions', (loss, helpers) => {
-    const all = runs(budget(10, 100), (seed) => swim.lossy(loss, helpers, seed));
-    const expected = swim.mistakeLaw(loss, helpers) * sum(all.map(({ pings }) => pings));
+    const all = runs(budget(10, 100), (seed) => swim.measureLoss(loss, helpers, seed));
+    const expected = swim.expectedSuspicionRate(loss, helpers) * sum(all.map(({ pings }) => pings));
     expect(Math.abs(sum(all.map(({ suspicions }) => suspicions)) - expected)).toBeLessThan(3 * Math.sqrt(expected));
   });
 
   it('suspicion keeps at least 12 of 17 members when 10 % of the messages are lost', () => {
-    expect(swim.lossy(0.1, 1, 1).kept).toBeGreaterThanOrEqual(12);
+    expect(swim.measureLoss(0.1, 1, 1).kept).toBeGreaterThanOrEqual(12);
   });
 });
 
@@ -61,7 +61,8 @@ describe('results from the Lifeguard paper', () => {
   );
 
   it("Lifeguard has under 2 % of SWIM's false positives, but exceeds that with a lower β", () => {
-    const alarms = (configuration: Configuration): number => blockOften(configuration, 4, 32_768, 64, 1).falseAlarms;
+    const alarms = (configuration: Configuration): number =>
+      blockRepeatedly(configuration, 4, 32_768, 64, 1).falseAlarms;
     const most = 0.02 * alarms(configurations.SWIM);
     expect(alarms(configurations.Lifeguard)).toBeLessThan(most);
     expect(alarms(lifeguard(5, 2))).toBeGreaterThan(most);

@@ -11,7 +11,7 @@ import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
 import { VirtualTime } from '../../support/virtual-time.js';
 
 /** Members on a virtual clock. */
-class Scene extends VirtualTime {
+class TestGroup extends VirtualTime {
   readonly network = new MemoryNetwork({ clock: this.clock, latencyMs: 1 });
   readonly errors: unknown[] = [];
   #starts = 0;
@@ -34,7 +34,7 @@ class Scene extends VirtualTime {
 
 describe('a member that is partitioned twice', () => {
   it('becomes unhealthy, then recovers and reappears in the endpoints, each time', async () => {
-    const scene = new Scene();
+    const scene = new TestGroup();
     const [a] = await scene.pair();
     const [heard, lists] = [[] as unknown[], memberEndpoints(a)];
     const unsubscribe = memberHealth(a).subscribe((...change) => heard.push(change));
@@ -58,7 +58,7 @@ describe('a member that is partitioned twice', () => {
 
 describe('memberHealth', () => {
   it('does not call an `onRecovery` listener after it unsubscribes', async () => {
-    const scene = new Scene();
+    const scene = new TestGroup();
     const [a, transport, restarted] = [scene.start('a'), scene.network.transport('b'), vi.fn()];
     memberHealth(a).onRecovery!(restarted)();
     for (let i = 0; i < 2; i++) {
@@ -69,7 +69,7 @@ describe('memberHealth', () => {
   });
 
   it('reports a restart to `onRecovery`, and treats unknown members as healthy', async () => {
-    const scene = new Scene();
+    const scene = new TestGroup();
     const [a, transport] = [scene.start('a'), scene.network.transport('b')];
     const [health, restarted] = [memberHealth(a), vi.fn()];
     health.onRecovery!(restarted);
@@ -83,7 +83,7 @@ describe('memberHealth', () => {
 
 describe('a member', () => {
   it('can leave and rejoin repeatedly, with `leave()` waiting each time', async () => {
-    const scene = new Scene();
+    const scene = new TestGroup();
     const [a, b] = await scene.pair();
     for (let i = 0; i < 3; i++) {
       const hasLeft = vi.fn();
@@ -99,7 +99,7 @@ describe('a member', () => {
   });
 
   it('settles pending calls on close, and rejects later calls', async () => {
-    const scene = new Scene();
+    const scene = new TestGroup();
     const [a] = await scene.pair();
     scene.network.disconnect('a', 'b');
     const waiting = Promise.allSettled([a.join(['b']), a.query('q'), a.leave()]);
@@ -109,7 +109,7 @@ describe('a member', () => {
   });
 
   it('keeps the responses to concurrent queries separate, even if one query is aborted', async () => {
-    const scene = new Scene();
+    const scene = new TestGroup();
     const [a, b] = await scene.pair();
     for (const one of [a, b]) one.answer('echo', (value) => value);
     const controller = new AbortController();
@@ -124,7 +124,7 @@ describe('a member', () => {
   });
 
   it('rejects an oversized broadcast, and reports an oversized query response', async () => {
-    const scene = new Scene();
+    const scene = new TestGroup();
     const a = scene.start('a');
     expect(() => a.broadcast('x', 'x'.repeat(512))).toThrow('at most 512 bytes');
     a.answer('q', () => 'x'.repeat(600));
@@ -133,7 +133,7 @@ describe('a member', () => {
   });
 
   it('sends a handler error to `onError` unless a listener other than `inspect` is attached', async () => {
-    const scene = new Scene();
+    const scene = new TestGroup();
     const a = scene.start('a');
     await using _ = inspect({ a });
     a.answer('q', () => Promise.reject(new Error('no')));
@@ -144,7 +144,7 @@ describe('a member', () => {
   });
 
   it('rejects a broadcast while its queue is full, and accepts broadcasts once it drains', async () => {
-    const scene = new Scene();
+    const scene = new TestGroup();
     const [a] = await scene.pair();
     const flood = async (): Promise<void> => {
       for (let i = 0; i < 10_000; i++) {
@@ -158,7 +158,7 @@ describe('a member', () => {
   });
 
   it('counts malformed messages, and reports members beyond `maxMembers`', async () => {
-    const scene = new Scene();
+    const scene = new TestGroup();
     const a = scene.start('a', { maxMembers: 2 });
     scene.network.transport('stranger').channel('membership').send('a', 'hello');
     for (const name of ['b', 'c', 'd']) await scene.settled(scene.start(name).join(['a']));
@@ -166,7 +166,7 @@ describe('a member', () => {
   });
 
   it('reports a fatal failure to `onError`', async () => {
-    const scene = new Scene();
+    const scene = new TestGroup();
     const transport = scene.network.transport('a');
     vi.spyOn(transport.channel('membership'), 'send').mockImplementation(() => {
       throw new Error('broken');
@@ -178,7 +178,7 @@ describe('a member', () => {
 });
 
 it('`Distances` removes its listener when disposed', () => {
-  const a = new Scene().start('a');
+  const a = new TestGroup().start('a');
   {
     using _ = new Distances(a);
     expect(a.listenerCount('answered')).toBe(1);
@@ -187,7 +187,7 @@ it('`Distances` removes its listener when disposed', () => {
 });
 
 it('a query sent right after a broadcast gets all its responses', async () => {
-  const scene = new Scene();
+  const scene = new TestGroup();
   const [a, b] = await scene.pair();
   for (const member of [a, b]) member.answer('load', () => 1);
   a.broadcast('news');
@@ -195,7 +195,7 @@ it('a query sent right after a broadcast gets all its responses', async () => {
 });
 
 it('a query does not wait for a member that has left', async () => {
-  const scene = new Scene();
+  const scene = new TestGroup();
   const [a, b] = await scene.pair();
   await scene.settled(b.leave());
   await scene.until(() => a.living === 1);
@@ -204,7 +204,7 @@ it('a query does not wait for a member that has left', async () => {
 });
 
 it('`hasLeft` is false after a member rejoins', async () => {
-  const scene = new Scene();
+  const scene = new TestGroup();
   const [, b] = await scene.pair();
   await scene.settled(b.leave());
   await scene.settled(b.join(['a']));
@@ -212,7 +212,7 @@ it('`hasLeft` is false after a member rejoins', async () => {
 });
 
 it('rejects broadcasts beyond 1024 in one burst, and accepts more once the queue drains', async () => {
-  const scene = new Scene();
+  const scene = new TestGroup();
   const [a, b] = await scene.pair();
   const received = vi.fn();
   b.on('broadcast', received);
@@ -225,7 +225,7 @@ it('rejects broadcasts beyond 1024 in one burst, and accepts more once the queue
 });
 
 it('a member with no peers accepts a burst of broadcasts beyond the queue limit', async () => {
-  const scene = new Scene();
+  const scene = new TestGroup();
   const received = vi.fn();
   const a = scene.start('a');
   a.on('broadcast', received);
@@ -235,7 +235,7 @@ it('a member with no peers accepts a burst of broadcasts beyond the queue limit'
 });
 
 it('a burst evicts only broadcasts that have already been sent', async () => {
-  const scene = new Scene();
+  const scene = new TestGroup();
   const [a, b] = await scene.pair();
   let received = 0;
   b.on('broadcast', () => received++);

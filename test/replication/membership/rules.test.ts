@@ -2,18 +2,18 @@ import { describe, expect, it } from 'vitest';
 import type { GroupEvent } from '../../../src/entries/membership.js';
 import { MAX_INCARNATION } from '../../../src/replication/membership/member.js';
 import { suspicionMs, suspicionTimes } from '../../../src/replication/membership/suspicion.js';
-import { memberOf, runOf, Solo } from './solo.js';
+import { memberOf, runOf, MembershipHarness } from './machine-harness.js';
 
 const others = ['b', 'c', 'd', 'e', 'f', 'g'].map((name) => memberOf(name));
 
-function hearEvent(solo: Solo, run: string, time: number): void {
+function receiveEvent(solo: MembershipHarness, run: string, time: number): void {
   const event: GroupEvent = { name: 'e', body: new Uint8Array(), origin: 'b', run, time, relays: null };
-  solo.hear('b', { type: 'gossip', updates: [], events: [event] });
+  solo.receive('b', { type: 'gossip', updates: [], events: [event] });
 }
 
 describe('updates about a remote member', () => {
   it('a restarted process supersedes its predecessor, whatever their incarnation numbers', () => {
-    const solo = new Solo().meet(
+    const solo = new MembershipHarness().meet(
       memberOf('b', { incarnation: 100, state: 'failed' }),
       memberOf('c', { incarnation: 100 }),
     );
@@ -25,23 +25,23 @@ describe('updates about a remote member', () => {
   });
 
   it('an update is ignored if its run id is not a gpid', () => {
-    const solo = new Solo().gossip('b', memberOf('b', { run: 'x' }));
+    const solo = new MembershipHarness().gossip('b', memberOf('b', { run: 'x' }));
     expect(solo.machine.member('b')).toBeUndefined();
     expect(solo.machine.counters().badRuns).toBe(1);
   });
 
   it('a `failed` or `left` update does not resurrect a forgotten member', () => {
-    const solo = new Solo({ forgetAfterMs: 1000 }).meet(...others);
-    solo.gossip('c', memberOf('b', { state: 'failed' })).pass(900);
+    const solo = new MembershipHarness({ forgetAfterMs: 1000 }).meet(...others);
+    solo.gossip('c', memberOf('b', { state: 'failed' })).advance(900);
     expect(solo.machine.member('b')?.state).toBe('failed');
-    solo.pass(200);
-    expect(solo.told('forgotten')).toMatchObject([{ member: { name: 'b' } }]);
+    solo.advance(200);
+    expect(solo.outputsOf('forgotten')).toMatchObject([{ member: { name: 'b' } }]);
     solo.gossip('c', memberOf('b', { state: 'failed' })).meet(memberOf('b', { state: 'left' }));
     expect(solo.machine.member('b')).toBeUndefined();
   });
 
   it('a `left` update overrides an earlier `failed`', () => {
-    const solo = new Solo().meet(...others).clear();
+    const solo = new MembershipHarness().meet(...others).clear();
     solo.gossip('c', memberOf('b', { state: 'failed' }));
     solo.gossip('d', memberOf('b', { state: 'left', incarnation: 1 }));
     expect(solo.machine.member('b')?.state).toBe('left');
@@ -49,17 +49,17 @@ describe('updates about a remote member', () => {
   });
 
   it('a member that left can rejoin, as the same process or a new one', () => {
-    const solo = new Solo().meet(...others);
+    const solo = new MembershipHarness().meet(...others);
     solo.gossip('b', memberOf('b', { state: 'left', incarnation: 1 }));
     solo.gossip('b', memberOf('b', { incarnation: 2 }));
     expect(solo.machine.member('b')?.state).toBe('alive');
     solo.gossip('b', memberOf('b', { state: 'left', incarnation: 3 })).clear();
     solo.gossip('b', memberOf('b', { run: runOf(200) }));
-    expect(solo.told('joined')).toHaveLength(1);
+    expect(solo.outputsOf('joined')).toHaveLength(1);
   });
 
   it('a metadata change is emitted even if it arrives with a suspicion or refutation', () => {
-    const solo = new Solo().meet(...others).clear();
+    const solo = new MembershipHarness().meet(...others).clear();
     solo.gossip('c', memberOf('b', { state: 'suspect' }), 'c');
     solo.gossip('c', memberOf('b', { incarnation: 1, metadata: { zone: 'x' } }));
     solo.gossip('c', memberOf('b', { incarnation: 2, metadata: { zone: 'y' }, state: 'suspect' }), 'c');
@@ -69,9 +69,9 @@ describe('updates about a remote member', () => {
   });
 
   it('members beyond `maxMembers` are rejected, unless a departed member can be evicted', () => {
-    const solo = new Solo({ maxMembers: 3 }).meet(...others);
+    const solo = new MembershipHarness({ maxMembers: 3 }).meet(...others);
     expect(solo.machine.size).toBe(3);
-    expect(solo.told('refused')).toEqual([{ type: 'refused', name: 'd', limit: 3 }]);
+    expect(solo.outputsOf('refused')).toEqual([{ type: 'refused', name: 'd', limit: 3 }]);
     solo.gossip('c', memberOf('b', { state: 'left' })).gossip('c', memberOf('g'));
     expect(solo.machine.member('g')?.state).toBe('alive');
     expect(solo.machine.member('b')).toBeUndefined();
@@ -80,7 +80,7 @@ describe('updates about a remote member', () => {
 
 describe('updates about the local member', () => {
   it('a suspicion or failure is refuted with a higher incarnation', () => {
-    const solo = new Solo().meet(...others);
+    const solo = new MembershipHarness().meet(...others);
     solo.gossip('b', memberOf('self', { state: 'suspect', incarnation: 5 }), 'c');
     expect(solo.machine.self).toMatchObject({ state: 'alive', incarnation: 6 });
     solo.gossip('b', memberOf('self', { state: 'failed', incarnation: 6 }));
@@ -89,56 +89,56 @@ describe('updates about the local member', () => {
   });
 
   it('a failure at `MAX_INCARNATION` is refuted with a new run id', () => {
-    const solo = new Solo().meet(...others);
+    const solo = new MembershipHarness().meet(...others);
     solo.gossip('b', memberOf('self', { state: 'failed', incarnation: MAX_INCARNATION }));
     expect(solo.machine.self).toMatchObject({ state: 'alive', run: runOf(101) });
     expect(solo.machine.self.incarnation).toBeLessThan(MAX_INCARNATION);
   });
 
   it('a newer process with the same name at another address is a conflict until it fails', () => {
-    const solo = new Solo().meet(...others);
+    const solo = new MembershipHarness().meet(...others);
     const other = memberOf('self', { run: runOf(200), address: 'elsewhere:1' });
     solo.gossip('b', other);
-    expect(solo.told('conflict')).toEqual([{ type: 'conflict', member: other }]);
-    solo.clear().pass(20_000).gossip('b', other);
+    expect(solo.outputsOf('conflict')).toEqual([{ type: 'conflict', member: other }]);
+    solo.clear().advance(20_000).gossip('b', other);
     expect(solo.outputs).toEqual([]);
     expect(solo.sent.every(({ message }) => message.type === 'sync')).toBe(true); // it sends only sync requests
     solo.meet({ ...other, state: 'failed' });
     expect(solo.machine.self).toMatchObject({ state: 'alive', run: runOf(201) });
-    expect(solo.pass(5000).sent.some(({ message }) => message.type === 'ping')).toBe(true);
+    expect(solo.advance(5000).sent.some(({ message }) => message.type === 'ping')).toBe(true);
   });
 
   it('a joining member polls its seeds slowly while another process has its name', () => {
-    const solo = new Solo().command({ type: 'join', seeds: ['b'] });
+    const solo = new MembershipHarness().command({ type: 'join', seeds: ['b'] });
     solo.gossip('b', memberOf('self', { run: runOf(200), address: 'elsewhere:1' }));
-    const { sent } = solo.clear().pass(45_000);
+    const { sent } = solo.clear().advance(45_000);
     expect(sent[0]).toMatchObject({ to: 'b', message: { type: 'sync', members: [{ address: 'self:1' }] } });
     expect(sent.length).toBeLessThanOrEqual(3);
   });
 
   it("a newer run id at the member's own address means a clock rollback, not a conflict", () => {
-    const solo = new Solo().meet(memberOf('self', { run: runOf(200), incarnation: 3 }));
-    expect(solo.told('conflict')).toEqual([]);
+    const solo = new MembershipHarness().meet(memberOf('self', { run: runOf(200), incarnation: 3 }));
+    expect(solo.outputsOf('conflict')).toEqual([]);
     expect(solo.machine.self.run).toBe(runOf(201));
   });
 });
 
 describe('a member that does not answer', () => {
   /** Advances time, with no ping answered, until a member is suspected. */
-  function silence(solo: Solo): Solo {
-    while (solo.told('suspected').length === 0) solo.pass(100);
+  function runUntilSuspected(solo: MembershipHarness): MembershipHarness {
+    while (solo.outputsOf('suspected').length === 0) solo.advance(100);
     return solo;
   }
 
   it('is probed indirectly by three helpers before it is suspected', () => {
-    const { sent } = silence(new Solo().meet(...others));
+    const { sent } = runUntilSuspected(new MembershipHarness().meet(...others));
     const asked = sent.filter(({ message }) => message.type === 'pingRequest');
     expect(new Set(asked.map(({ to }) => to)).size).toBe(3);
   });
 
   it('is notified of the suspicion with the next ping', () => {
-    const solo = new Solo().meet(memberOf('b'));
-    silence(solo).clear().pass(3000);
+    const solo = new MembershipHarness().meet(memberOf('b'));
+    runUntilSuspected(solo).clear().advance(3000);
     const pings = solo.sent.filter(({ message }) => message.type === 'ping');
     expect(pings[0]?.message).toMatchObject({
       updates: [{ member: { name: 'b', state: 'suspect' }, accuser: 'self' }],
@@ -147,7 +147,7 @@ describe('a member that does not answer', () => {
 
   it('is declared failed sooner as more members independently suspect it', () => {
     const timeFor = (...accusers: readonly string[]): number => {
-      const solo = new Solo().meet(...others);
+      const solo = new MembershipHarness().meet(...others);
       for (const accuser of accusers) solo.gossip(accuser, memberOf('b', { state: 'suspect' }), accuser);
       return solo.machine.state().timers['suspect b']!;
     };
@@ -161,7 +161,7 @@ describe('a member that does not answer', () => {
 
   it('gets the minimum suspicion timeout after `suspicionConfirmations` confirmations', () => {
     const timeFor = (suspicionConfirmations: number, ...accusers: string[]): number => {
-      const solo = new Solo({ suspicionConfirmations }).meet(...others);
+      const solo = new MembershipHarness({ suspicionConfirmations }).meet(...others);
       for (const accuser of accusers) solo.gossip(accuser, memberOf('b', { state: 'suspect' }), accuser);
       return solo.machine.state().timers['suspect b']!;
     };
@@ -170,7 +170,7 @@ describe('a member that does not answer', () => {
   });
 
   it('is declared failed even if it was already a suspect when first seen', () => {
-    const solo = new Solo().meet(memberOf('b', { state: 'suspect' })).pass(60_000);
+    const solo = new MembershipHarness().meet(memberOf('b', { state: 'suspect' })).advance(60_000);
     expect(solo.machine.member('b')?.state).toBe('failed');
   });
 
@@ -191,13 +191,16 @@ describe('a member that does not answer', () => {
 
 describe('a slow local member', () => {
   /** Measures the probe interval and timeout when no peer ever responds. */
-  function intervals(options: ConstructorParameters<typeof Solo>[0]): { interval: number; timeout: number } {
-    const solo = new Solo({ forgetAfterMs: 2 ** 40, suspicionMultiplier: 1000, ...options })
+  function intervals(options: ConstructorParameters<typeof MembershipHarness>[0]): {
+    interval: number;
+    timeout: number;
+  } {
+    const solo = new MembershipHarness({ forgetAfterMs: 2 ** 40, suspicionMultiplier: 1000, ...options })
       .meet(...others)
-      .pass(60_000);
+      .advance(60_000);
     const times: { type: string; at: number }[] = [];
     while (times.length < 9) {
-      solo.clear().pass(50);
+      solo.clear().advance(50);
       for (const { message } of solo.sent.slice(0, 1))
         if (message.type === 'ping' || message.type === 'pingRequest') times.push({ type: message.type, at: solo.now });
     }
@@ -215,22 +218,22 @@ describe('a slow local member', () => {
   });
 
   it('does not count a failed probe as its own slowness if all helpers send nacks', () => {
-    const solo = new Solo().meet(...others);
-    while (!solo.sent.some(({ message }) => message.type === 'pingRequest')) solo.pass(10);
+    const solo = new MembershipHarness().meet(...others);
+    while (!solo.sent.some(({ message }) => message.type === 'pingRequest')) solo.advance(10);
     for (const { to, message } of [...solo.sent])
-      if (message.type === 'pingRequest') solo.hear(to, { type: 'nack', sequence: message.sequence });
-    solo.pass(600);
-    expect(solo.told('suspected')).toHaveLength(1);
+      if (message.type === 'pingRequest') solo.receive(to, { type: 'nack', sequence: message.sequence });
+    solo.advance(600);
+    expect(solo.outputsOf('suspected')).toHaveLength(1);
     expect(solo.machine.slowness).toBe(0);
   });
 
   it('suspects no peer because of its own process pause', () => {
-    const solo = new Solo().meet(...others);
-    while (!solo.sent.some(({ message }) => message.type === 'ping')) solo.pass(10);
+    const solo = new MembershipHarness().meet(...others);
+    while (!solo.sent.some(({ message }) => message.type === 'ping')) solo.advance(10);
     solo.gossip('c', memberOf('b', { state: 'suspect' }), 'c').clear();
     solo.now += 60_000;
-    solo.pass(100);
-    expect(solo.told('suspected')).toEqual([]);
+    solo.advance(100);
+    expect(solo.outputsOf('suspected')).toEqual([]);
     expect(solo.machine.member('b')?.state).toBe('suspect');
     expect(solo.machine.counters().pauses).toBe(1);
   });
@@ -238,70 +241,70 @@ describe('a slow local member', () => {
 
 describe('a member of a group', () => {
   it('pings every peer once per round', () => {
-    const solo = new Solo().meet(...others);
+    const solo = new MembershipHarness().meet(...others);
     const pinged: string[] = [];
     while (pinged.length < 12) {
-      solo.clear().pass(10);
+      solo.clear().advance(10);
       for (const { to, message } of [...solo.sent]) {
         if (message.type !== 'ping') continue;
         pinged.push(to);
-        solo.hear(to, { type: 'ack', sequence: message.sequence, coordinate: null, updates: [], events: [] });
+        solo.receive(to, { type: 'ack', sequence: message.sequence, coordinate: null, updates: [], events: [] });
       }
     }
     for (const round of [pinged.slice(0, 6), pinged.slice(6)]) expect(new Set(round).size).toBe(6);
   });
 
   it('acks only pings for its current run id, and corrects pings for an old one', () => {
-    const solo = new Solo().meet(...others).clear();
+    const solo = new MembershipHarness().meet(...others).clear();
     const ping = { type: 'ping', sequence: 7, updates: [], events: [] } as const;
-    solo.hear('b', { ...ping, run: runOf(50) });
+    solo.receive('b', { ...ping, run: runOf(50) });
     expect(solo.sent).toMatchObject([
       { to: 'b', message: { type: 'gossip', updates: [{ member: solo.machine.self }] } },
     ]);
-    solo.clear().hear('b', { ...ping, run: solo.machine.self.run });
+    solo.clear().receive('b', { ...ping, run: solo.machine.self.run });
     expect(solo.sent).toMatchObject([{ to: 'b', message: { type: 'ack', sequence: 7 } }]);
   });
 
   it('emits each event once, even after evicting it from the deduplication buffer', () => {
-    const solo = new Solo().meet(...others);
-    for (let time = 1; time <= 1500; time++) hearEvent(solo, runOf(1), time);
-    for (let time = 1; time <= 1500; time++) hearEvent(solo, runOf(1), time);
-    expect(solo.told('event')).toHaveLength(1500);
+    const solo = new MembershipHarness().meet(...others);
+    for (let time = 1; time <= 1500; time++) receiveEvent(solo, runOf(1), time);
+    for (let time = 1; time <= 1500; time++) receiveEvent(solo, runOf(1), time);
+    expect(solo.outputsOf('event')).toHaveLength(1500);
     expect(solo.machine.state().seen).toHaveLength(1024);
     expect(solo.machine.waiting.events).toBeLessThanOrEqual(1024);
   });
 
   it('emits events from a restarted member whose logical clock was reset', () => {
-    const solo = new Solo().meet(...others);
-    for (let time = 1; time <= 1500; time++) hearEvent(solo, runOf(1), time);
-    hearEvent(solo, runOf(2), 1);
-    expect(solo.told('event')).toHaveLength(1501);
+    const solo = new MembershipHarness().meet(...others);
+    for (let time = 1; time <= 1500; time++) receiveEvent(solo, runOf(1), time);
+    receiveEvent(solo, runOf(2), 1);
+    expect(solo.outputsOf('event')).toHaveLength(1501);
   });
 
   it('tracks evicted events for at most 1024 processes, and still emits no duplicates', () => {
-    const solo = new Solo().meet(...others);
-    for (let run = 1; run <= 3000; run++) hearEvent(solo, runOf(run), run);
-    for (let run = 1; run <= 3000; run++) hearEvent(solo, runOf(run), run);
-    expect(solo.told('event')).toHaveLength(3000);
+    const solo = new MembershipHarness().meet(...others);
+    for (let run = 1; run <= 3000; run++) receiveEvent(solo, runOf(run), run);
+    for (let run = 1; run <= 3000; run++) receiveEvent(solo, runOf(run), run);
+    expect(solo.outputsOf('event')).toHaveLength(3000);
     expect(solo.machine.state().forgottenRuns).toHaveLength(1024);
   });
 
   it("relays a query response to the query's origin", () => {
-    const solo = new Solo().meet(...others).clear();
+    const solo = new MembershipHarness().meet(...others).clear();
     const answer = { type: 'answer', to: 'c', by: 'b', time: 1, body: new Uint8Array(1) } as const;
-    expect(solo.hear('b', answer).sent).toEqual([{ to: 'c', message: answer }]);
-    expect(solo.hear('b', { ...answer, to: 'self' }).told('answer')).toHaveLength(1);
+    expect(solo.receive('b', answer).sent).toEqual([{ to: 'c', message: answer }]);
+    expect(solo.receive('b', { ...answer, to: 'self' }).outputsOf('answer')).toHaveLength(1);
   });
 
   it('ignores responses to queries sent before its restart', () => {
-    const solo = new Solo().meet(...others).clear();
+    const solo = new MembershipHarness().meet(...others).clear();
     const answer = { type: 'answer', to: 'self', by: 'b', time: 1, body: new Uint8Array(1) } as const;
-    expect(solo.hear('b', { ...answer, run: runOf(50) }).told('answer')).toEqual([]);
-    expect(solo.hear('b', { ...answer, run: solo.machine.self.run }).told('answer')).toHaveLength(1);
+    expect(solo.receive('b', { ...answer, run: runOf(50) }).outputsOf('answer')).toEqual([]);
+    expect(solo.receive('b', { ...answer, run: solo.machine.self.run }).outputsOf('answer')).toHaveLength(1);
   });
 
   it("includes the origin's run id in a query response", () => {
-    const solo = new Solo().meet(...others).clear();
+    const solo = new MembershipHarness().meet(...others).clear();
     const event: GroupEvent = { name: 'e', body: new Uint8Array(), origin: 'b', run: runOf(7), time: 1, relays: 0 };
     solo.command({ type: 'answer', event, body: new Uint8Array(1) });
     expect(solo.sent).toMatchObject([{ to: 'b', message: { type: 'answer', run: runOf(7) } }]);
@@ -309,10 +312,10 @@ describe('a member of a group', () => {
 });
 
 describe('a member with a ping in flight', () => {
-  function pinged(): { readonly solo: Solo; readonly sequence: number } {
-    const solo = new Solo().meet(memberOf('a'));
+  function pinged(): { readonly solo: MembershipHarness; readonly sequence: number } {
+    const solo = new MembershipHarness().meet(memberOf('a'));
     for (;;) {
-      for (const { message } of solo.clear().pass(10).sent) {
+      for (const { message } of solo.clear().advance(10).sent) {
         if (message.type === 'ping') return { solo, sequence: message.sequence };
       }
     }
@@ -321,43 +324,48 @@ describe('a member with a ping in flight', () => {
 
   it('is suspected if it acks only an earlier ping', () => {
     const { solo, sequence } = pinged();
-    solo.hear('a', { ...ack, sequence: sequence - 1 }).pass(1000);
+    solo.receive('a', { ...ack, sequence: sequence - 1 }).advance(1000);
     expect(solo.machine.member('a')?.state).toBe('suspect');
   });
 
   it('is suspected if the ack comes from an unrelated member', () => {
     const { solo, sequence } = pinged();
-    solo.hear('stranger', { ...ack, sequence }).pass(1000);
+    solo.receive('stranger', { ...ack, sequence }).advance(1000);
     expect(solo.machine.member('a')?.state).toBe('suspect');
   });
 
   it('is not suspected when it was restarted meanwhile', () => {
     const { solo } = pinged();
-    solo.gossip('a', memberOf('a', { run: runOf(200) })).pass(1000);
-    expect(solo.told('suspected')).toEqual([]);
+    solo.gossip('a', memberOf('a', { run: runOf(200) })).advance(1000);
+    expect(solo.outputsOf('suspected')).toEqual([]);
   });
 
   it('is not suspected when it has left meanwhile', () => {
     const { solo } = pinged();
-    solo.gossip('a', memberOf('a', { state: 'left' })).pass(1000);
-    expect(solo.told('suspected')).toEqual([]);
+    solo.gossip('a', memberOf('a', { state: 'left' })).advance(1000);
+    expect(solo.outputsOf('suspected')).toEqual([]);
   });
 });
 
 describe('the local member', () => {
   it('rejoins with metadata that was set after it left', () => {
-    const solo = new Solo().command({ type: 'leave' }).command({ type: 'describe', metadata: { zone: 'x' } });
+    const solo = new MembershipHarness()
+      .command({ type: 'leave' })
+      .command({ type: 'describe', metadata: { zone: 'x' } });
     expect(solo.command({ type: 'join', seeds: [] }).machine.self.metadata).toEqual({ zone: 'x' });
   });
 
   it('does not refute a suspicion while another process has its name', () => {
-    const solo = new Solo().gossip('a', memberOf('self', { run: runOf(200), address: 'other:1' }));
+    const solo = new MembershipHarness().gossip('a', memberOf('self', { run: runOf(200), address: 'other:1' }));
     solo.gossip('a', memberOf('self', { state: 'suspect' }), 'a');
     expect(solo.machine.self.incarnation).toBe(0);
   });
 
   it('yields its name to a newer process when neither has an address', () => {
-    const solo = new Solo({ address: null }).gossip('a', memberOf('self', { run: runOf(200), address: null }));
-    expect(solo.told('conflict')).toHaveLength(1);
+    const solo = new MembershipHarness({ address: null }).gossip(
+      'a',
+      memberOf('self', { run: runOf(200), address: null }),
+    );
+    expect(solo.outputsOf('conflict')).toHaveLength(1);
   });
 });

@@ -8,7 +8,7 @@ import {
   type MembershipOptions,
 } from '../../../src/entries/membership.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
-import { memberOf, runOf } from './solo.js';
+import { memberOf, runOf } from './machine-harness.js';
 
 /** Member a on a mock transport, whose messages all come from b. */
 function start(options: Partial<MembershipOptions> = {}, address: string | null = 'a:1') {

@@ -22,7 +22,7 @@ const changes = fc.array(fc.record({ by: fc.nat(1), what: fc.nat(5), value: fc.n
 type Changes = typeof changes extends fc.Arbitrary<infer Value> ? Value : never;
 
 /** Applies the changes, and returns their deltas and the fully merged state. */
-function make(list: Changes): { readonly deltas: Uint8Array[]; readonly whole: Uint8Array } {
+function applyChanges(list: Changes): { readonly deltas: Uint8Array[]; readonly whole: Uint8Array } {
   const replicas = [state('a'), state('b')];
   const deltas: Uint8Array[] = [];
   for (const { by, what, value, isSeen } of list) {
@@ -55,7 +55,7 @@ describe('CRDT deltas', () => {
   it('reproduce each change, and converge under reordering, batching and duplication', () => {
     fc.assert(
       fc.property(changes, fc.infiniteStream(fc.nat(1000)), (list, numbers) => {
-        const { deltas, whole } = make(list);
+        const { deltas, whole } = applyChanges(list);
         const next = (): number => numbers.next().value as number;
         const shuffled = [...deltas, ...deltas.filter(() => next() % 2 === 0)].sort(() => next() - 500);
         expect(merged(shuffled)).toEqual(whole);

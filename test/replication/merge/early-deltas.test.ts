@@ -8,7 +8,7 @@ import {
 } from '../../../src/replication/merge/replica/early-deltas.js';
 
 /** Sets up `EarlyDeltas`, with each delta represented by an event number of a single actor. */
-function waiting() {
+function setup() {
   const known = emptyContext();
   const early = new EarlyDeltas({ lackingOf: (events: CausalContext) => without(events, known) } as never);
   const add = (from: string, delta: number, causes = [delta - 1]) => {
@@ -29,13 +29,13 @@ function waiting() {
 }
 
 it('releases deltas that arrived in reverse order, once each, up to the next gap', () => {
-  const { add, learn } = waiting();
+  const { add, learn } = setup();
   for (const delta of [6, 4, 3, 2]) add('b', delta);
   expect([learn(1), learn(5)]).toEqual([[2, 3, 4], [6]]);
 });
 
 it('fetches from each sender once, most recent first, and again after its next delta', () => {
-  const { add, early } = waiting();
+  const { add, early } = setup();
   for (const from of 'bcdc') add(from, 2);
   expect([1, 2, 3, 4].map(() => early.takePeerToAsk())).toEqual(['c', 'd', 'b', undefined]);
   add('b', 3);
@@ -43,13 +43,13 @@ it('fetches from each sender once, most recent first, and again after its next d
 });
 
 it('drops the oldest buffered delta beyond `MAX_EARLY_DELTAS`', () => {
-  const { add, learn } = waiting();
+  const { add, learn } = setup();
   for (let at = 0; at <= MAX_EARLY_DELTAS; at++) add('b', at + 2);
   expect([learn(1).length, learn(2).length]).toEqual([0, MAX_EARLY_DELTAS]);
 });
 
 it('fetches instead of buffering a delta with too many dependencies', () => {
-  const { add, learn, early } = waiting();
+  const { add, learn, early } = setup();
   add(
     'b',
     9000,

@@ -27,7 +27,7 @@ const add = (element: string): Change => ({ type: 'add', element });
 const remove = (element: string): Change => ({ type: 'delete', element });
 
 /** A machine's state, plus the dots of the writes that it has seen removed. */
-interface Explored extends MergeMachineState {
+interface ExploredState extends MergeMachineState {
   run: NodeId;
   gone: string[];
 }
@@ -35,12 +35,12 @@ interface Explored extends MergeMachineState {
 const runOf = (id: NodeId, number: number): NodeId => `${id}~${String(number).padStart(8, '0')}`;
 
 /** A merge machine that also accepts set operations as commands. */
-class Changing implements Machine<MergeMessage, MergeCommand | Change, MergeOutput, Uint8Array, Explored> {
+class SetMachine implements Machine<MergeMessage, MergeCommand | Change, MergeOutput, Uint8Array, ExploredState> {
   readonly #values: MergeState<typeof shape>;
   readonly #machine: MergeMachine;
   readonly #gone: string[];
 
-  constructor(id: NodeId, state: Explored) {
+  constructor(id: NodeId, state: ExploredState) {
     const number = Number(state.run.slice(-8));
     const random = (): number => (number + 0.5) / 36 ** 8;
     this.#values = new MergeState(shape, { id, random, clock: new VirtualClock() });
@@ -59,7 +59,7 @@ class Changing implements Machine<MergeMessage, MergeCommand | Change, MergeOutp
   }
 
   step(input: Input<MergeMessage, MergeCommand | Change>, now: number): void {
-    const before = this.#there();
+    const before = this.#liveDots();
     if (input.type !== 'command') this.#machine.step(input, now);
     else {
       const { command } = input;
@@ -68,7 +68,7 @@ class Changing implements Machine<MergeMessage, MergeCommand | Change, MergeOutp
         this.#machine.step({ type: 'command', command: { type: 'written' } }, now);
       } else this.#machine.step({ type: 'command', command }, now);
     }
-    const after = this.#there();
+    const after = this.#liveDots();
     this.#gone.push(...before.filter((dot) => !after.includes(dot)));
   }
 
@@ -76,11 +76,11 @@ class Changing implements Machine<MergeMessage, MergeCommand | Change, MergeOutp
     return this.#machine.take();
   }
 
-  state(): Explored {
+  state(): ExploredState {
     return { ...this.#machine.state(), gone: this.#gone };
   }
 
-  #there(): string[] {
+  #liveDots(): string[] {
     const { store } = this.#values;
     return dotsOf(store.deltaOf(store.context));
   }
@@ -88,13 +88,13 @@ class Changing implements Machine<MergeMessage, MergeCommand | Change, MergeOutp
 
 const dotsOf = ({ entries }: Delta): string[] => entries.map(({ actor, count }) => `${actor} ${count}`);
 
-function initialState(id: NodeId): Explored {
+function initialState(id: NodeId): ExploredState {
   const peers = nodes.filter((other) => other !== id);
   return { ...initialMergeState(runOf(id, 0), seedRandom(1)), peers, gone: [] };
 }
 
 /** Replays a journal record, and picks the next unused run id. */
-function replay(state: Explored, write: Uint8Array): void {
+function replay(state: ExploredState, write: Uint8Array): void {
   const store = new MergeStore();
   if (state.values !== undefined) store.merge(decodeDelta(state.values));
   const before = dotsOf(store.deltaOf(store.context));
@@ -116,26 +116,26 @@ interface Limits {
 
 /** Explores all states. The replicas take turns making the changes, each only when it has an effect locally. */
 function explore({ changes, maxInFlight, crashes, lost, isOrdered = true }: Limits): ExploreResult<unknown> {
-  const isOver = (given: number, messages: readonly unknown[]): boolean =>
-    given === changes.length && messages.length === 0;
-  return exploreMachines<MergeMessage, MergeCommand | Change, MergeOutput, Uint8Array, Explored, boolean>({
+  const isOver = (commandCount: number, messages: readonly unknown[]): boolean =>
+    commandCount === changes.length && messages.length === 0;
+  return exploreMachines<MergeMessage, MergeCommand | Change, MergeOutput, Uint8Array, ExploredState, boolean>({
     nodes,
     initialState,
-    create: (id, state) => new Changing(id, state),
+    create: (id, state) => new SetMachine(id, state),
     replay,
     network: { ordered: isOrdered, lossy: lost, maxInFlight },
     crashes,
     maxCommands: changes.length,
-    commands: (id, state, given) => {
-      const change = changes[given]!;
-      const isThere = decodeDelta(state.values!).entries.some(({ path }) => path[1] === change.element);
-      return id === nodes[given % 2] && isThere === (change.type === 'delete') ? [change] : [];
+    commands: (id, state, commandCount) => {
+      const change = changes[commandCount]!;
+      const isPresent = decodeDelta(state.values!).entries.some(({ path }) => path[1] === change.element);
+      return id === nodes[commandCount % 2] && isPresent === (change.type === 'delete') ? [change] : [];
     },
     normalize: (state) => {
       state.catchingUp = null;
       state.gone = [...new Set(state.gone)].sort();
     },
-    renumber: (state, by) => void ((state as Explored & { writeCount: number }).writeCount -= by),
+    renumber: (state, by) => void ((state as ExploredState & { writeCount: number }).writeCount -= by),
     history: { initial: false, output: (isRefused, _, { type }) => isRefused || type === 'outdated' },
     always: {
       'nothing that was removed comes back': ({ nodes: all }) =>

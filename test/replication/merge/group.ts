@@ -36,8 +36,8 @@ function routed(transport: Transport, maxBytes: number, route: Route): Transport
 
 type Route = (to: NodeId, message: MergeMessage, send: (message: unknown) => void) => void;
 
-const FIELDS_OF_CAUSES = ['after', 'fetches', 'question', 'answers'];
-const FIELDS_OF_FORGETTING = ['run', 'members', 'retirements', 'isYoung', 'isFresh', 'phase', 'wantsReply'];
+const CAUSALITY_FIELDS = ['after', 'fetches', 'question', 'answers'];
+const GC_FIELDS = ['run', 'members', 'retirements', 'isYoung', 'isFresh', 'phase', 'wantsReply'];
 
 function omit(message: object, fields: readonly string[]): object {
   return Object.fromEntries(Object.entries(message).filter(([name]) => !fields.includes(name)));
@@ -71,9 +71,9 @@ export class Group extends VirtualTime {
     const inner = this.network.transport(id);
     const transport = routed(inner, this.maxMessageBytes, (to, message, send) => {
       if (this.random() < this.lossRate) return;
-      const unsaid = this.older.has(id) ? FIELDS_OF_FORGETTING : [];
-      const unknown = this.older.has(id) || this.older.has(to) ? FIELDS_OF_CAUSES : [];
-      const passed = omit(message, [...unsaid, ...unknown]);
+      const unsentFields = this.older.has(id) ? GC_FIELDS : [];
+      const unknownFields = this.older.has(id) || this.older.has(to) ? CAUSALITY_FIELDS : [];
+      const passed = omit(message, [...unsentFields, ...unknownFields]);
       for (const delayMs of this.delays(id, to, message)) {
         if (delayMs === 0) send(passed);
         else this.clock.after(delayMs, () => this.#transports.get(id)?.channel('merge').send(to, passed));
@@ -99,7 +99,7 @@ export class Group extends VirtualTime {
   }
 
   /** Waits until all replicas have the same values. */
-  async equal(): Promise<void> {
+  async converge(): Promise<void> {
     await this.until(() => new Set(this.all.map(textOf)).size === 1);
   }
 }

@@ -1,9 +1,9 @@
 import { describe, it } from 'vitest';
 import { seedsFor } from '../../support/budget.js';
-import { compareWithTwins } from './twins.js';
+import { compareWithModel } from './model-comparison.js';
 
 describe('CRDT states', () => {
   it('match a naive reference model, and encode identically once fully merged', () => {
-    for (const seed of seedsFor(1, 100)) compareWithTwins(seed, 500);
+    for (const seed of seedsFor(1, 100)) compareWithModel(seed, 500);
   });
 });

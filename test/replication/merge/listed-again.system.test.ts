@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { DurableGroup, HOUR_MS } from './forgetting-setup.js';
+import { DurableGroup, HOUR_MS } from './durable-group.js';
 
 const ids = ['a', 'b', 'c'];
 
@@ -37,7 +37,7 @@ describe('a replica re-added to the member list after hours', () => {
     await add('a', 10);
     await add('c', 5);
     group.setMembers(ids);
-    await group.equal();
+    await group.converge();
     await start('c', ids);
     await add('c', 1);
     expect(values()).toEqual([116, 116, 116]);
@@ -50,7 +50,7 @@ describe('a replica re-added to the member list after hours', () => {
     await add('a', 10);
     await add('c', 1);
     group.setMembers(ids);
-    await group.equal();
+    await group.converge();
     expect(values()).toEqual([121, 121, 121]);
   });
 });

@@ -49,7 +49,7 @@ it('a counter warns `overflow` when a merged sum exceeds the safe integers', () 
 
 describe('a replica', () => {
   /** Opens three replicas. The clock defers their first step, as the event loop does. */
-  async function setUp(ofA: { readonly journal?: MemoryJournal } = {}, ofB: typeof ofA = {}) {
+  async function setUp(optionsA: { readonly journal?: MemoryJournal } = {}, optionsB: typeof optionsA = {}) {
     const time = new VirtualClock();
     const clock = {
       now: () => time.now(),
@@ -63,7 +63,7 @@ describe('a replica', () => {
     const transports = { a: network.transport('a'), b: network.transport('b'), c: network.transport('c') };
     const open = (id: keyof typeof transports, more = {}) =>
       openMergeReplica({ ...options, transport: transports[id], random: seededRandom(1), ...more });
-    const [a, b, c] = await Promise.all([open('a', ofA), open('b', ofB), open('c')]);
+    const [a, b, c] = await Promise.all([open('a', optionsA), open('b', optionsB), open('c')]);
     const close = () => Promise.all([a.close(), time.run(100)]);
     return { time, network, onError, a, b, c, open, close };
   }
@@ -90,15 +90,15 @@ describe('a replica', () => {
   });
 
   it('loses no increment when it and a peer both increment right after restarting', async () => {
-    const [ofA, ofB] = [{ journal: new MemoryJournal() }, { journal: new MemoryJournal() }];
-    const { b, c, open, close, time } = await setUp(ofA, ofB);
+    const [optionsA, optionsB] = [{ journal: new MemoryJournal() }, { journal: new MemoryJournal() }];
+    const { b, c, open, close, time } = await setUp(optionsA, optionsB);
     b.data.visits.add(100);
     await time.run(100);
     await close();
     b.data.visits.add(1);
     await Promise.all([b.close(), time.run(100)]);
     const random = seededRandom(2);
-    const restarted = [await open('a', { ...ofA, random }), await open('b', { ...ofB, random })];
+    const restarted = [await open('a', { ...optionsA, random }), await open('b', { ...optionsB, random })];
     for (const { data } of restarted) data.visits.add(10);
     await time.run(5000);
     expect([...restarted, c].map(({ data }) => data.visits.value)).toEqual([121, 121, 121]);

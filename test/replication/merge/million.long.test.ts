@@ -1,9 +1,9 @@
 import { describe, it } from 'vitest';
 import { seedsFor } from '../../support/budget.js';
-import { compareWithTwins } from './twins.js';
+import { compareWithModel } from './model-comparison.js';
 
 describe('CRDT states', () => {
   it('match a naive reference model over a million random steps', { timeout: 1_200_000 }, () => {
-    for (const seed of seedsFor(1, 2000)) compareWithTwins(1_000_000 + seed, 500);
+    for (const seed of seedsFor(1, 2000)) compareWithModel(1_000_000 + seed, 500);
   });
 });

@@ -22,7 +22,7 @@ export class NaiveReplica {
 
   /** Writes, or removes with `null`. */
   change(path: string, value: unknown): Operation {
-    return this.#note(
+    return this.#record(
       path,
       value,
       this.#at(path).map(({ id }) => id),
@@ -31,11 +31,11 @@ export class NaiveReplica {
   }
 
   /** Adds to a counter. The operation replaces nothing, and includes this replica's earlier additions. */
-  add(path: string, amount: number, own: readonly Operation[]): Operation {
-    return this.#note(path, amount, [], own);
+  add(path: string, amount: number, earlier: readonly Operation[]): Operation {
+    return this.#record(path, amount, [], earlier);
   }
 
-  #note(path: string, value: unknown, covers: readonly number[], includes: readonly Operation[]): Operation {
+  #record(path: string, value: unknown, covers: readonly number[], includes: readonly Operation[]): Operation {
     const operation = { id: ++lastId, path, value, covers: new Set(covers), includes };
     this.receive(operation);
     return operation;

@@ -21,7 +21,7 @@ describe('CRDT replicas', () => {
     const group = await Group.start(['a', 'b', 'c', 'd']);
     const [a, b, c, d] = group.all;
     a!.data.tags.add('old').add('removed');
-    await group.equal();
+    await group.converge();
     for (const left of ['a', 'b']) for (const right of ['c', 'd']) group.network.disconnect(left, right);
     a!.data.tags.add('left').delete('removed');
     b!.data.counts.get('x').add(1);
@@ -47,7 +47,7 @@ describe('CRDT replicas', () => {
       if (group.random() < 0.1) data.counts.delete(key);
       await group.clock.run(group.random() * 100);
     }
-    await group.equal();
+    await group.converge();
     for (const replica of group.all) await replica.close();
   });
 
@@ -62,7 +62,7 @@ describe('CRDT replicas', () => {
         tags[group.random() < 0.5 ? 'add' : 'delete'](Math.floor(group.random() * 10));
         await group.clock.run(group.random() * 100);
       }
-      await group.equal();
+      await group.converge();
     }
     for (const replica of group.all) await replica.close();
   });
@@ -89,7 +89,7 @@ describe('CRDT replicas', () => {
     const openedAt = group.clock.now();
     await group.until(() => c.data.tags.size === a!.data.tags.size);
     expect(group.clock.now() - openedAt).toBeLessThan(1000); // before the next comparison
-    await group.equal();
+    await group.converge();
   });
 
   it('restore their values from a journal, and then write under a new run id', async () => {
@@ -146,7 +146,7 @@ describe('CRDT replicas', () => {
     const group = await Group.start();
     const [a, b, c] = group.all;
     c!.data.counts.get('x').add(5);
-    await group.equal();
+    await group.converge();
     for (const replica of [a!, b!]) replica.setMembers({ a: null, b: null });
     c!.data.counts.get('x').add(1);
     await group.clock.run(5000);
@@ -168,7 +168,7 @@ describe('CRDT replicas', () => {
     await group.clock.run(10);
     expect(a!.status().malformed).toBe(10);
     a!.data.tags.add('red');
-    await group.equal();
+    await group.converge();
   });
 
   it('let a session read its own write on another replica', async () => {
@@ -188,7 +188,7 @@ describe('CRDT replicas', () => {
     const { clock } = group;
     const [a, b] = group.all;
     b!.data.tags.add('red');
-    await group.equal();
+    await group.converge();
     const [onA, onB] = [a!, b!].map((replica) => new SessionReplica({ ...pick(replica), clock }));
     const { token } = await onA!.run('', () => a!.data.tags.delete('red'));
     const read = onB!.run(token, () => b!.data.tags.has('red'));

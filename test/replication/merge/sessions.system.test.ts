@@ -3,7 +3,7 @@ import { SessionReplica, type SessionAnswer } from '../../../src/entries/session
 import { MemoryJournal } from '../../../src/entries/storage/memory.js';
 import { seedsFor } from '../../support/budget.js';
 import { Group, textOf, type Replica } from './group.js';
-import { checkSessions } from './session-twins.js';
+import { checkSessions } from './session-checker.js';
 
 const ids = ['a', 'b', 'c'];
 
@@ -27,7 +27,7 @@ const tagsOf = ({ tags }: Replica['data']): unknown[] => Array.from(tags).sort()
 async function withOld(): Promise<Group> {
   const group = await Group.start();
   group.replicas.get('b')!.data.tags.add('old');
-  await group.equal();
+  await group.converge();
   return group;
 }
 
@@ -84,7 +84,7 @@ describe('a session on CRDT replicas, after a lost message', () => {
     c.on('change', () => shown.push(tagsOf(c.data)));
     group.delays = (from, to) => (from === 'a' && to === 'c' ? [] : [0]);
     await call(group, 'b', (await before(group)).token, ({ tags }) => tags.add('new'));
-    await group.equal();
+    await group.converge();
     expect(shown).toEqual([['new']]);
   });
 });
@@ -106,7 +106,7 @@ describe('a session on CRDT replicas', () => {
     const sizes: number[] = [];
     b.on('change', () => sizes.push(b.data.tags.size));
     for (let i = 0; i < 20; i++) a.data.tags.add(long(i));
-    await group.equal();
+    await group.converge();
     expect(sizes).toEqual([20]);
   });
 
@@ -125,7 +125,7 @@ describe('a replica that is far behind', () => {
     const a = await group.open('a', ['a', 'b']);
     const b = await group.open('b', ['a', 'b'], { journal });
     a.data.tags.add('old');
-    await group.equal();
+    await group.converge();
     group.lossRate = 1;
     for (let i = 0; i < 40; i++) a.data.tags.add(long(i));
     a.data.tags.delete('old');
@@ -141,7 +141,7 @@ describe('a replica that is far behind', () => {
     b.on('change', () => shown.push(textOf(b)));
     group.lossRate = 0.3;
     await group.until(() => shown.length > 0);
-    await group.equal();
+    await group.converge();
     await b.flush();
     expect(shown).toEqual([after]);
   });
@@ -164,7 +164,7 @@ describe('a replica that is far behind', () => {
   it('persists the whole catch-up transfer in its journal', async () => {
     const journal = new MemoryJournal();
     const { group, after } = await farBehind(journal);
-    await group.equal();
+    await group.converge();
     await group.close('b');
     expect(textOf(await group.open('b', ['b'], { journal }))).toBe(after);
   });
@@ -177,6 +177,6 @@ describe('a replica that is far behind', () => {
     await group.until(() => textOf(c) === after);
     await group.close('a');
     group.delays = () => [0];
-    await group.equal();
+    await group.converge();
   });
 });

@@ -46,7 +46,7 @@ it('reports stalled senders, and drops their transfers 20 s after the last part'
 
 describe('an outgoing transfer', () => {
   /** Sets up a sender with five values, one per part. */
-  function sending() {
+  function setup() {
     const store = new MergeStore();
     const write = (key: number) => store.write('a', [key], Uint8Array.of(1), []);
     [1, 2, 3, 4, 5].forEach(write);
@@ -56,13 +56,13 @@ describe('an outgoing transfer', () => {
   }
 
   it('resends its latest part, and restarts when asked for an unavailable part', () => {
-    const { ask } = sending();
+    const { ask } = setup();
     const { transfer } = ask('b');
     expect([1, 2, 3, 3, 2, 9].map((number) => ask('b', { transfer, number }).number)).toEqual([1, 2, 3, 3, 0, 0]);
   });
 
   it('is replaced by a new transfer once the peer has all its data', () => {
-    const { ask, write, transfers } = sending();
+    const { ask, write, transfers } = setup();
     ask('b');
     write(6);
     const next = transfers.partFor('b', { vector: { a: 5 }, beyond: {} }, undefined);
@@ -70,7 +70,7 @@ describe('an outgoing transfer', () => {
   });
 
   it('is abandoned when its peer is silent for more than ten rounds', () => {
-    const { ask, transfers } = sending();
+    const { ask, transfers } = setup();
     const begun = [...'bcd'].map((peer) => ({ peer, ...ask(peer) }));
     for (let round = 0; round < 10; round++) transfers.tick(2000);
     ask('c');

@@ -12,7 +12,7 @@ import {
   type MergeShape,
 } from '../../../src/entries/merge.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
-import { wrongWall, YEAR_MS } from '../../support/wrong-wall.js';
+import { skewedClock, YEAR_MS } from '../../support/skewed-clock.js';
 import { sorted } from './naive.js';
 
 const random = seededRandom(1);
@@ -173,7 +173,7 @@ describe('a last-writer-wins register', () => {
   });
 
   it('lets the later write win again once a clock that was a year ahead is corrected', () => {
-    const [shape, wrong] = [{ title: register<string>(), other: register<string>() }, wrongWall(clock)];
+    const [shape, wrong] = [{ title: register<string>(), other: register<string>() }, skewedClock(clock)];
     const [a, b] = [new MergeState(shape, { id: 'a', random, clock: wrong }), replicas(shape, ['b'])[0]!];
     wrong.aheadMs = YEAR_MS;
     a.data.other.set('next year');
@@ -186,7 +186,7 @@ describe('a last-writer-wins register', () => {
   });
 
   it("keeps a replica's last write after a clock rollback, even if a delta in between is missing", () => {
-    const [shape, wrong] = [{ title: register<string>() }, wrongWall(clock)];
+    const [shape, wrong] = [{ title: register<string>() }, skewedClock(clock)];
     const [a, b] = [new MergeState(shape, { id: 'a', random, clock: wrong }), replicas(shape, ['b'])[0]!];
     const [first, , third] = [YEAR_MS, 0, 0].map((aheadMs, i) => {
       wrong.aheadMs = aheadMs;

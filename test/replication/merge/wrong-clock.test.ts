@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { QuorateError } from '../../../src/entries/core.js';
-import { wrongWall, YEAR_MS } from '../../support/wrong-wall.js';
+import { skewedClock, YEAR_MS } from '../../support/skewed-clock.js';
 import { Group } from './group.js';
 
 it.each([
@@ -8,7 +8,7 @@ it.each([
   [1000, []],
 ])('a replica that wrote with its clock %d ms ahead reports %j once the clock is corrected', async (aheadMs, codes) => {
   const group = new Group();
-  const clock = wrongWall(group.clock);
+  const clock = skewedClock(group.clock);
   const [a, b] = [await group.open('a', ['a', 'b'], { clock }), await group.open('b', ['a', 'b'])];
   const problems: QuorateError[] = [];
   a.on('problem', (problem) => problems.push(problem));

@@ -6,7 +6,7 @@ import { configurationOf, Server } from './script.js';
 const five = ['a', 'b', 'c', 'd', 'e'];
 
 /** An initial member with a new journal. */
-function founder(
+function initialMember(
   id: string,
   members = ['a', 'b', 'c'],
   fields: Partial<RaftRecord & { type: 'identity' }> = {},
@@ -48,7 +48,7 @@ describe('introductionsNeeded', () => {
 
 describe('an initial member', () => {
   it('introduces itself to all others at once, and again until enough have answered', () => {
-    const server = founder('a', five);
+    const server = initialMember('a', five);
     expect(server.pass(0).messages.map(({ to, message }) => [to, message])).toEqual(
       ['b', 'c', 'd', 'e'].map((to) => [to, { type: 'introduction', identity: 'new a' }]),
     );
@@ -63,13 +63,13 @@ describe('an initial member', () => {
   });
 
   it('schedules a wake-up to repeat its introduction', () => {
-    const server = founder('a');
+    const server = initialMember('a');
     server.pass(0);
     expect(server.machine.wakeAt).toBe(10); // the heartbeat interval
   });
 
   it('introduces itself to a peer that connects, unless the peer has already replied', () => {
-    const server = founder('a');
+    const server = initialMember('a');
     server.pass(0);
     expect(server.step({ type: 'peer', id: 'b', up: true }).sent('introduction', 'b')).toHaveLength(1);
     server.receive('b', reply('new a'));
@@ -77,7 +77,7 @@ describe('an initial member', () => {
   });
 
   it('is admitted once enough peers know its journal, and persists the admission', () => {
-    const server = founder('a');
+    const server = initialMember('a');
     server.pass(0);
     expect(server.receive('b', reply('new a')).writes).toEqual([]);
     const taken = server.receive('c', reply('new a'));
@@ -87,7 +87,7 @@ describe('an initial member', () => {
   });
 
   it('does not vote, acknowledge or campaign before it is admitted', () => {
-    const server = founder('a');
+    const server = initialMember('a');
     server.pass(0);
     const request = { term: 2, lastLogIndex: 9, lastLogTerm: 1 };
     const append = { type: 'appendEntries', term: 2, prevLogIndex: 1, prevLogTerm: 1 } as const;
@@ -104,7 +104,7 @@ describe('an initial member', () => {
   });
 
   it('ignores duplicate replies, replies from non-members and replies about another journal', () => {
-    const server = founder('a');
+    const server = initialMember('a');
     server.pass(0);
     server.receive('b', reply('new a'));
     server.receive('b', reply('new a'));
@@ -114,7 +114,7 @@ describe('an initial member', () => {
   });
 
   it("needs the other member's reply in a cluster of two", () => {
-    const server = founder('a', ['a', 'b']);
+    const server = initialMember('a', ['a', 'b']);
     server.pass(0);
     expect(server.state.admitted).toBe(false);
     server.receive('b', reply('new a'));
@@ -122,14 +122,14 @@ describe('an initial member', () => {
   });
 
   it('campaigns without waiting when the cluster is declared new, but still introduces itself', () => {
-    const server = founder('a', five, { admitted: true });
+    const server = initialMember('a', five, { admitted: true });
     expect(server.pass(0).sent('introduction')).toHaveLength(4);
     server.now = server.state.timers.election;
     expect(server.step({ type: 'wake' }).sent('preVote')).toHaveLength(4);
   });
 
   it('does not introduce itself again after a restart once admitted', () => {
-    const server = founder('a', five, { admitted: true, introduced: true });
+    const server = initialMember('a', five, { admitted: true, introduced: true });
     expect(server.pass(0).messages).toEqual([]);
     expect(server.state.timers.introduction).toBe(Infinity);
   });
@@ -137,10 +137,10 @@ describe('an initial member', () => {
 
 describe('a member that restarts with a different journal', () => {
   it('emits `denied` and stops participating', () => {
-    const server = founder('a', five);
+    const server = initialMember('a', five);
     server.pass(0);
     const taken = server.receive('b', reply('new a', 'old a'));
-    expect(taken.said('denied')).toEqual([{ type: 'denied', by: 'b' }]);
+    expect(taken.outputsOf('denied')).toEqual([{ type: 'denied', by: 'b' }]);
     server.receive('c', reply('new a'));
     server.now += 10_000;
     expect(server.step({ type: 'wake' }).messages).toEqual([]);
@@ -148,14 +148,14 @@ describe('a member that restarts with a different journal', () => {
   });
 
   it('emits `denied` only once', () => {
-    const server = founder('a');
+    const server = initialMember('a');
     server.pass(0);
     server.receive('b', reply('new a', 'old a'));
     expect(server.receive('c', reply('new a', 'old a')).outputs).toEqual([]);
   });
 
   it('steps down permanently, even if the cluster was declared new', () => {
-    const server = founder('a', five, { admitted: true });
+    const server = initialMember('a', five, { admitted: true });
     server.pass(0);
     server.now = server.state.timers.election;
     server.step({ type: 'wake' });
@@ -194,7 +194,7 @@ describe('a member that receives an introduction', () => {
   });
 
   it('replies even before its own admission, so that bootstrap cannot deadlock', () => {
-    const server = founder('a');
+    const server = initialMember('a');
     expect(server.receive('b', introduction).sent('introductionReply')).toEqual([reply('new b')]);
   });
 
@@ -205,11 +205,13 @@ describe('a member that receives an introduction', () => {
   });
 
   it('carries the recorded identities into a snapshot', () => {
-    const server = founder('a', five, { admitted: true, introduced: true });
+    const server = initialMember('a', five, { admitted: true, introduced: true });
     server.receive('b', introduction);
     server.state.commitIndex = server.state.applying = server.state.lastApplied = 1;
     server.stored();
-    const [checkpoint] = server.step({ type: 'command', command: { type: 'snapshot', index: 1 } }).said('checkpoint');
+    const [checkpoint] = server
+      .step({ type: 'command', command: { type: 'snapshot', index: 1 } })
+      .outputsOf('checkpoint');
     expect(checkpoint!.carry).toEqual([
       { type: 'hardState', term: 1, votedFor: null },
       { type: 'identity', identity: 'new a', admitted: true, introduced: true },
@@ -219,15 +221,15 @@ describe('a member that receives an introduction', () => {
 });
 
 it('the leader of a cluster bootstrapped alone is denied when another leader contacts it', () => {
-  const server = founder('a', ['a'], { admitted: true, introduced: true });
+  const server = initialMember('a', ['a'], { admitted: true, introduced: true });
   server.pass(0);
   server.lead();
-  expect(server.append('b', { term: 5 }).said('denied')).toEqual([{ type: 'denied', by: 'b' }]);
+  expect(server.append('b', { term: 5 }).outputsOf('denied')).toEqual([{ type: 'denied', by: 'b' }]);
   expect(server.state).toMatchObject({ admitted: false, role: 'follower' });
 });
 
 it('records at most 1024 journal identities', () => {
-  const server = founder('a');
+  const server = initialMember('a');
   for (let i = 0; i < 1023; i++) server.state.acquaintances[`former${i}`] = 'old';
   const writes = ['b', 'c'].flatMap((id) => server.receive(id, { type: 'introduction', identity: `new ${id}` }).writes);
   expect(writes).toEqual([{ type: 'introduced', member: 'b', identity: 'new b' }]);

@@ -7,16 +7,16 @@ const count = fc.oneof(fc.nat({ max: 20 }), fc.maxSafeNat());
 const bytes = fc.uint8Array({ maxLength: 20 });
 const nodeId = fc.stringMatching(/^[\x21-\x7e]{1,8}$/).filter(isNodeId);
 
-const place = fc.constantFrom('voter', 'leaving', 'both', 'demoted', 'learner');
-const placed = fc.record({ member: fc.record({ id: nodeId, address: fc.option(fc.string()) }), place });
+const role = fc.constantFrom('voter', 'leaving', 'both', 'demoted', 'learner');
+const memberWithRole = fc.record({ member: fc.record({ id: nodeId, address: fc.option(fc.string()) }), place: role });
 
 /** An arbitrary configuration, possibly joint or with learners. */
 export const configuration: fc.Arbitrary<Configuration> = fc
-  .uniqueArray(placed, { selector: ({ member }) => member.id, maxLength: 5 })
+  .uniqueArray(memberWithRole, { selector: ({ member }) => member.id, maxLength: 5 })
   .map((list) => {
     const sorted = list.sort((a, b) => (a.member.id < b.member.id ? -1 : 1));
-    const at = (...places: readonly string[]): Member[] =>
-      sorted.filter((item) => places.includes(item.place)).map(({ member }) => member);
+    const at = (...roles: readonly string[]): Member[] =>
+      sorted.filter((item) => roles.includes(item.place)).map(({ member }) => member);
     return {
       voters: at('voter', 'both'),
       outgoing: at('leaving', 'both', 'demoted'),

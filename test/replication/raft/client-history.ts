@@ -58,8 +58,8 @@ const TIMEOUT_MS = 400;
 /** How long a client waits before retrying a write with the same id, possibly on another server. */
 const REPEAT_MS = 100;
 const FAULTY_MS = 4000;
-const founders: readonly NodeId[] = ['n1', 'n2', 'n3'];
-const ids: readonly NodeId[] = [...founders, 'n4'];
+const initialMembers: readonly NodeId[] = ['n1', 'n2', 'n3'];
+const ids: readonly NodeId[] = [...initialMembers, 'n4'];
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
@@ -98,7 +98,7 @@ class ReplicatedMap implements SimulatedProtocol<
   }
 
   run(): History<KeyValueInput, KeyValueOutput> {
-    for (let client = 0; client < CLIENTS; client++) this.#think(client);
+    for (let client = 0; client < CLIENTS; client++) this.#scheduleCall(client);
     this.#operate();
     this.#simulation.run(FAULTY_MS);
     this.#simulation.heal();
@@ -116,8 +116,8 @@ class ReplicatedMap implements SimulatedProtocol<
     };
     const { protocol } = this.#options;
     const state = protocol.initialState(options);
-    if (disk.records.length === 0 && founders.includes(id)) {
-      const voters = founders.map((voter) => ({ id: voter, address: null }));
+    if (disk.records.length === 0 && initialMembers.includes(id)) {
+      const voters = initialMembers.map((voter) => ({ id: voter, address: null }));
       disk.records.push({ type: 'configuration', index: 1, term: 1, data: configurationOf(voters) });
     }
     for (const record of disk.records) protocol.replay(state, record);
@@ -141,7 +141,7 @@ class ReplicatedMap implements SimulatedProtocol<
     } else if (output.type === 'readable') {
       application.reads.push({ call: output.id, index: output.index });
     } else if (output.type === 'refused') {
-      this.#refused(output.id, application);
+      this.#onRefused(output.id, application);
     }
     this.#answerReads(application);
   }
@@ -152,7 +152,7 @@ class ReplicatedMap implements SimulatedProtocol<
     const { id, input } = JSON.parse(decoder.decode(entry.data)) as { id: number; input: KeyValueInput };
     if (!application.applied.has(id) || this.#options.forgetful === true) write(application.map, input);
     application.applied.add(id);
-    const call = this.#taken(id, application);
+    const call = this.#takeCall(id, application);
     if (call !== null) this.#recorder.ok(call.recorded, undefined);
   }
 
@@ -164,14 +164,14 @@ class ReplicatedMap implements SimulatedProtocol<
   }
 
   #answerRead(id: number, application: Application): void {
-    const call = this.#taken(id, application);
+    const call = this.#takeCall(id, application);
     if (call === null) return;
     const value = application.map.get(call.input.key);
     this.#recorder.ok(call.recorded, { found: value !== undefined, value: value ?? null });
   }
 
   /** Removes and returns the call, if it is still pending and was sent to this server incarnation. */
-  #taken(id: number, application: Application): Call | null {
+  #takeCall(id: number, application: Application): Call | null {
     const call = this.#calls.get(id);
     if (call?.sentTo.has(application) !== true) return null;
     this.#calls.delete(id);
@@ -179,9 +179,9 @@ class ReplicatedMap implements SimulatedProtocol<
   }
 
   /** Records a refused call as failed, unless it has other attempts that may still succeed. */
-  #refused(id: number, application: Application): void {
+  #onRefused(id: number, application: Application): void {
     if (this.#calls.get(id)?.attempts !== 1) return;
-    const call = this.#taken(id, application);
+    const call = this.#takeCall(id, application);
     if (call !== null) this.#recorder.failed(call.recorded);
   }
 
@@ -190,7 +190,7 @@ class ReplicatedMap implements SimulatedProtocol<
     this.#simulation.after(400 * this.#simulation.random(), () => {
       if (this.#simulation.now > FAULTY_MS) return;
       const host = this.#someHost();
-      const id = this.#one(ids);
+      const id = this.#pick(ids);
       const voters = ids.filter((other) => other !== id && this.#simulation.random() < 0.8);
       const set = voters.map((voter) => ({ id: voter, address: null }));
       const changes = [
@@ -199,12 +199,12 @@ class ReplicatedMap implements SimulatedProtocol<
         { type: 'changeMembers', id: OPERATOR, change: { type: 'add', member: { id, address: null }, as: 'voter' } },
         { type: 'changeMembers', id: OPERATOR, change: { type: 'set', voters: set, learners: [] } },
       ] as const;
-      host?.command(this.#one(changes));
+      host?.command(this.#pick(changes));
       this.#operate();
     });
   }
 
-  #one<T>(choices: readonly T[]): T {
+  #pick<T>(choices: readonly T[]): T {
     return choices[Math.floor(choices.length * this.#simulation.random())]!;
   }
 
@@ -213,11 +213,11 @@ class ReplicatedMap implements SimulatedProtocol<
     const hosts = [...this.#simulation.nodes.values()].filter(({ up }) => up);
     const leaders = hosts.filter((host) => host.state().role === 'leader');
     const choices = leaders.length > 0 && this.#simulation.random() < 0.8 ? leaders : hosts;
-    return choices.length === 0 ? undefined : this.#one(choices);
+    return choices.length === 0 ? undefined : this.#pick(choices);
   }
 
   /** Starts the client's next call after a random delay, then waits for the result or a timeout. */
-  #think(client: number): void {
+  #scheduleCall(client: number): void {
     this.#simulation.after(60 * this.#simulation.random(), () => {
       const id = this.#call(client);
       const { now } = this.#simulation;
@@ -227,12 +227,12 @@ class ReplicatedMap implements SimulatedProtocol<
 
   #await(client: number, id: number, giveUpAt: number, repeatAt: number): void {
     const call = this.#calls.get(id);
-    if (call === undefined) return this.#think(client);
+    if (call === undefined) return this.#scheduleCall(client);
     const { now } = this.#simulation;
     if (now >= giveUpAt) {
       this.#calls.delete(id);
       this.#recorder.unknown(call.recorded);
-      return this.#think(client);
+      return this.#scheduleCall(client);
     }
     const repeat = now >= repeatAt && call.input.op !== 'get';
     if (repeat) this.#send(id, call, this.#someHost());
@@ -243,7 +243,7 @@ class ReplicatedMap implements SimulatedProtocol<
     const id = ++this.#lastCall;
     const host = this.#someHost();
     if (host === undefined) return id;
-    const key = this.#one(KEYS);
+    const key = this.#pick(KEYS);
     const dice = this.#simulation.random();
     const value = `${id}.`;
     const input: KeyValueInput = dice < 0.5 ? { op: 'get', key } : { op: dice < 0.6 ? 'put' : 'append', key, value };

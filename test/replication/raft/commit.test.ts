@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { entries, Group, Server, type Taken } from './script.js';
+import { entries, Group, Server, type StepResult } from './script.js';
 
 function leader(options: ConstructorParameters<typeof Server>[1] = {}): Server {
   const server = new Server('a', options);
@@ -7,8 +7,8 @@ function leader(options: ConstructorParameters<typeof Server>[1] = {}): Server {
   return server;
 }
 
-function appliedIndexes(taken: Taken): number[][] {
-  return taken.said('apply').map((output) => output.entries.map(({ index }) => index));
+function appliedIndexes(taken: StepResult): number[][] {
+  return taken.outputsOf('apply').map((output) => output.entries.map(({ index }) => index));
 }
 
 describe('the commit index (figure 2)', () => {
@@ -119,7 +119,7 @@ describe('entries of older terms (section 5.4.2)', () => {
     s3.stored();
     expect(s1.state.commitIndex).toBe(0);
     // (d) s5 leads in term 5 with the votes of s2, s3 and s4, and overwrites index 2 everywhere.
-    group.cut('s1');
+    group.isolate('s1');
     for (const server of [s2, s3, s4, s5]) server.now = 1000;
     s5.receive('s2', { type: 'requestVoteReply', term, voteGranted: false }); // s5 learns of term 4
     group.campaign('s5');
@@ -137,12 +137,12 @@ describe('entries of older terms (section 5.4.2)', () => {
     const s4 = new Server('s4', { members, log: [1], term: 3 });
     const s5 = new Server('s5', { members, log: [1, 3], term: 3 });
     const group = new Group(s1, s2, s3, s4, s5);
-    group.cut('s4', 's5');
+    group.isolate('s4', 's5');
     group.campaign('s1');
     expect(s1.state).toMatchObject({ role: 'leader', commitIndex: 3 });
     // (e) s5 cannot win: s4 alone would vote for it.
     group.heal();
-    group.cut('s1');
+    group.isolate('s1');
     for (const server of [s2, s3, s4, s5]) server.now = 1000;
     for (let i = 0; i < 5; i++) group.campaign('s5');
     expect(s5.state.role).not.toBe('leader');
@@ -203,18 +203,18 @@ describe('applying entries that are no longer in memory', () => {
   it('reads the entries from the journal', () => {
     const server = restarted();
     const taken = server.append('b', { leaderCommit: 3 });
-    expect(taken.said('readLog')).toEqual([{ type: 'readLog', reader: 'a', from: 1, to: 3, maxBytes: 500 }]);
-    expect(taken.said('apply')).toEqual([]);
+    expect(taken.outputsOf('readLog')).toEqual([{ type: 'readLog', reader: 'a', from: 1, to: 3, maxBytes: 500 }]);
+    expect(taken.outputsOf('apply')).toEqual([]);
     const found = [1, 2].map((index) => server.journal.get(index)!);
     expect(appliedIndexes(server.command({ type: 'logRead', reader: 'a', entries: found }))).toEqual([[1, 2]]);
     const next = server.command({ type: 'applied', index: 2 });
-    expect(next.said('readLog')).toMatchObject([{ reader: 'a', from: 3, to: 3 }]);
+    expect(next.outputsOf('readLog')).toMatchObject([{ reader: 'a', from: 3, to: 3 }]);
   });
 
   it('runs one journal read at a time', () => {
     const server = restarted();
     server.append('b', { leaderCommit: 2 });
-    expect(server.append('b', { leaderCommit: 3 }).said('readLog')).toEqual([]);
+    expect(server.append('b', { leaderCommit: 3 }).outputsOf('readLog')).toEqual([]);
   });
 
   it('leaves out entries that are not committed', () => {
@@ -229,7 +229,7 @@ describe('applying entries that are no longer in memory', () => {
     server.append('b', { leaderCommit: 3 });
     const found = [2, 3].map((index) => server.journal.get(index)!);
     const taken = server.command({ type: 'logRead', reader: 'a', entries: found });
-    expect(taken.said('apply')).toEqual([]);
-    expect(taken.said('readLog')).toMatchObject([{ from: 1 }]);
+    expect(taken.outputsOf('apply')).toEqual([]);
+    expect(taken.outputsOf('readLog')).toMatchObject([{ from: 1 }]);
   });
 });

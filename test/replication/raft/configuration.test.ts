@@ -13,22 +13,22 @@ import {
 import { nextConfiguration } from '../../../src/replication/consensus/leader-log/membership.js';
 import { parseConfiguration } from '../../../src/replication/consensus/leader-log/parse.js';
 import { budget } from '../../support/budget.js';
-import { configurationOf, inShort, membersOf } from './script.js';
+import { configurationOf, formatConfiguration, membersOf } from './script.js';
 
 type Target = Pick<Configuration, 'voters' | 'learners'>;
 
 /** More steps than any change takes. */
-const MANY = 10;
+const MAX_STEPS = 10;
 
 /** The sequence of configurations from `from` to `target`, including `from`. */
-function wayTo(target: Target, from: Configuration): Configuration[] {
-  const way = [from];
-  while (way.length < MANY) {
-    const next = nextConfiguration(way.at(-1)!, target, () => true);
+function stepsTo(target: Target, from: Configuration): Configuration[] {
+  const steps = [from];
+  while (steps.length < MAX_STEPS) {
+    const next = nextConfiguration(steps.at(-1)!, target, () => true);
     if (next === null || next === undefined) break;
-    way.push(next);
+    steps.push(next);
   }
-  return way;
+  return steps;
 }
 
 /** Parses the short notation for configurations: `voters|outgoing +learner`. */
@@ -112,14 +112,14 @@ describe('the steps of a membership change', () => {
     ['one voter is replaced', 'a b c', 'a b d', ['a b c +d', 'a b d|a b c', 'a b d']],
     ['all voters are replaced', 'a b', 'c d', ['a b +c +d', 'c d|a b', 'c d']],
     ['voters and learners swap roles', 'a b +c +d', 'c d +a +b', ['c d|a b +a +b', 'c d +a +b']],
-  ])('%s: %s to %s', (_, from, to, way) => {
-    expect(wayTo(parse(to), parse(from)).slice(1).map(inShort)).toEqual(way);
+  ])('%s: %s to %s', (_, from, to, steps) => {
+    expect(stepsTo(parse(to), parse(from)).slice(1).map(formatConfiguration)).toEqual(steps);
   });
 
   it.each(['a', 'b'])('changes the address of %s in one step, without joint consensus', (moved) => {
     const at = (id: string, address: string) => [{ id, address: id === moved ? address : 'stays' }];
     const [from, to] = ['x', 'y'].map((address) => newConfiguration(at('a', address), at('b', address)));
-    expect(wayTo(to!, from!)).toEqual([from, to]);
+    expect(stepsTo(to!, from!)).toEqual([from, to]);
   });
 
   it("updates a learner's address before promoting it, since the old one may be unreachable", () => {
@@ -142,7 +142,7 @@ describe('the steps of a membership change', () => {
   });
 
   it('without a target, only leaves a joint configuration', () => {
-    expect(inShort(nextConfiguration(parse('a b c|a d +d'), null, () => false)!)).toBe('a b c +d');
+    expect(formatConfiguration(nextConfiguration(parse('a b c|a d +d'), null, () => false)!)).toBe('a b c +d');
     expect(nextConfiguration(parse('a b c +d'), null, () => true)).toBe(null);
   });
 
@@ -150,11 +150,11 @@ describe('the steps of a membership change', () => {
     const late = (name: string) => nextConfiguration(parse('a +b +c'), parse('a b c'), (id) => id !== name);
     expect(late('b')).toBe(undefined);
     expect(late('c')).toBe(undefined);
-    expect(inShort(late('d')!)).toBe('a b c|a');
+    expect(formatConfiguration(late('d')!)).toBe('a b c|a');
   });
 
   it('does not wait for learners that stay learners', () => {
-    expect(inShort(nextConfiguration(parse('a b +c'), parse('a +c'), () => false)!)).toBe('a +c');
+    expect(formatConfiguration(nextConfiguration(parse('a b +c'), parse('a +c'), () => false)!)).toBe('a +c');
   });
 });
 
@@ -168,12 +168,12 @@ const anyAddress = fc.constantFrom(null, 'x', 'y');
 const anyTarget: fc.Arbitrary<Configuration> = fc
   .array(fc.record({ role: anyRole, address: anyAddress }), { minLength: SERVERS.length, maxLength: SERVERS.length })
   .map((roles) => {
-    const those = (wanted: Role): Member[] => {
+    const membersWith = (wanted: Role): Member[] => {
       return SERVERS.map((id, i) => ({ id, ...roles[i]! }))
         .filter(({ role }) => role === wanted)
         .map(({ id, address }) => ({ id, address }));
     };
-    return newConfiguration(those('voter'), those('learner'));
+    return newConfiguration(membersWith('voter'), membersWith('learner'));
   })
   .filter(({ voters }) => voters.length > 0);
 
@@ -183,15 +183,15 @@ const anyConfiguration = fc.oneof(
   fc.tuple(anyTarget, anyTarget).map(([next, before]) => ({ ...next, outgoing: before.voters })),
 );
 
-function differing(a: Configuration, b: Configuration): number {
+function countChangedVoters(a: Configuration, b: Configuration): number {
   const [first, second] = [a.voters, b.voters].map((voters) => new Set(voters.map(({ id }) => id)));
   return [...first!, ...second!].filter((id) => first!.has(id) !== second!.has(id)).length;
 }
 
-function forAnyWay(check: (way: Configuration[], target: Configuration) => void): void {
+function forAnyChange(check: (steps: Configuration[], target: Configuration) => void): void {
   fc.assert(
     fc.property(anyConfiguration, anyTarget, (from, target) => {
-      check(wayTo(target, from), target);
+      check(stepsTo(target, from), target);
     }),
     { numRuns: budget(60, 2000) },
   );
@@ -199,50 +199,53 @@ function forAnyWay(check: (way: Configuration[], target: Configuration) => void)
 
 describe('a change between arbitrary configurations', () => {
   it('ends at the target configuration', () => {
-    forAnyWay((way, target) => expect(way.at(-1)).toEqual(target));
+    forAnyChange((steps, target) => expect(steps.at(-1)).toEqual(target));
   });
 
   it('takes four steps at most', () => {
-    forAnyWay((way) => expect(way.length).toBeLessThanOrEqual(5));
+    forAnyChange((steps) => expect(steps.length).toBeLessThanOrEqual(5));
   });
 
   it('has intersecting quorums in every two consecutive configurations', () => {
-    forAnyWay((way) => {
-      for (let i = 1; i < way.length; i++) {
-        requireIntersection(quorumIn(way[i - 1]!), quorumIn(way[i]!), [inShort(way[i - 1]!), inShort(way[i]!)]);
+    forAnyChange((steps) => {
+      for (let i = 1; i < steps.length; i++) {
+        requireIntersection(quorumIn(steps[i - 1]!), quorumIn(steps[i]!), [
+          formatConfiguration(steps[i - 1]!),
+          formatConfiguration(steps[i]!),
+        ]);
       }
     });
   });
 
   it('is joint exactly when more than one voter differs', () => {
-    forAnyWay((way) => {
-      for (let i = 1; i < way.length; i++) {
-        const [before, next] = [way[i - 1]!, way[i]!];
+    forAnyChange((steps) => {
+      for (let i = 1; i < steps.length; i++) {
+        const [before, next] = [steps[i - 1]!, steps[i]!];
         if (isJoint(before)) expect([isJoint(next), next.voters]).toEqual([false, before.voters]);
-        else expect(isJoint(next)).toBe(differing(before, next) > 1);
+        else expect(isJoint(next)).toBe(countChangedVoters(before, next) > 1);
         if (isJoint(next)) expect(next.outgoing).toEqual(before.voters);
       }
     });
   });
 
   it('promotes only existing members to voter', () => {
-    forAnyWay((way) => {
-      for (let i = 1; i < way.length; i++) {
-        const before = memberIdsIn(way[i - 1]!);
-        for (const { id } of way[i]!.voters) expect(before).toContain(id);
+    forAnyChange((steps) => {
+      for (let i = 1; i < steps.length; i++) {
+        const before = memberIdsIn(steps[i - 1]!);
+        for (const { id } of steps[i]!.voters) expect(before).toContain(id);
       }
     });
   });
 
   it('produces only configurations that the parser accepts', () => {
-    forAnyWay((way) => {
-      for (const configuration of way) expect(parseConfiguration(configuration)).toEqual(configuration);
+    forAnyChange((steps) => {
+      for (const configuration of steps) expect(parseConfiguration(configuration)).toEqual(configuration);
     });
   });
 
   it('lets a new leader leave any joint step safely without knowing the target', () => {
-    forAnyWay((way) => {
-      for (const configuration of way) {
+    forAnyChange((steps) => {
+      for (const configuration of steps) {
         const next = nextConfiguration(configuration, null, () => false);
         expect(next === null).toBe(!isJoint(configuration));
         if (next === null || next === undefined) continue;
@@ -253,8 +256,8 @@ describe('a change between arbitrary configurations', () => {
   });
 
   it('never repeats a configuration', () => {
-    forAnyWay((way) => {
-      expect(new Set(way.map((configuration) => JSON.stringify(configuration))).size).toBe(way.length);
+    forAnyChange((steps) => {
+      expect(new Set(steps.map((configuration) => JSON.stringify(configuration))).size).toBe(steps.length);
     });
   });
 });

@@ -3,22 +3,22 @@ import { NOTHING, seededRandom } from '../../../src/entries/core.js';
 import { create, initialState, type RaftOptions, type RaftState } from '../../../src/entries/raft.js';
 import { budget, seedsFor } from '../../support/budget.js';
 import { hasDefaultSeeds, namingSeed } from '../seeds.js';
-import { NARROW, RandomInputs, votes } from './random-inputs.js';
+import { SMALL_LIMITS, RandomInputs, raftElectionMessages } from './random-inputs.js';
 import { Server } from './script.js';
 
 /** Counts how often a run was in the states that are worth comparing. */
-interface Seen {
+interface StateCounts {
   leader: number;
   reads: number;
   sending: number;
   receiving: number;
 }
 
-function look({ role, reads, peers, install }: RaftState, seen: Seen): void {
-  if (role === 'leader') seen.leader++;
-  if (reads.length > 0) seen.reads++;
-  if (peers.some(({ flow }) => flow === 'snapshot')) seen.sending++;
-  if (install !== null) seen.receiving++;
+function countStates({ role, reads, peers, install }: RaftState, counts: StateCounts): void {
+  if (role === 'leader') counts.leader++;
+  if (reads.length > 0) counts.reads++;
+  if (peers.some(({ flow }) => flow === 'snapshot')) counts.sending++;
+  if (install !== null) counts.receiving++;
 }
 
 /** A server whose first entries are gone, so that followers may need its snapshot. */
@@ -29,12 +29,15 @@ function compactedServer(options: RaftOptions): Server {
   return server;
 }
 
-function run(seed: number, seen?: Seen): unknown[] {
-  const options = { ...NARROW, seed };
+function run(seed: number, counts?: StateCounts): unknown[] {
+  const options = { ...SMALL_LIMITS, seed };
   const { machine } = compactedServer(options);
-  const inputs = new RandomInputs(seededRandom(seed), () => machine.state(), votes);
-  if (seen === undefined) return inputs.drive(machine);
-  return inputs.drive(machine, { copy: (state) => create(options, state), look: (state) => look(state, seen) });
+  const inputs = new RandomInputs(seededRandom(seed), () => machine.state(), raftElectionMessages);
+  if (counts === undefined) return inputs.drive(machine);
+  return inputs.drive(machine, {
+    copy: (state) => create(options, state),
+    look: (state) => countStates(state, counts),
+  });
 }
 
 describe('a Raft machine', () => {
@@ -43,11 +46,11 @@ describe('a Raft machine', () => {
   });
 
   it('behaves identically when resumed from a copy of its state at any step', () => {
-    const seen: Seen = { leader: 0, reads: 0, sending: 0, receiving: 0 };
-    for (const seed of seedsFor(12, 60)) namingSeed(run)(seed, seen);
+    const counts: StateCounts = { leader: 0, reads: 0, sending: 0, receiving: 0 };
+    for (const seed of seedsFor(12, 60)) namingSeed(run)(seed, counts);
     if (!hasDefaultSeeds) return;
     // Check that the random inputs reached each counted state.
-    for (const count of Object.values(seen)) expect(count).toBeGreaterThan(budget(1, 20));
+    for (const count of Object.values(counts)) expect(count).toBeGreaterThan(budget(1, 20));
   });
 
   it('returns NOTHING from take() exactly when there are no effects', () => {

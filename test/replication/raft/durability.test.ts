@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { initialState, replay, type RaftMessage } from '../../../src/entries/raft.js';
-import { entries, entry, Server, type Taken } from './script.js';
+import { entries, entry, Server, type StepResult } from './script.js';
 
 describe('term and vote (figure 2: updated on stable storage before responding)', () => {
   const requestVote: RaftMessage = { type: 'requestVote', term: 4, lastLogIndex: 9, lastLogTerm: 3, transfer: false };
@@ -121,7 +121,7 @@ describe('an acknowledgement', () => {
   });
 
   /** Delivers one single-entry append per index, all in one turn. */
-  function appendAtOnce(server: Server, ...places: readonly number[]): Taken {
+  function appendAtOnce(server: Server, ...indexes: readonly number[]): StepResult {
     const append = (index: number): RaftMessage => ({
       type: 'appendEntries',
       term: 1,
@@ -131,7 +131,7 @@ describe('an acknowledgement', () => {
       leaderCommit: 0,
       round: 0,
     });
-    return server.step(...places.map((index) => ({ type: 'message', from: 'b', message: append(index) }) as const));
+    return server.step(...indexes.map((index) => ({ type: 'message', from: 'b', message: append(index) }) as const));
   }
 
   it('is sent once for all appends received in one batch', () => {
@@ -251,7 +251,7 @@ describe('write numbers', () => {
 
 describe('stalled disk detection', () => {
   /** Runs up to `count` heartbeats that the followers answer, without completing any write. */
-  function beats(server: Server, count: number): void {
+  function runHeartbeats(server: Server, count: number): void {
     for (let beat = 0; beat < count && server.state.role === 'leader'; beat++) {
       server.pass(10);
       if (server.state.role === 'leader') for (const id of ['b', 'c']) server.accept(id, 0);
@@ -261,9 +261,9 @@ describe('stalled disk detection', () => {
   it('a leader steps down when a write takes `stalledWriteMs`', () => {
     const server = new Server('a', { stalledWriteMs: 50 });
     server.elect();
-    beats(server, 4);
+    runHeartbeats(server, 4);
     expect(server.state.role).toBe('leader');
-    beats(server, 1);
+    runHeartbeats(server, 1);
     expect(server.state).toMatchObject({ role: 'follower', leader: null });
   });
 
@@ -277,7 +277,7 @@ describe('stalled disk detection', () => {
   it('a server with a stalled disk does not campaign', () => {
     const server = new Server('a', { stalledWriteMs: 50 });
     server.elect();
-    beats(server, 5);
+    runHeartbeats(server, 5);
     for (let i = 0; i < 3; i++) expect(server.passToWake().messages).toEqual([]);
     expect(server.state).toMatchObject({ role: 'follower', currentTerm: 1 });
   });
@@ -285,7 +285,7 @@ describe('stalled disk detection', () => {
   it('a server campaigns again once the stalled write completes', () => {
     const server = new Server('a', { stalledWriteMs: 50 });
     server.elect();
-    beats(server, 5);
+    runHeartbeats(server, 5);
     server.stored();
     expect(server.passToWake().sent('preVote')).toHaveLength(2);
   });
@@ -294,7 +294,7 @@ describe('stalled disk detection', () => {
     const server = new Server('a', { stalledWriteMs: 50 });
     server.elect();
     for (let i = 0; i < 10; i++) {
-      beats(server, 4);
+      runHeartbeats(server, 4);
       server.stored();
       server.propose(i);
     }
@@ -308,13 +308,13 @@ describe('stalled disk detection', () => {
     const written = server.state.writeCount;
     for (let i = 1; i <= 10; i++) server.propose(i);
     for (let i = 1; i <= 9; i++) {
-      beats(server, 4);
+      runHeartbeats(server, 4);
       server.stored(written + i);
     }
     expect(server.state.role).toBe('leader');
-    beats(server, 4);
+    runHeartbeats(server, 4);
     expect(server.state.role).toBe('leader');
-    beats(server, 1);
+    runHeartbeats(server, 1);
     expect(server.state.role).toBe('follower');
   });
 
@@ -322,11 +322,11 @@ describe('stalled disk detection', () => {
     const server = new Server('a', { stalledWriteMs: 50 });
     server.elect();
     server.stored();
-    beats(server, 20);
+    runHeartbeats(server, 20);
     server.propose(1);
-    beats(server, 4);
+    runHeartbeats(server, 4);
     expect(server.state.role).toBe('leader');
-    beats(server, 1);
+    runHeartbeats(server, 1);
     expect(server.state.role).toBe('follower');
   });
 
@@ -337,6 +337,6 @@ describe('stalled disk detection', () => {
     server.propose(1);
     for (let beat = 0; beat < 30; beat++) server.pass(10);
     expect(server.state.role).toBe('leader');
-    expect(server.propose(2).said('refused')).toMatchObject([{ reason: 'overloaded' }]); // pending entries still count towards the limit
+    expect(server.propose(2).outputsOf('refused')).toMatchObject([{ reason: 'overloaded' }]); // pending entries still count towards the limit
   });
 });

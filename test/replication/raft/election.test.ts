@@ -458,7 +458,7 @@ describe('a pre-vote (thesis, section 9.6)', () => {
     group.campaign('a');
     const [a, , c] = [...group.servers.values()] as [Server, Server, Server];
     expect(a.state.role).toBe('leader');
-    group.cut('c');
+    group.isolate('c');
     for (let i = 0; i < 5; i++) c.passToWake();
     group.heal();
     const term = a.state.currentTerm;
@@ -625,7 +625,7 @@ describe('ignored messages', () => {
 it('a server emits `role` for a newer term, even if its role and leader are unchanged', () => {
   const server = new Server('a');
   const message = { type: 'requestVote', term: 5, lastLogIndex: 0, lastLogTerm: 0, transfer: false } as const;
-  expect(server.receive('b', message).said('role')).toEqual([
+  expect(server.receive('b', message).outputsOf('role')).toEqual([
     { type: 'role', role: 'follower', term: 5, leader: null },
   ]);
 });

@@ -5,7 +5,7 @@ import { Server, type ServerOptions } from './script.js';
 const FIRST = 100;
 
 /** A server with a first command set for a new log. */
-function beginning(options: ServerOptions = {}): Server {
+function withFirstCommand(options: ServerOptions = {}): Server {
   const server = new Server('a', options);
   server.command({ type: 'firstCommand', data: Uint8Array.of(FIRST) });
   return server;
@@ -21,7 +21,7 @@ const payloads = (server: Server): number[] =>
 
 describe('the first command of a log', () => {
   it('precedes a command proposed in the same batch as the election', () => {
-    const server = beginning({ preVote: false });
+    const server = withFirstCommand({ preVote: false });
     server.passToWake();
     server.step(
       { type: 'message', from: 'b', message: { type: 'requestVoteReply', term: 1, voteGranted: true } },
@@ -31,20 +31,20 @@ describe('the first command of a log', () => {
   });
 
   it('is not added to a log that has commands, even if none is in memory', () => {
-    const server = beginning({ log: [1, 1], logMemoryBytes: 0 });
+    const server = withFirstCommand({ log: [1, 1], logMemoryBytes: 0 });
     server.elect();
     expect(payloads(server)).toEqual([1, 1]);
   });
 
   it('is not added after a snapshot', () => {
-    const server = beginning();
+    const server = withFirstCommand();
     replaySnapshot(server.state, { index: 5, term: 1, configuration: server.configuration });
     server.elect();
     expect(payloads(server)).toEqual([]);
   });
 
   it('is added if all earlier commands have been overwritten', () => {
-    const server = beginning({ log: [1] });
+    const server = withFirstCommand({ log: [1] });
     server.append('b', { term: 2, prevLogIndex: 0, entries: [{ type: 'noop', index: 1, term: 2, data: null }] });
     server.stored();
     server.elect();

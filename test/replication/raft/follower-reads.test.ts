@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { NodeId } from '../../../src/entries/core.js';
-import { Group, Server, type Message, type ServerOptions, type Taken } from './script.js';
+import { Group, Server, type Message, type ServerOptions, type StepResult } from './script.js';
 
 /** A follower of `a` in term 1. */
 function follower(options: ServerOptions = {}): Server {
@@ -14,23 +14,23 @@ function leader(options: ServerOptions = {}): Server {
   return new Server('a', options).lead();
 }
 
-function read(server: Server, id = 1): Taken {
+function read(server: Server, id = 1): StepResult {
   return server.command({ type: 'read', id });
 }
 
 /** Delivers the leader's `readIndexReply`. */
-function answer(server: Server, fields: Partial<Message<'readIndexReply'>> = {}, from: NodeId = 'a'): Taken {
+function answer(server: Server, fields: Partial<Message<'readIndexReply'>> = {}, from: NodeId = 'a'): StepResult {
   const { currentTerm: term } = server.state;
   return server.receive(from, { type: 'readIndexReply', term, incarnation: 5, ask: 1, index: 1, ...fields });
 }
 
-function ask(server: Server, from: NodeId, number = 1, incarnation = 5): Taken {
+function ask(server: Server, from: NodeId, number = 1, incarnation = 5): StepResult {
   const { currentTerm: term } = server.state;
   return server.receive(from, { type: 'readIndex', term, incarnation, ask: number });
 }
 
-function readable(taken: Taken): number[] {
-  return taken.said('readable').map(({ id }) => id);
+function readable(taken: StepResult): number[] {
+  return taken.outputsOf('readable').map(({ id }) => id);
 }
 
 describe('a follower read (thesis, section 6.4)', () => {
@@ -38,7 +38,7 @@ describe('a follower read (thesis, section 6.4)', () => {
     const server = follower();
     const question = { type: 'readIndex', term: 1, incarnation: 5, ask: 1 };
     expect(read(server).messages).toEqual([{ to: 'a', message: question, after: 0 }]);
-    expect(answer(server, { index: 9 }).said('readable')).toEqual([{ type: 'readable', id: 1, index: 9 }]);
+    expect(answer(server, { index: 9 }).outputsOf('readable')).toEqual([{ type: 'readable', id: 1, index: 9 }]);
   });
 
   it('works on learners too', () => {
@@ -89,7 +89,7 @@ describe('a follower read (thesis, section 6.4)', () => {
   ])('is not confirmed by a reply %s', (_, fields, from) => {
     const server = follower();
     read(server);
-    expect(answer(server, fields, from).said('readable')).toEqual([]);
+    expect(answer(server, fields, from).outputsOf('readable')).toEqual([]);
     expect(readable(answer(server))).toEqual([1]);
   });
 
@@ -133,7 +133,7 @@ describe('a follower read (thesis, section 6.4)', () => {
     const server = follower();
     read(server);
     const refused = { type: 'refused', id: 1, reason: 'notLeader', leader: 'c' };
-    expect(server.append('c', { term: 2 }).said('refused')).toEqual([refused]);
+    expect(server.append('c', { term: 2 }).outputsOf('refused')).toEqual([refused]);
   });
 
   it('stops counting towards `maxPendingReads` once refused after a leader change', () => {
@@ -147,7 +147,7 @@ describe('a follower read (thesis, section 6.4)', () => {
     const server = follower();
     read(server);
     const refused = { type: 'refused', id: 1, reason: 'notLeader', leader: null };
-    expect(server.passToWake().said('refused')).toEqual([refused]);
+    expect(server.passToWake().outputsOf('refused')).toEqual([refused]);
   });
 
   it('is refused when the follower becomes leader, even within a single step', () => {
@@ -157,7 +157,7 @@ describe('a follower read (thesis, section 6.4)', () => {
     read(server);
     const taken = server.receive('a', { type: 'timeoutNow', term: 1 });
     expect(server.state.role).toBe('leader');
-    expect(taken.said('refused')).toEqual([{ type: 'refused', id: 1, reason: 'notLeader', leader: 'b' }]);
+    expect(taken.outputsOf('refused')).toEqual([{ type: 'refused', id: 1, reason: 'notLeader', leader: 'b' }]);
   });
 
   it('is refused at `maxPendingReads` until a pending read is confirmed', () => {
@@ -166,7 +166,7 @@ describe('a follower read (thesis, section 6.4)', () => {
     read(server, 2);
     expect(read(server, 3).outputs).toEqual([{ type: 'refused', id: 3, reason: 'overloaded', leader: 'a' }]);
     answer(server, { ask: 1 });
-    expect(read(server, 4).said('refused')).toEqual([]);
+    expect(read(server, 4).outputsOf('refused')).toEqual([]);
   });
 });
 
@@ -225,14 +225,14 @@ describe('a leader that receives `readIndex`', () => {
     ask(server, 'b', 1);
     ask(server, 'b', 2);
     expect(server.state.reads).toHaveLength(2);
-    expect(read(server, 2).said('refused')).toMatchObject([{ id: 2, reason: 'overloaded' }]);
+    expect(read(server, 2).outputsOf('refused')).toMatchObject([{ id: 2, reason: 'overloaded' }]);
   });
 
   it('silently drops follower requests when it steps down', () => {
     const server = leader();
     ask(server, 'b', 1);
     const taken = server.append('c', { term: 2 });
-    expect(taken.said('refused')).toEqual([]);
+    expect(taken.outputsOf('refused')).toEqual([]);
     expect(server.state.reads).toEqual([]);
   });
 
@@ -254,26 +254,26 @@ describe('reads on all servers of a cluster', () => {
   it('see all earlier commits, even on a lagging follower', () => {
     const group = new Group(...['a', 'b', 'c'].map((id) => new Server(id)));
     group.campaign('a');
-    group.cut('c');
+    group.isolate('c');
     group.settle('a', group.servers.get('a')!.propose(1));
     const { commitIndex } = group.servers.get('a')!.state;
     expect(group.servers.get('c')!.state.commitIndex).toBeLessThan(commitIndex);
     group.heal();
     for (const id of ['a', 'b', 'c']) group.command(id, { type: 'read', id: 1 });
-    for (const id of ['a', 'b', 'c']) expect(group.said(id, 'readable')).toMatchObject([{ index: commitIndex }]);
+    for (const id of ['a', 'b', 'c']) expect(group.outputsOf(id, 'readable')).toMatchObject([{ index: commitIndex }]);
   });
 
   it('are not answered by a leader that was replaced and does not know it', () => {
     const group = new Group(...['a', 'b', 'c', 'd', 'e'].map((id) => new Server(id, { members: ['a', 'b', 'c', 'd', 'e'] }))); // prettier-ignore
     group.campaign('a');
-    group.cut('a', 'b');
+    group.isolate('a', 'b');
     group.campaign('c');
     expect(group.servers.get('c')!.state.role).toBe('leader');
     group.heal();
     group.lose = ({ from, to }) => ['a', 'b'].includes(from) !== ['a', 'b'].includes(to);
     group.command('b', { type: 'read', id: 1 });
     group.heartbeat('a');
-    expect(group.said('b', 'readable')).toEqual([]);
+    expect(group.outputsOf('b', 'readable')).toEqual([]);
   });
 });
 

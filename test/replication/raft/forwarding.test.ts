@@ -11,8 +11,8 @@ import { NotLeaderError } from '../../../src/replication/log/log-errors.js';
 function refusedWith(error: Error) {
   const clock = new VirtualClock();
   const network = new MemoryNetwork();
-  const room = deferred();
-  const host = { propose: vi.fn(() => Promise.reject(error)), drained: vi.fn(() => room.promise) };
+  const capacity = deferred();
+  const host = { propose: vi.fn(() => Promise.reject(error)), drained: vi.fn(() => capacity.promise) };
   const drained = vi.fn();
   const held: BlockedCallers = new BlockedCallers({ clock, isFull: () => follower.isOverloaded('a'), drained });
   const open = (id: string): Forwarding => {
@@ -24,7 +24,7 @@ function refusedWith(error: Error) {
   open('a');
   const follower = open('b');
   const propose = () => follower.propose('a', Uint8Array.of(1)).catch((refusal: unknown) => refusal);
-  return { clock, network, room, host, drained, follower, propose };
+  return { clock, network, room: capacity, host, drained, follower, propose };
 }
 
 it.each(['c', null])('the refusal of a former leader names its successor %s', async (leader) => {
@@ -36,12 +36,12 @@ it.each(['c', null])('the refusal of a former leader names its successor %s', as
 it.each(['answers', 'times out'])(
   'an overloaded leader gets one drain request, and counts as full until it %s',
   async (end) => {
-    const { clock, room, host, drained, follower, propose } = refusedWith(new OverloadedError('the log', 1));
+    const { clock, room: capacity, host, drained, follower, propose } = refusedWith(new OverloadedError('the log', 1));
     for (let i = 0; i < 3; i++) expect(await propose()).toMatchObject({ code: 'overloaded' });
     await clock.run(900);
     expect(['a', 'c', null].map((id) => follower.isOverloaded(id))).toEqual([true, false, false]);
     expect(host.drained).toHaveBeenCalledOnce();
-    if (end === 'answers') room.resolve();
+    if (end === 'answers') capacity.resolve();
     await clock.run(end === 'answers' ? 1 : 200);
     expect(follower.isOverloaded('a')).toBe(false);
     expect(drained).toHaveBeenCalledOnce();

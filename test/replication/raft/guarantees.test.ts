@@ -5,8 +5,17 @@ import { initialState, replay, type RaftMessage } from '../../../src/entries/raf
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { encodeSessionCommand } from '../../../src/replication/sessions/session-command.js';
 import { bytes, Ledger } from '../sessions/ledger.js';
-import { line, listen, startCluster } from './node-cluster.js';
-import { configurationEntry, configurationOf, entries, entry, Group, inShort, membersOf, Server } from './script.js';
+import { line, recordEvents, startCluster } from './node-cluster.js';
+import {
+  configurationEntry,
+  configurationOf,
+  entries,
+  entry,
+  Group,
+  formatConfiguration,
+  membersOf,
+  Server,
+} from './script.js';
 
 /*
  * Problems that users of other Raft implementations have met, with at least one short test for each. The test files
@@ -42,7 +51,7 @@ describe('members change when the entry is in the log, not when it is applied (m
     server.stored();
     for (const id of ['b', 'c']) server.accept(id);
     expect(server.state.lastApplied).toBe(0);
-    expect(inShort(server.configuration)).toBe('a b c');
+    expect(formatConfiguration(server.configuration)).toBe('a b c');
   });
 });
 
@@ -53,9 +62,9 @@ describe('a membership change waits for a commit in the current term (membership
     server.stored();
     server.change(remove('c'));
     server.accept('b', 2);
-    expect(inShort(server.configuration)).toBe('a b c');
+    expect(formatConfiguration(server.configuration)).toBe('a b c');
     server.accept('b', 3);
-    expect(inShort(server.configuration)).toBe('a b');
+    expect(formatConfiguration(server.configuration)).toBe('a b');
   });
 });
 
@@ -76,7 +85,7 @@ describe('rejoining servers do not disrupt the leader (election, removal)', () =
     const group = new Group(...['a', 'b', 'c'].map((id) => new Server(id)));
     const [a, b, c] = [...group.servers.values()];
     group.campaign('a');
-    group.cut('c');
+    group.isolate('c');
     for (let i = 0; i < 20; i++) group.settle('c', c!.passToWake());
     group.heartbeat('a');
     b!.now = a!.now;
@@ -130,8 +139,8 @@ describe('committed means durable on a quorum (commit, durability)', () => {
   it('a single-node cluster applies an entry only once it is durable', () => {
     const server = new Server('a', { members: ['a'] });
     server.passToWake();
-    expect(server.propose(1).said('apply')).toEqual([]);
-    expect(server.stored().said('apply')).toHaveLength(1);
+    expect(server.propose(1).outputsOf('apply')).toEqual([]);
+    expect(server.stored().outputsOf('apply')).toHaveLength(1);
   });
 
   it("a late write confirmation does not cover a newer leader's replacement entry (ABA)", () => {
@@ -155,7 +164,7 @@ describe('disks fail (durability, node-failures, storage)', () => {
   it('a failed write closes the node, so no index is reused; pending outcomes are unknown', async () => {
     const cluster = await startCluster({ ids: ['a'] });
     const { node, journal } = await cluster.leader();
-    const heard = listen(node);
+    const heard = recordEvents(node);
     journal.beforeAppend = () => Promise.reject(new Error('fsync'));
     expect(await cluster.failure(node.propose(line('x')))).toMatchObject({ outcome: 'unknown' });
     const { length } = journal.appended;
@@ -185,7 +194,7 @@ describe('recovery distinguishes a torn tail from corruption (recovery; storage/
 describe('snapshots and the log that they replace (snapshots, retention)', () => {
   it("a follower keeps its log if it matches the snapshot's last index and term", () => {
     const server = new Server('a', { log: [1, 1, 3, 3, 3], term: 4 });
-    expect(server.receive('b', snapshotMessage).said('receiveSnapshot')).toEqual([]);
+    expect(server.receive('b', snapshotMessage).outputsOf('receiveSnapshot')).toEqual([]);
     expect(server.terms).toEqual([1, 1, 3, 3, 3]);
   });
 
@@ -214,7 +223,7 @@ describe('snapshots and the log that they replace (snapshots, retention)', () =>
     const refusal = { success: false, prevLogIndex: 2, conflictTerm: 0, conflictIndex: 1, round: 0 } as const;
     const term = server.state.currentTerm;
     const taken = server.receive('b', { type: 'appendEntriesReply', term, ...refusal });
-    expect(taken.said('readSnapshot')).toMatchObject([{ to: 'b', index: 2 }]);
+    expect(taken.outputsOf('readSnapshot')).toMatchObject([{ to: 'b', index: 2 }]);
   });
 
   it('a leader retains the entries that a slow follower needs, up to a limit', () => {
@@ -222,7 +231,7 @@ describe('snapshots and the log that they replace (snapshots, retention)', () =>
     const server = new Server('a', { log, trailingEntries: 5, maxTrailingEntries: 20 }).lead();
     server.state.peers[0]!.matchIndex = 40;
     server.command({ type: 'applied', index: 50 });
-    expect(server.command({ type: 'snapshot', index: 50 }).said('checkpoint')).toMatchObject([{ firstIndex: 41 }]);
+    expect(server.command({ type: 'snapshot', index: 50 }).outputsOf('checkpoint')).toMatchObject([{ firstIndex: 41 }]);
   });
 
   it('a pending proposal covered by an installed snapshot rejects with an unknown outcome', async () => {
@@ -256,7 +265,7 @@ describe('learners (learners, removal)', () => {
     const server = new Server('a', { learners: ['d'] }).lead();
     const [progress] = server.state.peers.filter(({ id }) => id === 'd');
     server.change({ type: 'add', member: { id: 'd', address: null }, as: 'voter' });
-    expect(inShort(server.configuration)).toBe('a b c d');
+    expect(formatConfiguration(server.configuration)).toBe('a b c d');
     expect(server.state.peers).toContain(progress);
     expect(progress).toMatchObject({ matchIndex: 1, flow: 'replicate' });
   });
@@ -267,7 +276,7 @@ describe('learners (learners, removal)', () => {
     server.stored();
     server.accept('b');
     expect(server.state.commitIndex).toBe(2);
-    expect(inShort(server.configuration)).toBe('a b c +d');
+    expect(formatConfiguration(server.configuration)).toBe('a b c +d');
   });
 
   it('a leader that is removed steps down, after the joint configuration is left', () => {
@@ -275,7 +284,7 @@ describe('learners (learners, removal)', () => {
     server.change({ type: 'set', voters: membersOf(['c', 'd', 'e']), learners: [] });
     server.stored();
     for (const id of ['b', 'c', 'd']) server.accept(id, 2);
-    expect([server.state.role, inShort(server.configuration)]).toEqual(['leader', 'c d e']);
+    expect([server.state.role, formatConfiguration(server.configuration)]).toEqual(['leader', 'c d e']);
     for (const id of ['c', 'd']) server.accept(id, 3);
     expect(server.state.role).toBe('follower');
   });
@@ -288,25 +297,25 @@ describe('reads (reads, follower-reads, lease)', () => {
     server.stored();
     server.command({ type: 'read', id: 1 });
     server.passToWake();
-    expect(server.accept('b', 1, server.state.round).said('readable')).toEqual([]);
-    expect(server.append('c', { term: 9 }).said('refused')).toMatchObject([{ id: 1 }]);
+    expect(server.accept('b', 1, server.state.round).outputsOf('readable')).toEqual([]);
+    expect(server.append('c', { term: 9 }).outputsOf('refused')).toMatchObject([{ id: 1 }]);
   });
 
   it('use no lease by default', () => {
     const server = new Server('a').lead();
     server.passToWake();
     server.accept('b', 1, server.state.round);
-    expect(server.command({ type: 'read', id: 1 }).said('readable')).toEqual([]);
+    expect(server.command({ type: 'read', id: 1 }).outputsOf('readable')).toEqual([]);
   });
 
   it('use a lease that expires before the election timeout and is revoked by a transfer', () => {
     const server = new Server('a', { leaseReads: true, maxClockDrift: 0.1 }).lead();
     server.passToWake();
     server.accept('b', 1, server.state.round);
-    expect(server.command({ type: 'read', id: 1 }).said('readable')).toHaveLength(1);
+    expect(server.command({ type: 'read', id: 1 }).outputsOf('readable')).toHaveLength(1);
     expect(server.state.leaseUntil - server.now).toBeCloseTo(100 / 1.1);
     server.command({ type: 'transfer', id: 2, to: 'b' });
-    expect(server.command({ type: 'read', id: 3 }).said('readable')).toEqual([]);
+    expect(server.command({ type: 'read', id: 3 }).outputsOf('readable')).toEqual([]);
   });
 });
 

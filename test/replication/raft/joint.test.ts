@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { inShort, membersOf, Server } from './script.js';
+import { formatConfiguration, membersOf, Server } from './script.js';
 
 /** A joint configuration whose old and new voters share only `a`. */
 const JOINT = { members: ['a', 'b', 'c'], outgoing: ['a', 'd', 'e'] };
@@ -13,7 +13,7 @@ function changing(): Server {
   const server = new Server('a', { members: ['a', 'd', 'e'], learners: ['b', 'c'] }).lead();
   server.change({ type: 'set', voters: membersOf(['a', 'b', 'c']), learners: [] });
   server.stored();
-  expect(inShort(server.configuration)).toBe('a b c|a d e');
+  expect(formatConfiguration(server.configuration)).toBe('a b c|a d e');
   return server;
 }
 
@@ -71,8 +71,8 @@ describe.each(MAJORITIES)('joint consensus (section 6) with only a majority %s',
     const server = changing();
     const { round } = server.command({ type: 'read', id: 1 }).sent('appendEntries', first).at(-1)!;
     server.accept(first, 1, round);
-    expect(server.accept(second, 1, round).said('readable')).toEqual([]);
-    expect(server.accept(other, 1, round).said('readable')).toHaveLength(1);
+    expect(server.accept(second, 1, round).outputsOf('readable')).toEqual([]);
+    expect(server.accept(other, 1, round).outputsOf('readable')).toHaveLength(1);
   });
 
   it('the leader fails check-quorum and steps down', () => {
@@ -108,7 +108,7 @@ describe('a joint configuration', () => {
   it('lets an outgoing voter be elected and complete the change', () => {
     const server = new Server('d', JOINT);
     server.lead();
-    expect(inShort(server.configuration)).toBe('a b c');
+    expect(formatConfiguration(server.configuration)).toBe('a b c');
     server.accept('a');
     server.accept('b');
     expect(server.state).toMatchObject({ role: 'follower', commitIndex: 2 });

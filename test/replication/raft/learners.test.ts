@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import { configurationOf, Group, inShort, Server, type Taken } from './script.js';
+import { configurationOf, Group, formatConfiguration, Server, type StepResult } from './script.js';
 
 /** A leader of three with learners, which has committed the entry of its term. */
 function leader(...learners: string[]): Server {
   return new Server('a', { learners }).lead();
 }
 
-function promote(server: Server, id: string): Taken {
+function promote(server: Server, id: string): StepResult {
   return server.change({ type: 'add', member: { id, address: null }, as: 'voter' });
 }
 
@@ -30,7 +30,7 @@ describe('a learner', () => {
   it('does not confirm reads', () => {
     const server = leader('d', 'e', 'f');
     const { round } = server.command({ type: 'read', id: 1 }).sent('appendEntries', 'd')[0]!;
-    for (const id of ['d', 'e', 'f']) expect(server.accept(id, 1, round).said('readable')).toEqual([]);
+    for (const id of ['d', 'e', 'f']) expect(server.accept(id, 1, round).outputsOf('readable')).toEqual([]);
   });
 
   it('does not count for check-quorum', () => {
@@ -69,7 +69,7 @@ describe('a learner', () => {
     server.append('a');
     server.command({ type: 'read', id: 1 });
     const refused = { type: 'refused', id: 1, reason: 'notLeader', leader: null };
-    expect(server.passToWake().said('refused')).toEqual([refused]);
+    expect(server.passToWake().outputsOf('refused')).toEqual([refused]);
     expect(server.state).toMatchObject({ role: 'follower', leader: null });
   });
 
@@ -109,19 +109,19 @@ describe('promotion (thesis, section 4.2.1)', () => {
   it('is immediate for a learner that has the whole log', () => {
     const server = leader('d');
     promote(server, 'd');
-    expect(inShort(server.configuration)).toBe('a b c d');
+    expect(formatConfiguration(server.configuration)).toBe('a b c d');
   });
 
   it('waits until the learner has all entries that existed when the catch-up round began', () => {
     const server = new Server('a', { learners: ['d'], log: [1, 1, 1] }).lead();
     server.state.peers.find(({ id }) => id === 'd')!.matchIndex = 0;
     promote(server, 'd');
-    expect(inShort(server.configuration)).toBe('a b c +d');
+    expect(formatConfiguration(server.configuration)).toBe('a b c +d');
     server.propose(1); // does not extend the round
     server.accept('d', 3);
-    expect(inShort(server.configuration)).toBe('a b c +d');
+    expect(formatConfiguration(server.configuration)).toBe('a b c +d');
     server.accept('d', 4);
-    expect(inShort(server.configuration)).toBe('a b c d');
+    expect(formatConfiguration(server.configuration)).toBe('a b c d');
   });
 
   it('starts another catch-up round if the last took longer than an election timeout', () => {
@@ -132,15 +132,15 @@ describe('promotion (thesis, section 4.2.1)', () => {
     server.stored();
     server.pass(101); // 100 is the election timeout
     server.accept('d', 4);
-    expect(inShort(server.configuration)).toBe('a b c +d');
+    expect(formatConfiguration(server.configuration)).toBe('a b c +d');
     server.pass(101);
     server.propose(1);
     server.stored();
     server.accept('d', 9); // the second round is too slow as well
-    expect(inShort(server.configuration)).toBe('a b c +d');
+    expect(formatConfiguration(server.configuration)).toBe('a b c +d');
     server.pass(100);
     server.accept('d', 10); // the third round is fast enough
-    expect(inShort(server.configuration)).toBe('a b c d');
+    expect(formatConfiguration(server.configuration)).toBe('a b c d');
   });
 
   it('never happens for an unresponsive learner, and does not block commits', () => {
@@ -151,7 +151,7 @@ describe('promotion (thesis, section 4.2.1)', () => {
       server.pass(10);
       for (const id of ['b', 'c']) server.accept(id);
     }
-    expect(inShort(server.configuration)).toBe('a b c +d');
+    expect(formatConfiguration(server.configuration)).toBe('a b c +d');
     server.propose(1);
     server.stored();
     server.accept('b');
@@ -163,9 +163,9 @@ describe('promotion (thesis, section 4.2.1)', () => {
     server.state.peers.find(({ id }) => id === 'e')!.matchIndex = 0;
     const { voters } = configurationOf(['a', 'b', 'c', 'd', 'e']);
     server.change({ type: 'set', voters, learners: [] });
-    expect(inShort(server.configuration)).toBe('a b c +d +e');
+    expect(formatConfiguration(server.configuration)).toBe('a b c +d +e');
     server.accept('e');
-    expect(inShort(server.configuration)).toBe('a b c d e|a b c');
+    expect(formatConfiguration(server.configuration)).toBe('a b c d e|a b c');
   });
 
   it('waits for a learner that went silent after catching up', () => {
@@ -179,9 +179,9 @@ describe('promotion (thesis, section 4.2.1)', () => {
     }
     server.accept('e'); // this round is too slow
     server.accept('e'); // this round is fast enough
-    expect(inShort(server.configuration)).toBe('a b c +d +e');
+    expect(formatConfiguration(server.configuration)).toBe('a b c +d +e');
     server.accept('d'); // `d` responds again
-    expect(inShort(server.configuration)).toBe('a b c d e|a b c');
+    expect(formatConfiguration(server.configuration)).toBe('a b c d e|a b c');
   });
 
   it("keeps the learner's replication progress", () => {
@@ -209,7 +209,7 @@ describe('demotion', () => {
   it('a demoted voter still receives entries but no longer counts towards a quorum', () => {
     const server = leader();
     server.change({ type: 'add', member: { id: 'c', address: null }, as: 'learner' });
-    expect(inShort(server.configuration)).toBe('a b +c');
+    expect(formatConfiguration(server.configuration)).toBe('a b +c');
     server.stored();
     server.accept('c');
     expect(server.state.commitIndex).toBe(1);
@@ -225,6 +225,6 @@ describe('demotion', () => {
     expect(server.state.role).toBe('leader');
     expect(server.accept('c').sent('timeoutNow')).toHaveLength(1);
     expect(server.state.role).toBe('follower');
-    expect(inShort(server.configuration)).toBe('b c +a');
+    expect(formatConfiguration(server.configuration)).toBe('b c +a');
   });
 });

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { configurationOf, Group, Server, type ServerOptions, type Taken } from './script.js';
+import { configurationOf, Group, Server, type ServerOptions, type StepResult } from './script.js';
 
 const LEASES = { leaseReads: true, maxClockDrift: 0 };
 
@@ -16,15 +16,15 @@ function leaseholder(options: ServerOptions = {}, from: readonly string[] = ['b'
   return server;
 }
 
-function read(server: Server): Taken {
+function read(server: Server): StepResult {
   return server.command({ type: 'read', id: 1 });
 }
 
 /** Whether a read is answered without contacting a follower. */
 function answersAtOnce(server: Server): boolean {
   const taken = read(server);
-  expect(taken.said('readable').length + taken.sent('appendEntries', 'b').length).toBe(1);
-  return taken.said('readable').length === 1;
+  expect(taken.outputsOf('readable').length + taken.sent('appendEntries', 'b').length).toBe(1);
+  return taken.outputsOf('readable').length === 1;
 }
 
 describe('a lease (thesis, section 6.4.1)', () => {
@@ -36,7 +36,7 @@ describe('a lease (thesis, section 6.4.1)', () => {
   it('answers reads at once while a later round is in flight', () => {
     const server = leaseholder();
     server.passToWake();
-    expect(read(server).said('readable')).toHaveLength(1);
+    expect(read(server).outputsOf('readable')).toHaveLength(1);
   });
 
   it('is not used without `leaseReads`, so each read waits for a heartbeat round', () => {
@@ -119,8 +119,8 @@ describe('a lease (thesis, section 6.4.1)', () => {
     server.stored();
     server.passToWake();
     server.accept('b', 1, server.state.round);
-    expect(read(server).said('readable')).toEqual([]);
-    expect(server.accept('b', 2).said('readable')).toMatchObject([{ index: 2 }]);
+    expect(read(server).outputsOf('readable')).toEqual([]);
+    expect(server.accept('b', 2).outputsOf('readable')).toMatchObject([{ index: 2 }]);
   });
 
   it('answers the reads of other servers, too', () => {
@@ -152,7 +152,7 @@ describe('a lease (thesis, section 6.4.1)', () => {
     const server = new Server('a', { ...LEASES, members: ['a'] });
     server.passToWake();
     server.stored();
-    expect(read(server).said('readable')).toHaveLength(1);
+    expect(read(server).outputsOf('readable')).toHaveLength(1);
   });
 });
 
@@ -161,7 +161,7 @@ describe('lease revocation', () => {
     const server = leaseholder();
     server.propose(1); // the successor lacks it, and is not told to campaign yet
     server.command({ type: 'transfer', id: 1, to: 'b' });
-    expect(read(server).said('readable')).toEqual([]);
+    expect(read(server).outputsOf('readable')).toEqual([]);
   });
 
   it('sending `timeoutNow` revokes the lease for the rest of the term', () => {
@@ -284,7 +284,7 @@ describe('a follower whose leader may hold a lease', () => {
     const sent = a!.now;
     for (const server of [b!, c!]) server.now = sent;
     expect(a!.state.leaseUntil).toBe(sent + 100);
-    group.cut('a');
+    group.isolate('a');
     for (let ms = 0; ms < 400; ms++) {
       for (const server of [a!, b!, c!]) server.now = sent + ms;
       for (const server of [b!, c!]) group.settle(server.id, server.step({ type: 'wake' }));

@@ -197,14 +197,14 @@ export const lineMutants: readonly Mutant[] = [
   },
   {
     name: 'lets a restored cluster elect a leader without its first member',
-    suite: 'test/replication/raft/jump.test.ts',
+    suite: 'test/replication/raft/index-jump.test.ts',
     file: 'replication/consensus/leader-log/new-cluster.ts',
     find: 'outgoing: [first]',
     replace: 'outgoing: []',
   },
   {
     name: 'lets a restored log jump after its member has campaigned',
-    suite: 'test/replication/raft/jump.test.ts',
+    suite: 'test/replication/raft/index-jump.test.ts',
     file: 'replication/consensus/leader-log/index-jump.ts',
     find: ' || !hasNeverCampaigned(state)',
     replace: '',

@@ -44,12 +44,12 @@ class NaiveLog {
   }
 }
 
-interface Twins {
+interface LogPair {
   readonly log: LogState;
   readonly naive: NaiveLog;
 }
 
-function compare({ log, naive }: Twins): void {
+function compare({ log, naive }: LogPair): void {
   expect(log).toMatchObject({
     lastIndex: naive.lastIndex,
     firstIndex: naive.firstIndex,
@@ -66,7 +66,7 @@ function compare({ log, naive }: Twins): void {
   compareTerms({ log, naive });
 }
 
-function compareTerms({ log, naive }: Twins): void {
+function compareTerms({ log, naive }: LogPair): void {
   const known = naive.entries.slice(naive.firstIndex - 1);
   for (const term of new Set(known.map((entry) => entry.term))) {
     expect(firstIndexOfTerm(log, term)).toBe(known.find((entry) => entry.term === term)!.index);
@@ -75,11 +75,11 @@ function compareTerms({ log, naive }: Twins): void {
   expect(lastIndexOfTerm(log, 1000)).toBeUndefined();
 }
 
-type Operation = (twins: Twins) => void;
+type Operation = (pair: LogPair) => void;
 
 const append: fc.Arbitrary<Operation> = fc
   .record({ count: fc.integer({ min: 1, max: 5 }), rise: fc.nat({ max: 2 }), size: fc.nat({ max: 50 }) })
-  .map(({ count, rise, size }) => ({ log, naive }: Twins) => {
+  .map(({ count, rise, size }) => ({ log, naive }: LogPair) => {
     const term = Math.max(1, naive.term(naive.lastIndex) + rise);
     for (let i = 0; i < count; i++) {
       const entry = command(naive.lastIndex + 1, term, size);
@@ -88,7 +88,7 @@ const append: fc.Arbitrary<Operation> = fc
     }
   });
 
-const truncate: fc.Arbitrary<Operation> = fc.nat({ max: 5 }).map((back) => ({ log, naive }: Twins) => {
+const truncate: fc.Arbitrary<Operation> = fc.nat({ max: 5 }).map((back) => ({ log, naive }: LogPair) => {
   const index = naive.lastIndex + 1 - back;
   if (index <= naive.snapshotIndex) return; // entries covered by a snapshot are committed
   naive.entries.length = index - 1;
@@ -97,7 +97,7 @@ const truncate: fc.Arbitrary<Operation> = fc.nat({ max: 5 }).map((back) => ({ lo
 
 const takeSnapshot: fc.Arbitrary<Operation> = fc
   .record({ back: fc.nat({ max: 6 }), trailing: fc.nat({ max: 6 }) })
-  .map(({ back, trailing }) => ({ log, naive }: Twins) => {
+  .map(({ back, trailing }) => ({ log, naive }: LogPair) => {
     const index = naive.lastIndex - back;
     if (index <= naive.snapshotIndex) return;
     const firstIndex = Math.max(naive.firstIndex, index + 1 - trailing);
@@ -108,7 +108,7 @@ const takeSnapshot: fc.Arbitrary<Operation> = fc
 
 const release: fc.Arbitrary<Operation> = fc
   .record({ back: fc.nat({ max: 4 }), maxBytes: fc.nat({ max: 1500 }) })
-  .map(({ back, maxBytes }) => ({ log, naive }: Twins) => {
+  .map(({ back, maxBytes }) => ({ log, naive }: LogPair) => {
     const upTo = naive.lastIndex - back;
     const before = { bytes: log.bytes, from: firstIndexInMemory(log) };
     log.memoryBytes = maxBytes;
@@ -124,10 +124,10 @@ describe('the log', () => {
     const operation = fc.oneof({ weight: 3, arbitrary: append }, truncate, takeSnapshot, release);
     fc.assert(
       fc.property(fc.array(operation, { maxLength: 40 }), (operations) => {
-        const twins = { log: emptyLog(Infinity), naive: new NaiveLog() };
+        const pair = { log: emptyLog(Infinity), naive: new NaiveLog() };
         for (const run of operations) {
-          run(twins);
-          compare(twins);
+          run(pair);
+          compare(pair);
         }
       }),
       { numRuns: budget(50, 300) },

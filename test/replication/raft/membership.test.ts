@@ -5,20 +5,20 @@ import {
   configurationOf,
   entries,
   Group,
-  inShort,
+  formatConfiguration,
   membersOf,
   Server,
-  type Taken,
+  type StepResult,
 } from './script.js';
 
 /** The configurations that a turn appended. */
-function appended(taken: Taken): string[] {
-  return taken.writes.flatMap((record) => (record.type === 'configuration' ? [inShort(record.data)] : []));
+function appended(taken: StepResult): string[] {
+  return taken.writes.flatMap((record) => (record.type === 'configuration' ? [formatConfiguration(record.data)] : []));
 }
 
 /** All configurations in a server's log, including the initial configuration. */
 function history({ state }: Server): string[] {
-  return state.configurations.map(({ configuration }) => inShort(configuration));
+  return state.configurations.map(({ configuration }) => formatConfiguration(configuration));
 }
 
 function voters(...ids: string[]) {
@@ -46,8 +46,8 @@ describe('a membership change (section 6; thesis, chapter 4)', () => {
     for (const id of ['a', 'b', 'c']) {
       expect(history(group.servers.get(id)!)).toEqual(['a b c', 'a b c +d', 'a b c d']);
     }
-    expect(inShort(group.servers.get('d')!.configuration)).toBe('a b c d');
-    expect(group.said('a', 'membersChanged')).toMatchObject([{ id: 7 }]);
+    expect(formatConfiguration(group.servers.get('d')!.configuration)).toBe('a b c d');
+    expect(group.outputsOf('a', 'membersChanged')).toMatchObject([{ id: 7 }]);
   });
 
   it('removes a single voter in one step', () => {
@@ -65,10 +65,10 @@ describe('a membership change (section 6; thesis, chapter 4)', () => {
   it('replaces all servers by others, without waiting for a heartbeat', () => {
     const group = cluster(['a', 'b', 'c'], 'd', 'e');
     group.command('a', { type: 'changeMembers', id: 1, change: voters('d', 'e') });
-    expect(group.said('a', 'membersChanged')).toHaveLength(1);
+    expect(group.outputsOf('a', 'membersChanged')).toHaveLength(1);
     const leaders = ['d', 'e'].filter((id) => group.servers.get(id)!.state.role === 'leader');
     expect(leaders).toHaveLength(1);
-    expect(inShort(group.servers.get(leaders[0]!)!.configuration)).toBe('d e');
+    expect(formatConfiguration(group.servers.get(leaders[0]!)!.configuration)).toBe('d e');
   });
 
   it('takes effect on the leader as soon as it is appended', () => {
@@ -90,9 +90,9 @@ describe('a membership change (section 6; thesis, chapter 4)', () => {
 
   it('is complete when its last configuration is committed, not before', () => {
     const server = new Server('a').lead();
-    expect(server.change(remove('c'), 5).said('membersChanged')).toEqual([]);
-    expect(server.stored().said('membersChanged')).toEqual([]);
-    expect(server.accept('b').said('membersChanged')).toEqual([{ type: 'membersChanged', id: 5, index: 2 }]);
+    expect(server.change(remove('c'), 5).outputsOf('membersChanged')).toEqual([]);
+    expect(server.stored().outputsOf('membersChanged')).toEqual([]);
+    expect(server.accept('b').outputsOf('membersChanged')).toEqual([{ type: 'membersChanged', id: 5, index: 2 }]);
   });
 
   it('completes immediately, without a write, if nothing changes', () => {
@@ -100,7 +100,7 @@ describe('a membership change (section 6; thesis, chapter 4)', () => {
     for (const change of [add('b'), remove('x'), voters('c', 'b', 'a')]) {
       const taken = server.change(change);
       expect(taken.writes).toEqual([]);
-      expect(taken.said('membersChanged')).toHaveLength(1);
+      expect(taken.outputsOf('membersChanged')).toHaveLength(1);
     }
   });
 
@@ -114,14 +114,14 @@ describe('a membership change (section 6; thesis, chapter 4)', () => {
     const group = cluster(['a'], 'b');
     group.command('a', { type: 'changeMembers', id: 1, change: voters('b') });
     const b = group.servers.get('b')!;
-    expect(inShort(b.configuration)).toBe('b');
+    expect(formatConfiguration(b.configuration)).toBe('b');
     expect(b.state.role).toBe('leader');
   });
 
   it("completes with the leader's own write if the leader is the only remaining voter", () => {
     const server = new Server('a', { members: ['a', 'b'] }).lead();
     server.change(remove('b'));
-    expect(server.stored().said('membersChanged')).toHaveLength(1);
+    expect(server.stored().outputsOf('membersChanged')).toHaveLength(1);
   });
 });
 
@@ -130,7 +130,7 @@ describe('at most one uncommitted configuration', () => {
     const server = new Server('a').lead();
     server.change(add('d'), 1);
     const refused = { type: 'refused', id: 2, reason: 'changing', leader: 'a' };
-    expect(server.change(remove('b'), 2).said('refused')).toEqual([refused]);
+    expect(server.change(remove('b'), 2).outputsOf('refused')).toEqual([refused]);
   });
 
   it('a second change waits for the entry of a cancelled change to commit', () => {
@@ -176,22 +176,22 @@ describe('a new leader', () => {
     const [s1, s2, , s4] = [...group.servers.values()];
     group.campaign('s1');
     // s1 adds s5, and replicates that to s5 only.
-    group.cut('s2', 's3', 's4');
+    group.isolate('s2', 's3', 's4');
     group.command('s1', { type: 'changeMembers', id: 1, change: add('s5') });
-    expect(inShort(s1!.configuration)).toBe('s1 s2 s3 s4 s5');
+    expect(formatConfiguration(s1!.configuration)).toBe('s1 s2 s3 s4 s5');
     // s2 leads with the votes of s3 and s4, and replicates its first entry to s3 only. It is asked to remove s1.
     group.heal();
-    group.cut('s1', 's5');
+    group.isolate('s1', 's5');
     group.lose = ({ to, message }) => to === 's4' && message.type === 'appendEntries';
     group.campaign('s2');
     expect(s2!.state).toMatchObject({ role: 'leader', currentTerm: 2 });
     group.command('s2', { type: 'changeMembers', id: 2, change: remove('s1') });
     // Two of the three remaining servers have the entry, so appending the removal would have committed it.
     expect(s2!.state.commitIndex).toBe(1);
-    expect(inShort(s2!.configuration)).toBe('s1 s2 s3 s4 +s5');
+    expect(formatConfiguration(s2!.configuration)).toBe('s1 s2 s3 s4 +s5');
     // s1 leads again with the votes of s4 and s5, a majority of five.
     group.heal();
-    group.cut('s2', 's3');
+    group.isolate('s2', 's3');
     group.settle('s1', s1!.pass(200));
     for (let i = 0; i < 3 && s1!.state.role !== 'leader'; i++) group.campaign('s1');
     expect(s1!.state).toMatchObject({ role: 'leader', currentTerm: 3, commitIndex: 3 });
@@ -199,9 +199,9 @@ describe('a new leader', () => {
     group.heartbeat('s1');
     for (const server of group.servers.values()) {
       expect(server.terms).toEqual([1, 1, 3]);
-      expect(inShort(server.configuration)).toBe('s1 s2 s3 s4 s5');
+      expect(formatConfiguration(server.configuration)).toBe('s1 s2 s3 s4 s5');
     }
-    expect(group.said('s2', 'refused')).toMatchObject([{ id: 2, reason: 'notLeader' }]);
+    expect(group.outputsOf('s2', 'refused')).toMatchObject([{ id: 2, reason: 'notLeader' }]);
     expect(s4!.state.commitIndex).toBe(3);
   });
 
@@ -218,13 +218,13 @@ describe('a new leader', () => {
     group.lose = ({ message }) => message.type === 'appendEntriesReply' && group.servers.get('b')!.state.configurations.length > 2; // prettier-ignore
     group.command('a', { type: 'changeMembers', id: 1, change: voters('b', 'd', 'e') });
     group.heartbeat('a');
-    expect(inShort(group.servers.get('b')!.configuration)).toBe('b d e|a b c');
+    expect(formatConfiguration(group.servers.get('b')!.configuration)).toBe('b d e|a b c');
     group.heal();
-    group.cut('a');
+    group.isolate('a');
     group.campaign('b');
     expect(group.servers.get('b')!.state.role).toBe('leader');
     group.heartbeat('b');
-    for (const id of ['b', 'd', 'e']) expect(inShort(group.servers.get(id)!.configuration)).toBe('b d e');
+    for (const id of ['b', 'd', 'e']) expect(formatConfiguration(group.servers.get(id)!.configuration)).toBe('b d e');
   });
 
   it('does not promote an inherited learner without a request', () => {
@@ -242,24 +242,24 @@ describe('a membership change whose leader steps down', () => {
     server.elect(); // and no entry of its term is committed
     server.change(remove('c'), 3);
     const taken = server.append('b', { term: 9 });
-    expect(taken.said('refused')).toMatchObject([{ id: 3, reason: 'notLeader' }]);
-    expect(taken.said('lost')).toEqual([]);
+    expect(taken.outputsOf('refused')).toMatchObject([{ id: 3, reason: 'notLeader' }]);
+    expect(taken.outputsOf('lost')).toEqual([]);
   });
 
   it('is reported as `lost` if a step was appended, because it may still commit', () => {
     const server = new Server('a').lead();
     server.change(remove('c'), 3);
     const taken = server.append('b', { term: 9, prevLogIndex: 1 });
-    expect(taken.said('lost')).toEqual([{ type: 'lost', id: 3 }]);
-    expect(taken.said('refused')).toEqual([]);
+    expect(taken.outputsOf('lost')).toEqual([{ type: 'lost', id: 3 }]);
+    expect(taken.outputsOf('refused')).toEqual([]);
   });
 
   it('is rolled back when its entry is overwritten', () => {
     const server = new Server('a').lead();
     server.change(remove('c'));
-    expect(inShort(server.configuration)).toBe('a b');
+    expect(formatConfiguration(server.configuration)).toBe('a b');
     server.append('b', { term: 9, prevLogIndex: 1, prevLogTerm: 1, entries: entries(1, 9) });
-    expect(inShort(server.configuration)).toBe('a b c');
+    expect(formatConfiguration(server.configuration)).toBe('a b c');
     server.stored();
     expect(server.passToWake().sent('preVote')).toHaveLength(2);
   });
@@ -279,27 +279,27 @@ describe('a membership change request', () => {
   it('is refused by a follower', () => {
     const server = new Server('a', { log: [1] });
     server.append('b');
-    expect(server.change(remove('c')).said('refused')).toMatchObject([{ reason: 'notLeader', leader: 'b' }]);
+    expect(server.change(remove('c')).outputsOf('refused')).toMatchObject([{ reason: 'notLeader', leader: 'b' }]);
   });
 
   it('is refused during a leadership transfer', () => {
     const server = new Server('a').lead();
     server.command({ type: 'transfer', id: 1, to: 'b' });
-    expect(server.change(remove('c'), 2).said('refused')).toMatchObject([{ id: 2, reason: 'transferring' }]);
+    expect(server.change(remove('c'), 2).outputsOf('refused')).toMatchObject([{ id: 2, reason: 'transferring' }]);
   });
 
   it('is refused if no voter would remain', () => {
     const server = new Server('a', { members: ['a'], learners: ['b'] }).lead();
     for (const change of [remove('a'), add('a', 'learner'), voters()]) {
-      expect(server.change(change).said('refused')).toMatchObject([{ reason: 'invalidChange' }]);
+      expect(server.change(change).outputsOf('refused')).toMatchObject([{ reason: 'invalidChange' }]);
     }
   });
 
   it(`is refused if old and new members together exceed ${MAX_MEMBERS}`, () => {
     const many = Array.from({ length: MAX_MEMBERS }, (_, i) => `m${i}`);
     const server = new Server('a', { members: ['a'] }).lead();
-    expect(server.change(voters(...many)).said('refused')).toMatchObject([{ reason: 'invalidChange' }]);
-    expect(server.change(voters('a', ...many.slice(1))).said('refused')).toEqual([]);
+    expect(server.change(voters(...many)).outputsOf('refused')).toMatchObject([{ reason: 'invalidChange' }]);
+    expect(server.change(voters('a', ...many.slice(1))).outputsOf('refused')).toEqual([]);
   });
 
   it('is refused if it lists a member twice', () => {
@@ -309,7 +309,7 @@ describe('a membership change request', () => {
       { voters: ['a'], learners: ['x', 'x'] },
     ]) {
       const change = { type: 'set', voters: membersOf(list.voters), learners: membersOf(list.learners) } as const;
-      expect(server.change(change).said('refused')).toMatchObject([{ reason: 'invalidChange' }]);
+      expect(server.change(change).outputsOf('refused')).toMatchObject([{ reason: 'invalidChange' }]);
     }
   });
 });
@@ -319,9 +319,9 @@ describe('cancelChange', () => {
     const server = new Server('a').lead();
     server.change(add('d'), 4);
     server.stored();
-    expect(server.command({ type: 'cancelChange', id: 4 }).said('lost')).toEqual([{ type: 'lost', id: 4 }]);
+    expect(server.command({ type: 'cancelChange', id: 4 }).outputsOf('lost')).toEqual([{ type: 'lost', id: 4 }]);
     for (const id of ['b', 'c', 'd']) expect(appended(server.accept(id))).toEqual([]);
-    expect(inShort(server.configuration)).toBe('a b c +d');
+    expect(formatConfiguration(server.configuration)).toBe('a b c +d');
   });
 
   it('still lets the leader leave a joint configuration', () => {
@@ -344,6 +344,6 @@ describe('cancelChange', () => {
     const server = new Server('a').lead();
     server.change(add('d'), 4);
     server.command({ type: 'cancelChange', id: 4 });
-    expect(server.change(remove('d'), 5).said('refused')).toEqual([]);
+    expect(server.change(remove('d'), 5).outputsOf('refused')).toEqual([]);
   });
 });

@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import { RECENT_BYTES } from '../../../src/replication/consensus/retention.js';
-import { entries, Server, type Taken } from './script.js';
+import { entries, Server, type StepResult } from './script.js';
 
 /** The indexes of the entries in memory. */
 function inMemory(server: Server): number[] {
   return server.state.log.entries.map(({ index }) => index);
 }
 
-const applied = (server: Server, index: number): Taken => server.command({ type: 'applied', index });
+const applied = (server: Server, index: number): StepResult => server.command({ type: 'applied', index });
 
 describe("a leader's in-memory log", () => {
   /** A leader that has committed, stored and applied a large entry, which `c` lacks. */

@@ -5,8 +5,8 @@ import { intercept } from '../../io/requests/intercept.js';
 import { startCluster, write } from './node-cluster.js';
 
 /** The channel's message size limit, the largest payload that options allow, and a command that nearly fills it. */
-const MOST = 60_000;
-const PAYLOAD = MOST - 4096;
+const MAX_MESSAGE_BYTES = 60_000;
+const PAYLOAD = MAX_MESSAGE_BYTES - 4096;
 const LARGE = 'x'.repeat(PAYLOAD - 500);
 
 /** An address of the maximum length. */
@@ -15,11 +15,11 @@ const at = (...ids: readonly NodeId[]): { id: NodeId; address: string }[] =>
   ids.map((id) => ({ id, address: address(id) }));
 
 /** Makes the transport drop oversized messages, and counts them. */
-function narrow(transport: Transport): { readonly dropped: number } {
+function limitMessageSize(transport: Transport): { readonly dropped: number } {
   const codec = raftCodec();
   const counts = { dropped: 0 };
   intercept(transport, 'raft', (_to, message, send) => {
-    if (codec.encode(message).length <= MOST) return send();
+    if (codec.encode(message).length <= MAX_MESSAGE_BYTES) return send();
     counts.dropped++;
     return 'too-large';
   });
@@ -32,7 +32,7 @@ it.each(['entries', 'a snapshot'])(
     const none = { trailingEntries: 0, maxTrailingEntries: 0 };
     const cluster = await startCluster({ maxAppendBytes: PAYLOAD, snapshotChunkBytes: PAYLOAD, ...none });
     const leader = await cluster.leader();
-    const sent = narrow(leader.transport);
+    const sent = limitMessageSize(leader.transport);
     const late = cluster.others(leader.id)[0]!;
     cluster.isolate(late);
     await write(cluster, leader, LARGE);

@@ -495,7 +495,7 @@ export const raftMutants: readonly Mutant[] = [
   },
   {
     name: 'probes a follower again on every unreachable notification',
-    suite: 'test/replication/raft/notices.test.ts',
+    suite: 'test/replication/raft/host-notifications.test.ts',
     file: 'replication/consensus/leader-log/rules.ts',
     find: "if (peer?.flow === 'replicate') startProbing(peer);",
     replace: 'if (peer !== undefined) startProbing(peer);',

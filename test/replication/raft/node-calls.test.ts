@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { isQuorateError, TimeoutError } from '../../../src/entries/core.js';
 import { NotLeaderError } from '../../../src/entries/raft.js';
-import { line, many, startCluster, write } from './node-cluster.js';
+import { line, numberedLines, startCluster, write } from './node-cluster.js';
 
 describe('a proposal', () => {
-  const PLACES = ['the leader', 'a follower that forwards'];
+  const PROPOSERS = ['the leader', 'a follower that forwards'];
 
   async function startAt(where: string) {
     const cluster = await startCluster({ forwardProposals: true });
@@ -37,7 +37,7 @@ describe('a proposal', () => {
     expect(notebook.batches).toEqual([['1', '2', '3']]);
   });
 
-  it.each(PLACES)('is unaffected if its buffer is mutated after propose() on %s', async (where) => {
+  it.each(PROPOSERS)('is unaffected if its buffer is mutated after propose() on %s', async (where) => {
     const { cluster, node } = await startAt(where);
     const command = line('one');
     const result = node.propose(command);
@@ -83,7 +83,7 @@ describe('a proposal', () => {
     const old = await cluster.leader();
     cluster.isolate(old.id);
     // The new leader overwrites these two with its no-op and another command.
-    const lost = many(2, 'lost').map((text) => cluster.failure(old.node.propose(line(text))));
+    const lost = numberedLines(2, 'lost').map((text) => cluster.failure(old.node.propose(line(text))));
     await cluster.run(1);
     await write(cluster, await cluster.leader([old.id]), 'kept');
     cluster.rejoin(old.id);
@@ -116,7 +116,7 @@ describe('a proposal', () => {
     const lost = old.node.propose(line('lost'));
     lost.catch(() => {});
     await cluster.run(1);
-    await write(cluster, await cluster.leader([old.id]), ...many(12));
+    await write(cluster, await cluster.leader([old.id]), ...numberedLines(12));
     cluster.rejoin(old.id);
     expect(await cluster.failure(lost)).toMatchObject({ code: 'proposal-lost', outcome: 'unknown' });
   });
@@ -132,7 +132,7 @@ describe('a proposal', () => {
     expect(cluster.clock.now() - start).toBeLessThanOrEqual(301);
   });
 
-  it.each(PLACES)('can be aborted on %s, but may still be applied', async (where) => {
+  it.each(PROPOSERS)('can be aborted on %s, but may still be applied', async (where) => {
     const { cluster, node, notebook } = await startAt(where);
     const controller = new AbortController();
     const proposal = node.propose(line('x'), { signal: controller.signal });
@@ -142,7 +142,7 @@ describe('a proposal', () => {
     expect(notebook.lines).toEqual(['x']);
   });
 
-  it.each(PLACES)('is not submitted on %s if its signal is already aborted', async (where) => {
+  it.each(PROPOSERS)('is not submitted on %s if its signal is already aborted', async (where) => {
     const { cluster, node, notebook } = await startAt(where);
     const signal = AbortSignal.abort(new Error('no'));
     expect(await cluster.failure(node.propose(line('x'), { signal }))).toBe(signal.reason);

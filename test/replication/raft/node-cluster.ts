@@ -2,7 +2,7 @@ import type { NodeId } from '../../../src/entries/core.js';
 import { RaftNode, type RaftNodeEvents, type RaftNodeOptions } from '../../../src/entries/raft.js';
 import { startLogCluster, type LogCluster, type MemberOptions } from '../log/log-cluster.js';
 
-export { line, many, Notebook, WatchedJournal, write } from '../log/log-cluster.js';
+export { line, numberedLines, Notebook, WatchedJournal, write } from '../log/log-cluster.js';
 
 type Options = RaftNodeOptions<string>;
 
@@ -14,8 +14,8 @@ export function startCluster(
 }
 
 /** Records every event of a node, in order. */
-export function listen(node: RaftNode<string>): unknown[][] {
-  const heard: unknown[][] = [];
+export function recordEvents(node: RaftNode<string>): unknown[][] {
+  const events: unknown[][] = [];
   const names: (keyof RaftNodeEvents)[] = [
     'role',
     'leader',
@@ -27,8 +27,8 @@ export function listen(node: RaftNode<string>): unknown[][] {
     'installed',
     'failed',
   ];
-  for (const name of names) node.on(name, (...values: unknown[]) => heard.push([name, ...values]));
-  return heard;
+  for (const name of names) node.on(name, (...values: unknown[]) => events.push([name, ...values]));
+  return events;
 }
 
 /** Returns the uncaught exceptions raised during `run`. */

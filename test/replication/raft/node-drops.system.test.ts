@@ -5,7 +5,7 @@ import type { LeaderLogMessage } from '../../../src/replication/consensus/leader
 import { DroppedMessages } from '../../../src/replication/consensus/leader-log/node/dropped-messages.js';
 import { MessageLimits } from '../../../src/replication/log/message-limits.js';
 import { intercept } from '../../io/requests/intercept.js';
-import { line, many, startCluster, write } from './node-cluster.js';
+import { line, numberedLines, startCluster, write } from './node-cluster.js';
 
 /** Makes the Raft channel drop the next message of a type to each member, as a full queue does. */
 function dropNext(transport: Transport, type: LeaderLogMessage['type']): Set<NodeId> {
@@ -42,7 +42,7 @@ describe('a message that the transport drops at once', () => {
     const leader = await cluster.leader();
     const [away] = cluster.others(leader.id);
     await cluster.stop(away!);
-    await write(cluster, leader, ...many(50));
+    await write(cluster, leader, ...numberedLines(50));
     const dropped = dropNext(leader.transport, 'installSnapshot');
     const { notebook } = await cluster.start(away!);
     await cluster.until('the loss', () => dropped.size === 1);
@@ -52,23 +52,23 @@ describe('a message that the transport drops at once', () => {
   });
 
   it('is reported once per peer and tick, and only if it carried entries or a snapshot', async () => {
-    const told: RaftCommand[] = [];
+    const commands: RaftCommand[] = [];
     const sizes: Readonly<Record<NodeId, number>> = { b: 10_000 };
     const channel = { supports: { maxBytes: 20_000 }, maxBytesTo: (id: NodeId) => sizes[id] } as unknown as Channel;
-    const limits = new MessageLimits({ channel } as never, (command) => told.push(command));
+    const limits = new MessageLimits({ channel } as never, (command) => commands.push(command));
     const drops = new DroppedMessages(
       () => limits,
-      (command) => told.push(command),
+      (command) => commands.push(command),
     );
     const append = { type: 'appendEntries', entries: [{}] } as unknown as LeaderLogMessage;
-    const piece = { type: 'installSnapshot' } as LeaderLogMessage;
+    const chunk = { type: 'installSnapshot' } as LeaderLogMessage;
     for (let i = 0; i < 100; i++) drops.record('b', append);
-    drops.record('c', piece);
+    drops.record('c', chunk);
     drops.record('d', { ...append, entries: [] } as unknown as LeaderLogMessage);
     drops.record('d', { type: 'timeoutNow' } as LeaderLogMessage);
-    expect(told).toEqual([]); // reports are deferred until the effects have been processed
+    expect(commands).toEqual([]); // reports are deferred until the effects have been processed
     await Promise.resolve();
-    expect(told).toEqual([
+    expect(commands).toEqual([
       { type: 'limit', peer: 'b', maxBytes: 5904 },
       { type: 'unreachable', peer: 'b' },
       { type: 'limit', peer: 'c', maxBytes: 15_904 },
@@ -76,6 +76,6 @@ describe('a message that the transport drops at once', () => {
     ]);
     drops.record('b', append);
     await Promise.resolve();
-    expect(told).toHaveLength(6);
+    expect(commands).toHaveLength(6);
   });
 });

@@ -3,7 +3,7 @@ import { ClosedError, QuorateError } from '../../../src/entries/core.js';
 import { RaftNode } from '../../../src/entries/raft.js';
 import { MemoryJournal } from '../../../src/entries/storage/memory.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { line, listen, Notebook, startCluster, uncaughtDuring, write } from './node-cluster.js';
+import { line, recordEvents, Notebook, startCluster, uncaughtDuring, write } from './node-cluster.js';
 
 const REMEDY = 'every member will fail at that entry: fix the state machine, then restart the servers';
 
@@ -37,11 +37,11 @@ describe('a broken state machine', () => {
   it.each(broken)('fails the node when apply() %s', async (_, breakIt, why) => {
     const cluster = await startCluster({ ids: ['a'] });
     const { node, notebook } = await cluster.leader();
-    const heard = listen(node);
+    const events = recordEvents(node);
     breakIt(notebook);
     const results = Promise.allSettled([node.propose(line('x')), node.snapshot()]);
     await cluster.settled(results);
-    expect(heard.filter(([name]) => name === 'failed')).toMatchObject([['failed', { message: why }]]);
+    expect(events.filter(([name]) => name === 'failed')).toMatchObject([['failed', { message: why }]]);
     const error = (await cluster.failure(node.propose(line('y')))) as QuorateError;
     expect(error).toMatchObject({ code: 'closed', outcome: 'failed', cause: { code: 'node-failed' } });
   });
@@ -52,7 +52,7 @@ describe('a broken state machine', () => {
     notebook.apply = () => {
       throw new Error('torn page');
     };
-    listen(node);
+    recordEvents(node);
     const failures = [line('x'), line('y')].map((command) => cluster.failure(node.propose(command)));
     const error = (await failures[0]) as QuorateError;
     await failures[1];
@@ -68,7 +68,7 @@ describe('a node that has failed', () => {
     const cluster = await startCluster({ ids: ['a'] });
     const { node, notebook } = await cluster.leader();
     expect(node.status().failed).toBeNull();
-    listen(node);
+    recordEvents(node);
     notebook.apply = () => Promise.reject(new Error('torn page'));
     await cluster.failure(node.propose(line('x')));
     expect(node.status()).toMatchObject({ failed: { code: 'node-failed' }, role: 'follower', leader: null, peers: [] });
@@ -98,13 +98,13 @@ describe('journal failures', () => {
     const cluster = await startCluster({ ids: ['a'] });
     const leader = await cluster.leader();
     await write(cluster, leader, 'one');
-    const heard = listen(leader.node);
+    const events = recordEvents(leader.node);
     const full = new QuorateError('journal-full', 'no room', { outcome: 'unknown' });
     leader.journal.checkpoint = () => Promise.reject(full);
     leader.journal.beforeAppend = () => Promise.reject(full);
     expect(await cluster.failure(leader.node.snapshot())).toBe(full);
-    await cluster.until('the failure', () => heard.some(([name]) => name === 'failed'));
-    expect(heard.at(-1)).toEqual(['failed', full]);
+    await cluster.until('the failure', () => events.some(([name]) => name === 'failed'));
+    expect(events.at(-1)).toEqual(['failed', full]);
   });
 
   it('the node keeps running if only the checkpoint fails', async () => {
@@ -120,13 +120,13 @@ describe('journal failures', () => {
     const cluster = await startCluster();
     const leader = await cluster.leader();
     await cluster.run(50);
-    const heard = listen(leader.node);
+    const events = recordEvents(leader.node);
     leader.journal.beforeAppend = () => Promise.reject(new Error('disk full'));
     const read = leader.node.read();
     const outcome = cluster.failure(leader.node.propose(line('x')));
     expect(await outcome).toMatchObject({ code: 'node-failed', outcome: 'unknown', cause: { message: 'disk full' } });
     await cluster.failure(read);
-    expect(heard).toMatchObject([['failed', { message: 'disk full' }]]);
+    expect(events).toMatchObject([['failed', { message: 'disk full' }]]);
     const sent = leader.transport.status().peers.map((peer) => peer.sent);
     await cluster.run(500);
     expect(leader.transport.status().peers.map((peer) => peer.sent)).toEqual(sent);
@@ -162,7 +162,7 @@ describe('journal failures', () => {
     const cluster = await startCluster({ ids: ['a'] });
     const { node, journal } = await cluster.leader();
     await write(cluster, cluster.get('a'), 'kept');
-    listen(node);
+    recordEvents(node);
     journal.beforeAppend = () => Promise.reject(new Error('disk full'));
     await cluster.failure(node.propose(line('x')));
     await cluster.stop('a');
@@ -232,11 +232,11 @@ describe('RaftNode.close', () => {
     notebook.beforeApply = () => new Promise((resolve) => (release = resolve));
     node.propose(line('x')).catch(() => {});
     await cluster.run(10);
-    const heard = listen(node);
+    const events = recordEvents(node);
     await node.close();
     release();
     await cluster.run(1000);
-    expect(heard).toEqual([]);
+    expect(events).toEqual([]);
   });
 
   it('leaves the journal and the transport open', async () => {

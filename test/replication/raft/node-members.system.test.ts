@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { parseAddress, type NodeId, type Transport } from '../../../src/entries/core.js';
 import { catchWarnings } from '../../support/warnings.js';
-import { line, listen, many, startCluster, write } from './node-cluster.js';
+import { line, recordEvents, numberedLines, startCluster, write } from './node-cluster.js';
 
 const member = (id: string, address: string | null = null) => ({ id, address });
 const members = (...ids: string[]) => ids.map((id) => member(id));
@@ -9,7 +9,7 @@ const members = (...ids: string[]) => ids.map((id) => member(id));
 const JOINING = { members: {} };
 
 /** Makes a memory transport keep peer addresses, as network transports do. Returns the live map of addresses. */
-function dialedBy(
+function trackAddresses(
   transport: Transport,
   addresses: Readonly<Record<NodeId, string | null>>,
 ): Map<NodeId, string | null> {
@@ -25,12 +25,12 @@ describe('RaftNode.changeMembers', () => {
   it('adds a blank server as a voter and replicates the whole log to it', async () => {
     const cluster = await startCluster();
     const leader = await cluster.leader();
-    await write(cluster, leader, ...many(20));
+    await write(cluster, leader, ...numberedLines(20));
     const joining = await cluster.start('d', JOINING);
     await cluster.settled(leader.node.changeMembers({ type: 'add', member: member('d'), as: 'voter' }));
     expect(leader.node.status()).toMatchObject({ members: ['a', 'b', 'c', 'd'], learners: [], changing: false });
     await cluster.run(20);
-    expect(joining.notebook.lines).toEqual(many(20));
+    expect(joining.notebook.lines).toEqual(numberedLines(20));
     expect(joining.node.status()).toMatchObject({ members: ['a', 'b', 'c', 'd'], membership: 'voter' });
   });
 
@@ -74,24 +74,24 @@ describe('RaftNode.changeMembers', () => {
   it('removes the leader, and a successor takes over within an election timeout', async () => {
     const cluster = await startCluster();
     const leader = await cluster.leader();
-    const heard = listen(leader.node);
+    const emitted = recordEvents(leader.node);
     await cluster.settled(leader.node.changeMembers({ type: 'remove', member: leader.id }));
     const before = cluster.clock.now();
     const next = await cluster.leader([leader.id]);
     expect(cluster.clock.now() - before).toBeLessThan(50);
     expect(next.node.status().members).toEqual(cluster.others(leader.id));
     expect(leader.node.status()).toMatchObject({ role: 'follower', membership: 'none' });
-    expect(heard.filter(([name]) => name === 'removed')).toHaveLength(1);
+    expect(emitted.filter(([name]) => name === 'removed')).toHaveLength(1);
   });
 
   it('emits `removed` on the removed member, which does not disrupt the cluster afterwards', async () => {
     const cluster = await startCluster();
     const leader = await cluster.leader();
     const removed = cluster.others(leader.id)[0]!;
-    const heard = listen(cluster.get(removed).node);
+    const emitted = recordEvents(cluster.get(removed).node);
     await cluster.settled(leader.node.changeMembers({ type: 'remove', member: removed }));
     await cluster.run(1000);
-    expect(heard.filter(([name]) => name === 'removed')).toHaveLength(1);
+    expect(emitted.filter(([name]) => name === 'removed')).toHaveLength(1);
     expect(leader.node.status()).toMatchObject({ role: 'leader', term: leader.node.status().term });
     expect(cluster.get(removed).node.status().term).toBe(leader.node.status().term);
   });
@@ -99,11 +99,11 @@ describe('RaftNode.changeMembers', () => {
   it('emits `members` on every member', async () => {
     const cluster = await startCluster();
     const leader = await cluster.leader();
-    const heard = [...cluster.running.values()].map(({ node }) => listen(node));
+    const emitted = [...cluster.running.values()].map(({ node }) => recordEvents(node));
     await cluster.settled(leader.node.changeMembers({ type: 'add', member: member('d'), as: 'learner' }));
     await cluster.run(20);
     const configuration = { voters: members('a', 'b', 'c'), outgoing: [], learners: members('d') };
-    for (const events of heard) expect(events).toContainEqual(['members', configuration]);
+    for (const events of emitted) expect(events).toContainEqual(['members', configuration]);
   });
 
   it('persists the new membership across a restart, overriding the `members` option', async () => {
@@ -139,7 +139,7 @@ describe('RaftNode.changeMembers', () => {
     for (const id of [old, next]) await cluster.stop(id);
     const { node, transport } = cluster.get(own);
     const { lastIndex, term: prevLogTerm, addresses } = node.status();
-    const dialed = dialedBy(transport, addresses);
+    const dialed = trackAddresses(transport, addresses);
     const append = { type: 'appendEntries', prevLogIndex: lastIndex, prevLogTerm, leaderCommit: lastIndex, round: 0 };
     const send = (from: NodeId, term: number, entry: object): Promise<void> => {
       const entries = [{ index: lastIndex + 1, term, ...entry }];
@@ -162,14 +162,14 @@ describe('RaftNode.changeMembers', () => {
 it('applying a membership change late keeps the addresses of members added since', async () => {
   const cluster = await startCluster();
   const { node, notebook, transport } = await cluster.leader();
-  const dialed = dialedBy(transport, node.status().addresses);
-  let goOn = (): void => {};
-  notebook.beforeApply = () => new Promise<void>((resolve) => (goOn = resolve));
+  const dialed = trackAddresses(transport, node.status().addresses);
+  let resume = (): void => {};
+  notebook.beforeApply = () => new Promise<void>((resolve) => (resume = resolve));
   void node.propose(line('slow'));
   for (const id of ['d', 'e']) {
     await cluster.settled(node.changeMembers({ type: 'add', member: member(id, `${id}:1`), as: 'learner' }));
   }
-  goOn();
+  resume();
   await cluster.until('both changes are applied', () => node.status().appliedIndex === node.status().commitIndex);
   expect([dialed.get('d'), dialed.get('e')]).toEqual(['d:1', 'e:1']);
 });
@@ -261,13 +261,13 @@ it('a member that missed a membership change learns it from a snapshot and emits
   const away = cluster.others(leader.id)[0]!;
   await cluster.stop(away);
   await cluster.settled(leader.node.changeMembers({ type: 'add', member: member('d', 'host:9'), as: 'learner' }));
-  await write(cluster, leader, ...many(20));
+  await write(cluster, leader, ...numberedLines(20));
   const back = await cluster.start(away);
-  const heard = listen(back.node);
+  const emitted = recordEvents(back.node);
   await cluster.until('it has all', () => back.notebook.lines.length === 20);
   expect(back.node.status().learners).toEqual(['d']);
   const configuration = { voters: members('a', 'b', 'c'), outgoing: [], learners: [member('d', 'host:9')] };
-  expect(heard).toContainEqual(['members', configuration]);
+  expect(emitted).toContainEqual(['members', configuration]);
   await cluster.settled(leader.node.propose(line('more')));
 });
 
@@ -279,10 +279,10 @@ it('a member removed while offline emits `removed` when it returns', async () =>
   await cluster.stop(away);
   await cluster.settled(leader.node.changeMembers({ type: 'remove', member: away }));
   const back = await cluster.start(away);
-  const heard = listen(back.node);
+  const emitted = recordEvents(back.node);
   expect(back.node.status().membership).toBe('voter');
   await cluster.run(1000);
-  expect(heard.filter(([name]) => name === 'removed')).toHaveLength(1);
+  expect(emitted.filter(([name]) => name === 'removed')).toHaveLength(1);
   expect(back.node.status()).toMatchObject({ membership: 'none', role: 'follower', leader: null });
 });
 
@@ -290,7 +290,7 @@ it('a removed member emits `removed` once, however many peers notify it', async 
   const cluster = await startCluster();
   const leader = await cluster.leader();
   const [removed, other] = cluster.others(leader.id);
-  const heard = listen(cluster.get(removed!).node);
+  const emitted = recordEvents(cluster.get(removed!).node);
   await cluster.settled(leader.node.changeMembers({ type: 'remove', member: removed! }));
   await cluster.run(20);
   await cluster.stop(other!);
@@ -300,7 +300,7 @@ it('a removed member emits `removed` once, however many peers notify it', async 
   expect(channel.send(removed!, { type: 'removed', term: 9, index: 99 })).toBe(true);
   await cluster.run(5);
   expect(cluster.get(removed!).node.status().membership).toBe('none');
-  expect(heard.filter(([name]) => name === 'removed')).toHaveLength(1);
+  expect(emitted.filter(([name]) => name === 'removed')).toHaveLength(1);
 });
 
 it('a member restarted with its removal in the log emits `removed` once that commits', async () => {
@@ -315,24 +315,24 @@ it('a member restarted with its removal in the log emits `removed` once that com
   await cluster.until('it has that', () => cluster.get(removed).node.status().membership === 'none');
   await cluster.stop(removed);
   const { node } = await cluster.start(removed);
-  const heard = listen(node);
+  const emitted = recordEvents(node);
   await cluster.run(20);
   cluster.network.connect(leader.id, other);
   await cluster.settled(change);
   await cluster.run(20);
   expect(node.status().appliedIndex).toBe(leader.node.status().commitIndex);
-  expect(heard.filter(([name]) => name === 'removed')).toHaveLength(1);
+  expect(emitted.filter(([name]) => name === 'removed')).toHaveLength(1);
 });
 
 it('a member that is re-added and removed again emits `removed` again', async () => {
   const cluster = await startCluster();
   const { node, id } = await cluster.leader();
   const away = cluster.others(id)[0]!;
-  const heard = listen(cluster.get(away).node);
+  const emitted = recordEvents(cluster.get(away).node);
   for (let times = 1; times <= 2; times++) {
     await cluster.settled(node.changeMembers({ type: 'remove', member: away }));
     await cluster.run(20);
-    expect(heard.filter(([name]) => name === 'removed')).toHaveLength(times);
+    expect(emitted.filter(([name]) => name === 'removed')).toHaveLength(times);
     await cluster.settled(node.changeMembers({ type: 'add', member: member(away), as: 'learner' }));
     await cluster.run(20);
   }

@@ -71,7 +71,7 @@ export const nodeMutants: readonly Mutant[] = [
   },
   {
     name: 'an aborted caller is released instead of a waiting caller',
-    suite: 'test/replication/raft/node-held-callers.test.ts',
+    suite: 'test/replication/raft/node-blocked-callers.test.ts',
     file: 'replication/consensus/leader-log/node/blocked-callers.ts',
     find: '      this.#waiters.delete(waiter!); // in case the signal aborted the call\n',
     replace: '',

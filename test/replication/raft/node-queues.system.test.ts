@@ -2,23 +2,23 @@ import { describe, expect, it } from 'vitest';
 import { isQuorateError } from '../../../src/entries/core.js';
 import { NotLeaderError, type RaftNode } from '../../../src/entries/raft.js';
 import { intercept } from '../../io/requests/intercept.js';
-import { line, listen, many, startCluster, write } from './node-cluster.js';
+import { line, recordEvents, numberedLines, startCluster, write } from './node-cluster.js';
 
 describe('backpressure', () => {
   it('rejects proposals when overloaded, and drained() resolves once they fit again', async () => {
     const cluster = await startCluster({ maxUncommittedBytes: 1000 });
     const { node } = await cluster.leader();
-    const heard = listen(node);
+    const events = recordEvents(node);
     const outcomes = await cluster.settled(
-      Promise.allSettled(many(5).map((text) => node.propose(line(text.padEnd(150))))),
+      Promise.allSettled(numberedLines(5).map((text) => node.propose(line(text.padEnd(150))))),
     );
     expect(outcomes.filter(({ status }) => status === 'rejected')).toHaveLength(1);
-    const held = many(4).map((text) => node.propose(line(text.padEnd(150))));
+    const held = numberedLines(4).map((text) => node.propose(line(text.padEnd(150))));
     await cluster.run(0);
     const refused = await cluster.failure(node.propose(line('x'.repeat(300))));
     expect(refused).toMatchObject({ code: 'overloaded', outcome: 'failed' });
     await cluster.settled(node.drained());
-    expect(heard.filter(([name]) => name === 'drained')).toHaveLength(2); // once per overload
+    expect(events.filter(([name]) => name === 'drained')).toHaveLength(2); // once per overload
     await cluster.settled(node.propose(line('x'.repeat(300))));
     await cluster.settled(Promise.all(held));
   });
@@ -26,11 +26,11 @@ describe('backpressure', () => {
   it('emits `drained` even if the overload came from a single batch', async () => {
     const cluster = await startCluster({ maxUncommittedBytes: 1000 });
     const { node } = await cluster.leader();
-    const heard = listen(node);
-    const proposals = Promise.allSettled(many(9).map((text) => node.propose(line(text.padEnd(300)))));
+    const events = recordEvents(node);
+    const proposals = Promise.allSettled(numberedLines(9).map((text) => node.propose(line(text.padEnd(300)))));
     expect((await cluster.settled(proposals)).filter(({ status }) => status === 'rejected')).toHaveLength(7);
     await cluster.run(1);
-    expect(heard.filter(([name]) => name === 'drained')).toHaveLength(1);
+    expect(events.filter(([name]) => name === 'drained')).toHaveLength(1);
   });
 
   it('keeps the leader when one batch takes longer than an election timeout to write', async () => {
@@ -42,7 +42,7 @@ describe('backpressure', () => {
       const bytes = journal.appended.at(-1)!.reduce((sum, { data }) => sum + data.length, 0);
       return (disk = disk.then(() => new Promise((resolve) => void cluster.clock.after(bytes / 25_000, resolve))));
     };
-    const proposals = many(5).map((text) => node.propose(line(text.padEnd(1_000_000))));
+    const proposals = numberedLines(5).map((text) => node.propose(line(text.padEnd(1_000_000))));
     await cluster.settled(Promise.all(proposals));
     await cluster.until('its own disk has all', () => node.status().storedIndex === node.status().lastIndex);
     expect(node.status()).toMatchObject({ role: 'leader', term });
@@ -61,7 +61,7 @@ describe('backpressure', () => {
   });
 
   /** Retries a call until it is no longer rejected as `overloaded`. Returns the number of attempts. */
-  async function persist(node: RaftNode<string>, ask: () => Promise<unknown>): Promise<number> {
+  async function retryOnOverload(node: RaftNode<string>, ask: () => Promise<unknown>): Promise<number> {
     for (let attempts = 1; ; attempts++) {
       try {
         await ask();
@@ -83,7 +83,9 @@ describe('backpressure', () => {
       });
       const leader = await cluster.leader();
       const { node } = where === 'the leader' ? leader : cluster.get(cluster.others(leader.id)[0]!);
-      const proposals = many(500).map((text) => persist(node, () => node.propose(line(text.padEnd(936)))));
+      const proposals = numberedLines(500).map((text) =>
+        retryOnOverload(node, () => node.propose(line(text.padEnd(936)))),
+      );
       const attempts = await cluster.settled(Promise.all(proposals));
       expect(attempts.reduce((sum, count) => sum + count)).toBeLessThan(2500); // 20 fit at a time
       expect(leader.notebook.lines).toHaveLength(500);
@@ -94,7 +96,7 @@ describe('backpressure', () => {
     const cluster = await startCluster({ maxPendingReads: 10 });
     const { node } = await cluster.leader();
     const attempts = await cluster.settled(
-      Promise.all(Array.from({ length: 200 }, () => persist(node, () => node.read()))),
+      Promise.all(Array.from({ length: 200 }, () => retryOnOverload(node, () => node.read()))),
     );
     expect(attempts.reduce((sum, count) => sum + count)).toBeLessThan(800);
   });
@@ -103,10 +105,10 @@ describe('backpressure', () => {
     const cluster = await startCluster({ maxPendingReads: 1 });
     const { node } = await cluster.leader();
     await cluster.run(50);
-    const heard = listen(node);
+    const events = recordEvents(node);
     const outcomes = await cluster.settled(Promise.allSettled([node.read(), node.read()]));
     expect(outcomes.map(({ status }) => status)).toEqual(['fulfilled', 'rejected']);
-    expect(heard.filter(([name]) => name === 'drained')).toHaveLength(1);
+    expect(events.filter(([name]) => name === 'drained')).toHaveLength(1);
   });
 
   it('drained() resolves immediately if no call was rejected', async () => {
@@ -288,7 +290,7 @@ describe('RaftNode.status', () => {
     const leader = await cluster.leader();
     const [away] = cluster.others(leader.id);
     await cluster.stop(away!);
-    await write(cluster, leader, ...many(30));
+    await write(cluster, leader, ...numberedLines(30));
     await cluster.start(away!);
     const has = (): unknown => leader.node.status().peers.find(({ id }) => id === away)!.snapshotBytes;
     for (const bytes of [0, 50, 100, null]) await cluster.until(`it has ${bytes}`, () => has() === bytes);

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { intercept } from '../../io/requests/intercept.js';
-import { listen, many, startCluster, write } from './node-cluster.js';
+import { recordEvents, numberedLines, startCluster, write } from './node-cluster.js';
 
 describe('RaftNode after a restart', () => {
   it('restores its term and its log from the journal', async () => {
@@ -32,7 +32,7 @@ describe('RaftNode after a restart', () => {
   it('is not resent its whole log if it was offline during an election', async () => {
     const cluster = await startCluster({ snapshotEveryEntries: 30 });
     const old = await cluster.leader();
-    await write(cluster, old, ...many(100));
+    await write(cluster, old, ...numberedLines(100));
     await cluster.stop(old.id);
     const next = await cluster.leader();
     const sent = new Set<number>();
@@ -121,13 +121,13 @@ describe('entries that are no longer in memory', () => {
     const cluster = await startCluster({ logMemoryBytes: 0, maxAppendBytes: 200, snapshotEveryEntries: 0 });
     const leader = await cluster.leader();
     const [away] = cluster.others(leader.id);
-    await write(cluster, leader, ...many(5, 'early'));
+    await write(cluster, leader, ...numberedLines(5, 'early'));
     await cluster.run(50);
     await cluster.stop(away!);
-    await write(cluster, leader, ...many(20));
+    await write(cluster, leader, ...numberedLines(20));
     const { notebook } = await cluster.start(away!);
     await cluster.until('all of it', () => notebook.lines.length === 25);
-    expect(notebook.lines).toEqual([...many(5, 'early'), ...many(20)]);
+    expect(notebook.lines).toEqual([...numberedLines(5, 'early'), ...numberedLines(20)]);
   });
 
   it('fail the node when the journal cannot read them', async () => {
@@ -135,11 +135,11 @@ describe('entries that are no longer in memory', () => {
     const leader = await cluster.leader();
     const [away] = cluster.others(leader.id);
     await cluster.stop(away!);
-    await write(cluster, leader, ...many(20));
-    const heard = listen(leader.node);
+    await write(cluster, leader, ...numberedLines(20));
+    const events = recordEvents(leader.node);
     leader.journal.read = () => Promise.reject(new Error('bad sector'));
     await cluster.start(away!);
-    await cluster.until('the failure', () => heard.some(([name]) => name === 'failed'));
-    expect(heard.at(-1)).toMatchObject(['failed', { message: 'bad sector' }]);
+    await cluster.until('the failure', () => events.some(([name]) => name === 'failed'));
+    expect(events.at(-1)).toMatchObject(['failed', { message: 'bad sector' }]);
   });
 });

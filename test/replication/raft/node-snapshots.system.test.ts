@@ -1,17 +1,17 @@
 import { describe, expect, it } from 'vitest';
 import { MemoryJournal } from '../../../src/entries/storage/memory.js';
-import { line, listen, many, startCluster, write } from './node-cluster.js';
+import { line, recordEvents, numberedLines, startCluster, write } from './node-cluster.js';
 
 /** Frequent snapshots with no trailing entries, so any lagging member needs a snapshot. */
 const EVERY_TEN = { snapshotEveryEntries: 10, trailingEntries: 0, maxTrailingEntries: 0 };
 
 /** Starts a cluster in which one stopped server lacks entries that the others have compacted. */
-async function leaveBehind() {
+async function startWithLaggingMember() {
   const cluster = await startCluster(EVERY_TEN);
   const leader = await cluster.leader();
   const away = cluster.others(leader.id)[0]!;
   await cluster.stop(away);
-  await write(cluster, leader, ...many(30));
+  await write(cluster, leader, ...numberedLines(30));
   return { away, cluster, leader };
 }
 
@@ -19,7 +19,7 @@ describe('RaftNode snapshots', () => {
   it('takes a snapshot after `snapshotEveryEntries`, and compacts the log', async () => {
     const cluster = await startCluster({ snapshotEveryEntries: 10, trailingEntries: 2, maxTrailingEntries: 2 });
     const leader = await cluster.leader();
-    await write(cluster, leader, ...many(25));
+    await write(cluster, leader, ...numberedLines(25));
     await cluster.run(50);
     for (const { node } of cluster.running.values()) expect(node.status().snapshotIndex).toBeGreaterThanOrEqual(20);
     const indexes = cluster.store(leader.id).records.map(({ index }) => index);
@@ -30,7 +30,7 @@ describe('RaftNode snapshots', () => {
   it('retains only about `snapshotEveryBytes` of commands behind a snapshot', async () => {
     const cluster = await startCluster({ snapshotEveryBytes: 1000 });
     const leader = await cluster.leader();
-    for (const text of many(50)) await write(cluster, leader, text.padEnd(100));
+    for (const text of numberedLines(50)) await write(cluster, leader, text.padEnd(100));
     const { snapshotIndex, lastIndex } = leader.node.status();
     expect(lastIndex - snapshotIndex).toBeLessThan(10);
     const kept = cluster.store(leader.id).records.filter(({ index }) => index > 0 && index <= snapshotIndex);
@@ -41,7 +41,7 @@ describe('RaftNode snapshots', () => {
   it('takes no automatic snapshot when `snapshotEveryEntries` is 0', async () => {
     const cluster = await startCluster({ snapshotEveryEntries: 0 });
     const leader = await cluster.leader();
-    await write(cluster, leader, ...many(25));
+    await write(cluster, leader, ...numberedLines(25));
     expect(leader.node.status().snapshotIndex).toBe(0);
   });
 
@@ -59,10 +59,10 @@ describe('RaftNode snapshots', () => {
     const cluster = await startCluster();
     const leader = await cluster.leader();
     await write(cluster, leader, 'one');
-    const heard = listen(leader.node);
+    const events = recordEvents(leader.node);
     const indexes = await cluster.settled(Promise.all([leader.node.snapshot(), leader.node.snapshot()]));
     expect(indexes[0]).toBe(indexes[1]);
-    expect(heard).toEqual([['snapshot', indexes[0]]]);
+    expect(events).toEqual([['snapshot', indexes[0]]]);
   });
 
   it('abandons a snapshot in progress on close, so that the reopened node is unaffected', async () => {
@@ -85,7 +85,7 @@ describe('RaftNode snapshots', () => {
     const away = cluster.others(leader.id)[0]!;
     const { journal } = cluster.get(away);
     await cluster.stop(away);
-    await write(cluster, leader, ...many(30));
+    await write(cluster, leader, ...numberedLines(30));
     await cluster.start(away, { journal });
     const has = (): unknown => leader.node.status().peers.find(({ id }) => id === away)!.snapshotBytes;
     await cluster.until('it has a piece', () => has() === 50);
@@ -113,18 +113,18 @@ describe('RaftNode snapshots', () => {
     const cluster = await startCluster({ snapshotEveryEntries: 10 });
     const leader = await cluster.leader();
     expect(leader.node.status().snapshotFailure).toBeNull();
-    const heard: unknown[][] = [];
-    leader.node.on('snapshotFailed', (error) => heard.push(['snapshotFailed', error]));
-    leader.node.on('snapshot', () => heard.push(['snapshot', leader.node.status().snapshotFailure]));
+    const events: unknown[][] = [];
+    leader.node.on('snapshotFailed', (error) => events.push(['snapshotFailed', error]));
+    leader.node.on('snapshot', () => events.push(['snapshot', leader.node.status().snapshotFailure]));
     const full = new Error('no room for a checkpoint');
     const checkpoint = leader.journal.checkpoint.bind(leader.journal);
     leader.journal.checkpoint = () => Promise.reject(full);
-    await write(cluster, leader, ...many(15));
-    expect(heard).toEqual([['snapshotFailed', full]]);
+    await write(cluster, leader, ...numberedLines(15));
+    expect(events).toEqual([['snapshotFailed', full]]);
     expect(leader.node.status()).toMatchObject({ failed: null, snapshotIndex: 0, snapshotFailure: { error: full } });
     leader.journal.checkpoint = checkpoint;
-    await write(cluster, leader, ...many(10));
-    expect(heard.slice(1)).toEqual([['snapshot', null]]);
+    await write(cluster, leader, ...numberedLines(10));
+    expect(events.slice(1)).toEqual([['snapshot', null]]);
   });
 
   it('catches up a lagging follower with a chunked snapshot, then resumes replication', async () => {
@@ -132,30 +132,30 @@ describe('RaftNode snapshots', () => {
     const leader = await cluster.leader();
     const [away] = cluster.others(leader.id);
     await cluster.stop(away!);
-    await write(cluster, leader, ...many(50));
+    await write(cluster, leader, ...numberedLines(50));
     const { node, notebook } = await cluster.start(away!);
     await cluster.until('the snapshot', () => notebook.restored > 0);
     await write(cluster, leader, 'after');
     await cluster.until('the rest', () => notebook.lines.length === 51);
-    expect(notebook.lines).toEqual([...many(50), 'after']);
+    expect(notebook.lines).toEqual([...numberedLines(50), 'after']);
     expect(node.status().snapshotIndex).toBeGreaterThan(40);
     await cluster.stop(away!);
     const again = await cluster.start(away!);
     await cluster.until('all again', () => again.notebook.lines.length === 51);
-    expect(again.notebook.lines).toEqual([...many(50), 'after']);
+    expect(again.notebook.lines).toEqual([...numberedLines(50), 'after']);
   });
 
   it('sends a snapshot to a follower with a blank journal', async () => {
-    const { away, cluster } = await leaveBehind();
+    const { away, cluster } = await startWithLaggingMember();
     const { notebook } = await cluster.start(away, { journal: new MemoryJournal(), members: {} });
     await cluster.until('all of it', () => notebook.lines.length === 30);
-    expect(notebook.lines).toEqual(many(30));
+    expect(notebook.lines).toEqual(numberedLines(30));
   });
 
   it('catches up a wiped learner from the log while the leader still has all entries', async () => {
     const cluster = await startCluster();
     const leader = await cluster.leader();
-    await write(cluster, leader, ...many(30));
+    await write(cluster, leader, ...numberedLines(30));
     await cluster.start('d', { members: {} });
     const change = { type: 'add', member: { id: 'd', address: null }, as: 'learner' } as const;
     await cluster.settled(leader.node.changeMembers(change));
@@ -167,11 +167,11 @@ describe('RaftNode snapshots', () => {
   });
 
   it("takes its own snapshots again after installing the leader's", async () => {
-    const { away, cluster, leader } = await leaveBehind();
+    const { away, cluster, leader } = await startWithLaggingMember();
     const { node, notebook } = await cluster.start(away);
     await cluster.until('the snapshot', () => notebook.restored > 0);
     const { snapshotIndex } = node.status();
-    await write(cluster, leader, ...many(25, 'more'));
+    await write(cluster, leader, ...numberedLines(25, 'more'));
     await cluster.until('one of its own', () => node.status().snapshotIndex > snapshotIndex + 10);
   });
 
@@ -181,7 +181,7 @@ describe('RaftNode snapshots', () => {
     const leader = await cluster.leader();
     const [away] = cluster.others(leader.id);
     await cluster.stop(away!);
-    await write(cluster, leader, ...many(30));
+    await write(cluster, leader, ...numberedLines(30));
     const { notebook, transport } = await cluster.start(away!, {
       journal: new MemoryJournal(),
       members: {},
@@ -195,16 +195,16 @@ describe('RaftNode snapshots', () => {
   });
 
   it('fails when restore() rejects', async () => {
-    const { away, cluster } = await leaveBehind();
+    const { away, cluster } = await startWithLaggingMember();
     const { node, notebook } = await cluster.start(away);
     notebook.restore = () => Promise.reject(new Error('torn page'));
-    const heard = listen(node);
-    await cluster.until('the failure', () => heard.some(([name]) => name === 'failed'));
-    expect(heard.at(-1)).toMatchObject(['failed', { message: 'torn page' }]);
+    const events = recordEvents(node);
+    await cluster.until('the failure', () => events.some(([name]) => name === 'failed'));
+    expect(events.at(-1)).toMatchObject(['failed', { message: 'torn page' }]);
   });
 
   it('restores the whole snapshot on reopening after an interrupted restore', async () => {
-    const { away, cluster } = await leaveBehind();
+    const { away, cluster } = await startWithLaggingMember();
     const { node, notebook } = await cluster.start(away);
     notebook.restore = async (chunks) => {
       for await (const _ of chunks) throw new Error('out of memory');
@@ -214,20 +214,20 @@ describe('RaftNode snapshots', () => {
     await cluster.stop(away);
     const again = await cluster.start(away);
     await cluster.until('all of it', () => again.notebook.lines.length >= 30);
-    expect(again.notebook.lines).toEqual(many(30));
+    expect(again.notebook.lines).toEqual(numberedLines(30));
   });
 
   it('fails when the journal cannot read a snapshot for sending', async () => {
-    const { away, cluster, leader } = await leaveBehind();
-    const heard = listen(leader.node);
+    const { away, cluster, leader } = await startWithLaggingMember();
+    const events = recordEvents(leader.node);
     leader.journal.readCheckpoint = () => Promise.reject(new Error('bad sector'));
     await cluster.start(away);
-    await cluster.until('the failure', () => heard.some(([name]) => name === 'failed'));
-    expect(heard.at(-1)).toMatchObject(['failed', { message: 'bad sector' }]);
+    await cluster.until('the failure', () => events.some(([name]) => name === 'failed'));
+    expect(events.at(-1)).toMatchObject(['failed', { message: 'bad sector' }]);
   });
 
   it('emits no event if closed while restoring a snapshot', async () => {
-    const { away, cluster } = await leaveBehind();
+    const { away, cluster } = await startWithLaggingMember();
     const { node, notebook } = await cluster.start(away);
     let release = (): void => {};
     let began = false;
@@ -236,11 +236,11 @@ describe('RaftNode snapshots', () => {
       return new Promise((resolve) => (release = resolve));
     };
     await cluster.until('the restoring', () => began);
-    const heard = listen(node);
+    const events = recordEvents(node);
     await node.close();
     release();
     await cluster.run(100);
-    expect(heard).toEqual([]);
+    expect(events).toEqual([]);
   });
 
   it('emits no event if closed while storing a snapshot', async () => {
@@ -254,11 +254,11 @@ describe('RaftNode snapshots', () => {
     };
     const outcome = leader.node.snapshot().catch((error: unknown) => error);
     await cluster.run(10);
-    const heard = listen(leader.node);
+    const events = recordEvents(leader.node);
     await leader.node.close();
     release();
     await cluster.run(10);
-    expect(heard).toEqual([]);
+    expect(events).toEqual([]);
     expect(await outcome).toMatchObject({ code: 'closed', outcome: 'unknown' });
   });
 
@@ -267,7 +267,7 @@ describe('RaftNode snapshots', () => {
     const leader = await cluster.leader();
     const [away] = cluster.others(leader.id);
     await cluster.stop(away!);
-    await write(cluster, leader, ...many(30));
+    await write(cluster, leader, ...numberedLines(30));
     const first = await cluster.start(away!);
     const { lastIndex } = first.node.status();
     await cluster.run(10);
@@ -277,16 +277,16 @@ describe('RaftNode snapshots', () => {
     const { node, notebook } = await cluster.start(away!);
     expect(node.status()).toMatchObject({ lastIndex, snapshotIndex: 0 });
     await cluster.until('all of it', () => notebook.lines.length === 30);
-    expect(notebook.lines).toEqual(many(30));
+    expect(notebook.lines).toEqual(numberedLines(30));
   });
 
   it('can take a snapshot right after an incoming snapshot is abandoned', async () => {
     const cluster = await startCluster({ ...EVERY_TEN, snapshotEveryEntries: 0, snapshotChunkBytes: 10 });
     const old = await cluster.leader();
     const [away, next] = cluster.others(old.id);
-    await write(cluster, old, ...many(3));
+    await write(cluster, old, ...numberedLines(3));
     cluster.isolate(away!);
-    await write(cluster, old, ...many(10));
+    await write(cluster, old, ...numberedLines(10));
     await cluster.settled(old.node.snapshot());
     cluster.rejoin(away!);
     const { node } = cluster.get(away!);
@@ -315,7 +315,7 @@ describe('RaftNode snapshots', () => {
     };
     const own = node.snapshot().catch(() => {});
     cluster.isolate(away!);
-    await write(cluster, leader, ...many(30));
+    await write(cluster, leader, ...numberedLines(30));
     cluster.rejoin(away!);
     await cluster.run(50);
     expect(notebook.restored).toBe(0);
@@ -329,11 +329,11 @@ describe('RaftNode snapshots', () => {
 it('a follower installs a snapshot even if new snapshots are taken faster than they transfer', async () => {
   const cluster = await startCluster({ snapshotEveryEntries: 10, snapshotChunkBytes: 8 });
   const leader = await cluster.leader();
-  await write(cluster, leader, ...many(50));
+  await write(cluster, leader, ...numberedLines(50));
   const joining = await cluster.start('d', { members: {} });
-  const heard = listen(joining.node);
+  const events = recordEvents(joining.node);
   const change = leader.node.changeMembers({ type: 'add', member: { id: 'd', address: null }, as: 'learner' });
-  const arrived = (): boolean => heard.some(([name]) => name === 'installed');
+  const arrived = (): boolean => events.some(([name]) => name === 'installed');
   for (let count = 0; count < 500 && !arrived(); count++) await write(cluster, leader, `more ${count}`);
   await cluster.settled(change);
   expect(arrived()).toBe(true);

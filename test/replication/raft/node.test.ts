@@ -2,19 +2,20 @@ import { describe, expect, it } from 'vitest';
 import { RaftNode } from '../../../src/entries/raft.js';
 import { MemoryJournal } from '../../../src/entries/storage/memory.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { listen, many, Notebook, startCluster, uncaughtDuring, write } from './node-cluster.js';
+import { recordEvents, numberedLines, Notebook, startCluster, uncaughtDuring, write } from './node-cluster.js';
 
 describe('a leader change', () => {
   it('keeps all acknowledged writes', async () => {
     const cluster = await startCluster();
     const old = await cluster.leader();
-    await write(cluster, old, ...many(10));
+    await write(cluster, old, ...numberedLines(10));
     await cluster.stop(old.id);
     const next = await cluster.leader();
     await write(cluster, next, 'after');
     await cluster.start(old.id);
     await cluster.until('all applied', () => cluster.get(old.id).notebook.lines.length === 11);
-    for (const { notebook } of cluster.running.values()) expect(notebook.lines).toEqual([...many(10), 'after']);
+    for (const { notebook } of cluster.running.values())
+      expect(notebook.lines).toEqual([...numberedLines(10), 'after']);
   });
 
   it('makes the old leader a follower when it rejoins', async () => {
@@ -77,15 +78,15 @@ describe('status', () => {
 describe('events', () => {
   it('emits `role` and `leader` on the leader and on followers', async () => {
     const cluster = await startCluster();
-    const heard = new Map([...cluster.running].map(([id, { node }]) => [id, listen(node)]));
+    const events = new Map([...cluster.running].map(([id, { node }]) => [id, recordEvents(node)]));
     const { id, node } = await cluster.leader();
     const { term } = node.status();
-    expect(heard.get(id)!.slice(-2)).toEqual([
+    expect(events.get(id)!.slice(-2)).toEqual([
       ['role', { role: 'leader', term, leader: id }],
       ['leader', id, term],
     ]);
     for (const other of cluster.others(id)) {
-      expect(heard.get(other)!.slice(-2)).toEqual([
+      expect(events.get(other)!.slice(-2)).toEqual([
         ['role', { role: 'follower', term, leader: id }],
         ['leader', id, term],
       ]);
@@ -108,11 +109,11 @@ describe('events', () => {
   it('emits `leader` with null when the leader is lost', async () => {
     const cluster = await startCluster();
     const { id, node } = await cluster.leader();
-    const heard = listen(node);
+    const events = recordEvents(node);
     cluster.isolate(id);
     await cluster.run(300);
     const { term } = node.status();
-    expect(heard).toContainEqual(['leader', null, term]);
+    expect(events).toContainEqual(['leader', null, term]);
   });
 
   it('emits `snapshot` for a snapshot taken and `installed` for a snapshot received', async () => {
@@ -120,12 +121,12 @@ describe('events', () => {
     const leader = await cluster.leader();
     const [away] = cluster.others(leader.id);
     await cluster.stop(away!);
-    const heard = listen(leader.node);
-    await write(cluster, leader, ...many(12));
-    expect(heard.filter(([name]) => name === 'snapshot').length).toBeGreaterThan(1);
+    const events = recordEvents(leader.node);
+    await write(cluster, leader, ...numberedLines(12));
+    expect(events.filter(([name]) => name === 'snapshot').length).toBeGreaterThan(1);
     const { node } = await cluster.start(away!);
-    const news = listen(node);
-    await cluster.until('an installed snapshot', () => news.some(([name]) => name === 'installed'));
+    const followerEvents = recordEvents(node);
+    await cluster.until('an installed snapshot', () => followerEvents.some(([name]) => name === 'installed'));
   });
 });
 

@@ -52,11 +52,11 @@ describe('two overlapping checkpoints', () => {
     server.accept('b');
     server.command({ type: 'applied', index: 6 });
     if (silent === 'second') server.accept('c', 2);
-    const first = server.command({ type: 'snapshot', index: 5 }).said('checkpoint');
+    const first = server.command({ type: 'snapshot', index: 5 }).outputsOf('checkpoint');
     if (silent === 'second') server.now += 100;
     else server.accept('c', 2);
     server.accept('b');
-    const second = server.command({ type: 'snapshot', index: secondIndex }).said('checkpoint');
+    const second = server.command({ type: 'snapshot', index: secondIndex }).outputsOf('checkpoint');
     const all = [...first, ...second];
     for (const { index, firstIndex } of all) server.command({ type: 'compacted', index, firstIndex });
     return { server, kept: all.map(({ firstIndex }) => firstIndex) };

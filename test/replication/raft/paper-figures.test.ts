@@ -3,7 +3,15 @@ import { describe, expect, it } from 'vitest';
 import type { NodeId } from '../../../src/entries/core.js';
 import { disjointQuorums } from '../../../src/entries/quorum.js';
 import { quorumIn } from '../../../src/replication/consensus/leader-log/configuration.js';
-import { configurationOf, Group, inShort, membersOf, Server, type Message, type ServerOptions } from './script.js';
+import {
+  configurationOf,
+  Group,
+  formatConfiguration,
+  membersOf,
+  Server,
+  type Message,
+  type ServerOptions,
+} from './script.js';
 
 /*
  * The Raft paper's figures, reproduced with all their servers. Single-server behaviour is tested in
@@ -80,12 +88,12 @@ describe('an entry of an older term is not committed by counting replicas (figur
     entriesLost((to) => to === 's2');
     cluster.campaign('s1');
     expect([log('s1'), log('s2'), log('s3')]).toEqual([[1, 2], [1, 2], [1]]); // (a)
-    cluster.cut('s1');
+    cluster.isolate('s1');
     entriesLost(() => false);
     cluster.campaign('s5');
     expect([log('s5'), log('s4')]).toEqual([[1, 3], [1]]); // (b): with the votes of s3 and s4
     cluster.heal();
-    cluster.cut('s5');
+    cluster.isolate('s5');
     entriesLost((to, index) => to === 's3' && index === 2);
     leadAgain(cluster, 's1');
     cluster.heartbeat('s1');
@@ -102,7 +110,7 @@ describe('an entry of an older term is not committed by counting replicas (figur
   it('s5 may still lead and overwrite that entry everywhere (picture d)', () => {
     const cluster = untilC();
     cluster.heal();
-    cluster.cut('s1');
+    cluster.isolate('s1');
     leadAgain(cluster, 's5');
     cluster.heal();
     cluster.heartbeat('s5');
@@ -115,7 +123,7 @@ describe('an entry of an older term is not committed by counting replicas (figur
     cluster.heartbeat('s1');
     expect(cluster.servers.get('s1')!.state.commitIndex).toBe(3);
     cluster.heal();
-    cluster.cut('s1');
+    cluster.isolate('s1');
     stepDown(cluster, 's5');
     for (let i = 0; i < 5; i++) cluster.campaign('s5');
     expect(cluster.servers.get('s5')!.state.role).not.toBe('leader');
@@ -136,7 +144,7 @@ describe('a direct membership change could give two majorities (figure 10)', () 
   it('growing from three to five voters goes through a joint configuration', () => {
     const server = new Server('s3', { members: ['s1', 's2', 's3'], learners: ['s4', 's5'] }).lead();
     server.change({ type: 'set', voters: next.voters, learners: [] });
-    expect(inShort(server.configuration)).toBe('s1 s2 s3 s4 s5|s1 s2 s3');
+    expect(formatConfiguration(server.configuration)).toBe('s1 s2 s3 s4 s5|s1 s2 s3');
   });
 
   it('the new majority alone cannot commit while the old majority elects another leader', () => {
@@ -156,7 +164,7 @@ describe('a membership change by joint consensus (figure 11)', () => {
   it('the new configuration is appended once both majorities commit the joint configuration', () => {
     const server = new Server('s1', { members: ['s1', 's2', 's3'], learners: ['s4', 's5'] }).lead();
     server.change({ type: 'set', voters: membersOf(['s3', 's4', 's5']), learners: [] });
-    const seen = (): string => `${inShort(server.configuration)} at ${server.state.log.lastIndex}`;
+    const seen = (): string => `${formatConfiguration(server.configuration)} at ${server.state.log.lastIndex}`;
     server.stored();
     for (const id of ['s4', 's5']) server.accept(id, 2);
     expect(seen()).toBe('s3 s4 s5|s1 s2 s3 at 2');

@@ -46,7 +46,7 @@ const append = examples[4] as RaftMessage & { type: 'appendEntries' };
 const snapshot = examples[7] as RaftMessage & { type: 'installSnapshot' };
 
 /** Sample values of many types. Each field is tested with the samples that are invalid for it. */
-const WRONG: readonly unknown[] = [
+const SAMPLE_VALUES: readonly unknown[] = [
   undefined,
   null,
   -1,
@@ -68,7 +68,7 @@ const WRONG: readonly unknown[] = [
   4,
 ];
 
-function isRight(field: string, value: unknown): boolean {
+function isValidFor(field: string, value: unknown): boolean {
   switch (field) {
     case 'granted':
     case 'voteGranted':
@@ -125,7 +125,7 @@ describe('parseMessage', () => {
   });
 
   it.each(fields)('drops $example.type whose $field has the wrong type or is out of range', ({ example, field }) => {
-    for (const value of WRONG.filter((candidate) => !isRight(field, candidate))) {
+    for (const value of SAMPLE_VALUES.filter((candidate) => !isValidFor(field, candidate))) {
       expect({ value, parsed: parseMessage({ ...example, [field]: value }) }).toEqual({ value, parsed: undefined });
     }
   });

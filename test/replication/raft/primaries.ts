@@ -1,10 +1,10 @@
 import type { Entry, RaftOutput } from '../../../src/entries/raft.js';
 import { InvariantViolation } from '../../../src/entries/testing.js';
 import type { Application, Host } from './raft-simulation.js';
-import type { Request } from './request-book.js';
+import type { Request } from './request-tracker.js';
 
 /** One period of a server's leadership as the primary. */
-interface Turn {
+interface Leadership {
   readonly epoch: number;
   /** The server's delivered index when the leadership began. */
   readonly delivered: number;
@@ -15,7 +15,7 @@ interface Turn {
 }
 
 interface Update {
-  readonly turn: Turn;
+  readonly turn: Leadership;
   /** The previous update of the same leadership. */
   readonly before: Update | null;
   /** The index at which the update was delivered, or `null` until then. */
@@ -24,9 +24,9 @@ interface Update {
 
 /** The state of `lead()` in one incarnation of a server. */
 interface Primary {
-  turn: Turn | null;
+  turn: Leadership | null;
   /** Proposals that the machine has not answered. */
-  readonly open: Map<number, Turn>;
+  readonly open: Map<number, Leadership>;
 }
 
 /**
@@ -34,25 +34,25 @@ interface Primary {
  * Reed and Serafini, section III). Here a leadership lasts until a proposal is refused, even after its server has
  * stepped down.
  */
-export class Primaries {
+export class PrimaryOrderChecker {
   /** How many updates were delivered. */
   updates = 0;
   /** The number of proposals refused as overloaded while later proposals of the same leadership were in flight. */
   overloads = 0;
   readonly #primaries = new WeakMap<Application, Primary>();
-  readonly #turns: Turn[] = [];
+  readonly #leaderships: Leadership[] = [];
   readonly #sent = new Map<Uint8Array, Update>();
   /** The update that was delivered at the highest index. */
   #latest: Update | null = null;
 
   /** Whether the server has an open leadership. Opens one for a leader that has delivered its whole log. */
   leads(host: Host): boolean {
-    const primary = this.#of(host);
+    const primary = this.#primaryOf(host);
     const { role, currentTerm: epoch, log } = host.state();
     const { index: delivered } = host.application;
     if (primary.turn === null && primary.open.size === 0 && role === 'leader' && delivered >= log.lastIndex) {
       primary.turn = { epoch, delivered, lastId: 0, last: null };
-      this.#turns.push(primary.turn);
+      this.#leaderships.push(primary.turn);
       if (this.#latest !== null) checkIntegrity(primary.turn, this.#latest);
     }
     return primary.turn !== null;
@@ -60,7 +60,7 @@ export class Primaries {
 
   /** The next proposal of a server that {@link leads}. */
   proposal(host: Host, id: number, payloads: readonly Uint8Array[]): Request {
-    const primary = this.#of(host);
+    const primary = this.#primaryOf(host);
     const turn = primary.turn!;
     const order = { term: turn.epoch, after: turn.lastId };
     for (const payload of payloads) this.#sent.set(payload, (turn.last = { turn, before: turn.last, index: null }));
@@ -70,7 +70,7 @@ export class Primaries {
 
   /** Handles the reply to a proposal. A refusal ends the leadership. */
   answered(host: Host, output: Extract<RaftOutput, { type: 'accepted' | 'refused' }>): void {
-    const primary = this.#of(host);
+    const primary = this.#primaryOf(host);
     const turn = primary.open.get(output.id);
     primary.open.delete(output.id);
     if (output.type !== 'refused' || turn !== primary.turn) return;
@@ -93,11 +93,11 @@ export class Primaries {
     if (update.before !== null && update.before !== this.#latest) {
       throw new InvariantViolation(`local primary order: ${id} delivers ${index} without the update before it`);
     }
-    for (let i = this.#turns.length - 1; i >= 0; i--) checkIntegrity(this.#turns[i]!, update);
+    for (let i = this.#leaderships.length - 1; i >= 0; i--) checkIntegrity(this.#leaderships[i]!, update);
     this.#latest = update;
   }
 
-  #of({ application }: Host): Primary {
+  #primaryOf({ application }: Host): Primary {
     let primary = this.#primaries.get(application);
     if (primary === undefined) this.#primaries.set(application, (primary = { turn: null, open: new Map() }));
     return primary;
@@ -107,7 +107,7 @@ export class Primaries {
 /**
  * Primary integrity: before a primary sends, it has delivered every update of earlier epochs that is ever delivered.
  */
-function checkIntegrity({ epoch, delivered }: Turn, { turn, index }: Update): void {
+function checkIntegrity({ epoch, delivered }: Leadership, { turn, index }: Update): void {
   if (turn.epoch >= epoch || index! <= delivered) return;
   throw new InvariantViolation(`primary integrity: epoch ${epoch} began without ${index} of epoch ${turn.epoch}`);
 }

@@ -17,7 +17,7 @@ interface KnownEntry {
 }
 
 /** A node's state at its last check. */
-interface Seen {
+interface LastChecked {
   commitIndex: number;
   term: number;
   votedFor: string | null;
@@ -49,7 +49,7 @@ export class RaftInvariants {
   readonly #committedIn: number[] = [];
   /** The digest of the state machine after each index. */
   readonly #digests: (number | undefined)[] = [0];
-  readonly #seen = new WeakMap<LeaderLogState, Seen>();
+  readonly #lastChecked = new WeakMap<LeaderLogState, LastChecked>();
   readonly #reads = new Map<number, number>();
   #latest: LeaderLogState['configurations'][number] | null = null;
   /** The configurations that any node has committed, by index. */
@@ -68,11 +68,11 @@ export class RaftInvariants {
   /** Checks log matching: entries with the same index and term are equal, and so are their predecessors. */
   written(host: Host, writes: readonly Raft.RaftRecord[]): void {
     const { log } = host.state();
-    const unheard = leadsUnheard(host.state());
+    const isTermUnstored = leadsUnstoredTerm(host.state());
     for (const record of writes) {
       if (!isEntry(record)) continue;
       if (record.type === 'configuration') this.#checkConfiguration(host, record.index);
-      if (unheard) continue;
+      if (isTermUnstored) continue;
       // An entry that was overwritten in the same turn may have had a different predecessor.
       const stays = termAt(log, record.index) === record.term;
       const previousTerm = stays ? termBefore(log, record.index) : undefined;
@@ -95,31 +95,32 @@ export class RaftInvariants {
   /** Checks all invariants of a node after a step. */
   check(host: Host): void {
     const state = host.state();
-    const seen = this.#seenOf(state);
-    this.#checkTerm(host, state, seen);
-    if (state.commitIndex > seen.commitIndex) this.#checkCommit(host, state, seen.commitIndex);
-    else if (state.commitIndex < seen.commitIndex) throw new InvariantViolation(`${host.id} took a commit back`);
-    if (state.role === 'leader' && !leadsUnheard(state)) this.#checkLeader(host, state);
+    const previous = this.#lastCheckedOf(state);
+    this.#checkTerm(host, state, previous);
+    if (state.commitIndex > previous.commitIndex) this.#checkCommit(host, state, previous.commitIndex);
+    else if (state.commitIndex < previous.commitIndex) throw new InvariantViolation(`${host.id} took a commit back`);
+    if (state.role === 'leader' && !leadsUnstoredTerm(state)) this.#checkLeader(host, state);
     if (state.commitIndex > state.log.lastIndex) throw new InvariantViolation(`${host.id} committed behind its log`);
-    this.#noteConfiguration(state, seen);
-    seen.commitIndex = state.commitIndex;
-    seen.term = state.currentTerm;
-    seen.votedFor = state.votedFor;
+    this.#recordConfiguration(state, previous);
+    previous.commitIndex = state.commitIndex;
+    previous.term = state.currentTerm;
+    previous.votedFor = state.votedFor;
   }
 
-  #seenOf(state: LeaderLogState): Seen {
-    let seen = this.#seen.get(state);
-    if (seen === undefined) {
-      seen = { commitIndex: 0, term: 0, votedFor: null, configuration: 0 };
-      this.#seen.set(state, seen);
+  #lastCheckedOf(state: LeaderLogState): LastChecked {
+    let previous = this.#lastChecked.get(state);
+    if (previous === undefined) {
+      previous = { commitIndex: 0, term: 0, votedFor: null, configuration: 0 };
+      this.#lastChecked.set(state, previous);
     }
-    return seen;
+    return previous;
   }
 
-  #checkTerm(host: Host, state: LeaderLogState, seen: Seen): void {
-    if (state.currentTerm < seen.term) throw new InvariantViolation(`${host.id} went back to an older term`);
-    const changed = state.currentTerm === seen.term && seen.votedFor !== null && state.votedFor !== seen.votedFor;
-    if (changed) throw new InvariantViolation(`${host.id} changed its vote in term ${seen.term}`);
+  #checkTerm(host: Host, state: LeaderLogState, previous: LastChecked): void {
+    if (state.currentTerm < previous.term) throw new InvariantViolation(`${host.id} went back to an older term`);
+    const changed =
+      state.currentTerm === previous.term && previous.votedFor !== null && state.votedFor !== previous.votedFor;
+    if (changed) throw new InvariantViolation(`${host.id} changed its vote in term ${previous.term}`);
   }
 
   /**
@@ -129,10 +130,10 @@ export class RaftInvariants {
   #checkConfiguration(host: Host, index: number): void {
     const { id } = host;
     const { configurations, commitIndex, role } = host.state();
-    const place = configurations.findLastIndex((known) => known.index === index);
-    const before = configurations[place - 1];
+    const position = configurations.findLastIndex((known) => known.index === index);
+    const before = configurations[position - 1];
     if (before === undefined) return;
-    if (!alwaysMeet(before.configuration, configurations[place]!.configuration)) {
+    if (!quorumsIntersect(before.configuration, configurations[position]!.configuration)) {
       throw new InvariantViolation(`${id}: the configurations at ${before.index} and ${index} can decide separately`);
     }
     if (role === 'leader' && before.index > commitIndex) {
@@ -140,11 +141,11 @@ export class RaftInvariants {
     }
   }
 
-  #noteConfiguration({ configurations, commitIndex }: LeaderLogState, seen: Seen): void {
-    if (configurations.length === 0 || seen.configuration === configurations.at(-1)!.index) {
-      if (seen.commitIndex === commitIndex) return;
+  #recordConfiguration({ configurations, commitIndex }: LeaderLogState, previous: LastChecked): void {
+    if (configurations.length === 0 || previous.configuration === configurations.at(-1)!.index) {
+      if (previous.commitIndex === commitIndex) return;
     }
-    seen.configuration = configurations.at(-1)?.index ?? 0;
+    previous.configuration = configurations.at(-1)?.index ?? 0;
     const committed = configurations.findLast(({ index }) => index <= commitIndex);
     if (committed === undefined) return;
     if (committed.index > (this.#latest?.index ?? 0)) this.#latest = committed;
@@ -273,7 +274,7 @@ export class RaftInvariants {
  * Whether a sole voter leads in a term that is not durable yet. Nothing from that term has left the server, so after a
  * crash the term may have another leader.
  */
-function leadsUnheard({ role, hardStateWrite }: LeaderLogState): boolean {
+function leadsUnstoredTerm({ role, hardStateWrite }: LeaderLogState): boolean {
   return role === 'leader' && hardStateWrite > 0;
 }
 
@@ -289,10 +290,10 @@ export function hasQuorum({ voters, outgoing }: Raft.Configuration, ids: readonl
 }
 
 /** Whether every quorum of `a` intersects every quorum of `b`. */
-function alwaysMeet(a: Raft.Configuration, b: Raft.Configuration): boolean {
+function quorumsIntersect(a: Raft.Configuration, b: Raft.Configuration): boolean {
   const ids = [...new Set([a.voters, a.outgoing, b.voters, b.outgoing].flat().map(({ id }) => id))];
   for (let group = 0; group < 1 << ids.length; group++) {
-    const side = ids.filter((_, place) => (group >> place) & 1);
+    const side = ids.filter((_, position) => (group >> position) & 1);
     const others = ids.filter((id) => !side.includes(id));
     if (hasQuorum(a, side) && hasQuorum(b, others)) return false;
   }
@@ -312,7 +313,7 @@ function isTarget({ voters, outgoing, learners }: Raft.Configuration, change: Me
 }
 
 function sameList(a: readonly Member[], b: readonly Member[]): boolean {
-  return a.length === b.length && a.every(({ id }, place) => id === b[place]!.id);
+  return a.length === b.length && a.every(({ id }, position) => id === b[position]!.id);
 }
 
 function termAt(log: LeaderLogState['log'], index: number): number | undefined {

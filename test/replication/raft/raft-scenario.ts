@@ -81,7 +81,7 @@ export interface ScenarioOptions {
 }
 
 type Random = () => number;
-const one = <T>(random: Random, ...choices: readonly T[]): T => choices[Math.floor(random() * choices.length)]!;
+const pick = <T>(random: Random, ...choices: readonly T[]): T => choices[Math.floor(random() * choices.length)]!;
 
 /**
  * Generates a scenario. Each seed has its own mix, in which some faults are frequent, some rare and some absent. This
@@ -90,15 +90,15 @@ const one = <T>(random: Random, ...choices: readonly T[]): T => choices[Math.flo
 export function scenarioOf(options: ScenarioOptions): Scenario {
   const { seed, faultyMs = 4000, moderate = false } = options;
   const random = seededRandom(seed, 2);
-  const nodes = options.nodes ?? one(random, 3, 3, 4, 5);
-  const members = moderate ? MEMBERS_STAY : drawOperations(random);
+  const nodes = options.nodes ?? pick(random, 3, 3, 4, 5);
+  const members = moderate ? NO_OPERATIONS : drawOperations(random);
   const servers = Array.from({ length: nodes + members.spares }, (_, i) => `n${i + 1}`);
   const ids = servers.slice(0, nodes);
   const spares = servers.slice(nodes);
   const drawn = moderate ? MODERATE : drawOptions(random, members);
   const weights = moderate ? { wipeEveryMs: 30_000 } : drawWeights(random, drawn);
   const faults = nemesis({ seed, nodes: servers, durationMs: faultyMs, weights }).map((timed) =>
-    sparing(spares, timed),
+    keepSpareDisks(spares, timed),
   );
   return {
     seed,
@@ -109,7 +109,7 @@ export function scenarioOf(options: ScenarioOptions): Scenario {
     inOrder: false,
     priorities: drawPriorities(random, servers.length),
     conditions: moderate ? {} : drawConditions(random, drawn),
-    small: moderate ? null : drawSmall(seededRandom(seed, 3), servers),
+    small: moderate ? null : drawSizeLimit(seededRandom(seed, 3), servers),
     faultyMs,
     faults,
     leaderCrashes: moderate ? [] : drawLeaderCrashes(random),
@@ -117,21 +117,21 @@ export function scenarioOf(options: ScenarioOptions): Scenario {
     actions: [
       ...drawActions(random, faultyMs, options.entriesPerSecond ?? 150),
       ...drawChanges(random, servers, faultyMs, members),
-      ...drawNotices(random, servers, faultyMs, members),
+      ...drawNotifications(random, servers, faultyMs, members),
     ].sort((a, b) => a.at - b.at),
   };
 }
 
 /** The same scenario with primaries instead of clients, often with a backlog limit low enough to cause refusals. */
 export function withPrimaries(scenario: Scenario): Scenario {
-  const maxUncommittedBytes = one(seededRandom(scenario.seed, 4), 300, 1000, 100_000);
+  const maxUncommittedBytes = pick(seededRandom(scenario.seed, 4), 300, 1000, 100_000);
   return { ...scenario, inOrder: true, options: { ...scenario.options, maxUncommittedBytes } };
 }
 
 /**
  * Turns a wipe of a spare into a crash: an added server has no journal identity by which peers could detect the wipe.
  */
-function sparing(spares: readonly NodeId[], timed: TimedFault): TimedFault {
+function keepSpareDisks(spares: readonly NodeId[], timed: TimedFault): TimedFault {
   const { fault } = timed;
   if (fault.type !== 'wipe' || !spares.includes(fault.node)) return timed;
   return { ...timed, fault: { type: 'crash', node: fault.node, downMs: fault.downMs } };
@@ -145,7 +145,7 @@ interface Operations {
   readonly noticeEveryMs: number;
 }
 
-const MEMBERS_STAY: Operations = {
+const NO_OPERATIONS: Operations = {
   spares: 0,
   changeEveryMs: Infinity,
   transferEveryMs: Infinity,
@@ -154,10 +154,10 @@ const MEMBERS_STAY: Operations = {
 
 function drawOperations(random: Random): Operations {
   return {
-    spares: one(random, 0, 1, 2, 3),
-    changeEveryMs: one(random, 100, 300, 1000, Infinity),
-    transferEveryMs: one(random, 200, 1000, Infinity),
-    noticeEveryMs: one(random, 200, 1000, Infinity),
+    spares: pick(random, 0, 1, 2, 3),
+    changeEveryMs: pick(random, 100, 300, 1000, Infinity),
+    transferEveryMs: pick(random, 200, 1000, Infinity),
+    noticeEveryMs: pick(random, 200, 1000, Infinity),
   };
 }
 
@@ -172,8 +172,8 @@ function losesDisk(fault: Fault): boolean {
 const MODERATE: Scenario['options'] = { logMemoryBytes: 10_000, snapshotChunkBytes: 20 };
 
 function drawOptions(random: Random, { changeEveryMs }: Operations): Scenario['options'] {
-  const electionTimeoutMs = one(random, 50, 150);
-  const trailingEntries = one(random, 0, 0, 3, 50);
+  const electionTimeoutMs = pick(random, 50, 150);
+  const trailingEntries = pick(random, 0, 0, 3, 50);
   const leaseReads = random() < 0.25;
   const preVote = random() < 0.5;
   // Servers unaware of their removal campaign forever, and depose every leader unless pre-vote or check-quorum is on.
@@ -184,15 +184,15 @@ function drawOptions(random: Random, { changeEveryMs }: Operations): Scenario['o
     preVote,
     checkQuorum,
     leaseReads,
-    maxClockDrift: one(random, 0, 0.02, 0.2),
-    maxAppendBytes: one(random, 1, 300),
-    maxInflightAppends: one(random, 1, 4),
-    maxInflightBytes: one(random, 1, 200, 10_000),
+    maxClockDrift: pick(random, 0, 0.02, 0.2),
+    maxAppendBytes: pick(random, 1, 300),
+    maxInflightAppends: pick(random, 1, 4),
+    maxInflightBytes: pick(random, 1, 200, 10_000),
     maxApplyBytes: 400,
     logMemoryBytes: 1000,
     snapshotChunkBytes: 20,
     trailingEntries,
-    maxTrailingEntries: trailingEntries + one(random, 0, 20, 200),
+    maxTrailingEntries: trailingEntries + pick(random, 0, 20, 200),
     stalledWriteMs: 500,
   };
 }
@@ -200,11 +200,11 @@ function drawOptions(random: Random, { changeEveryMs }: Operations): Scenario['o
 /** With lease reads, clock drift stays within `maxClockDrift`. */
 function drawConditions(random: Random, { leaseReads, maxClockDrift }: Scenario['options']): Partial<Conditions> {
   return {
-    latencyMs: one(random, [1, 10], [1, 3], [1, 60]),
-    delayed: one(random, 0, 0.03, 0.2),
-    loss: one(random, 0, 0.03, 0.2),
-    duplication: one(random, 0, 0.02, 0.1),
-    diskMs: one(random, [0.1, 2], [0.1, 10], [5, 80]),
+    latencyMs: pick(random, [1, 10], [1, 3], [1, 60]),
+    delayed: pick(random, 0, 0.03, 0.2),
+    loss: pick(random, 0, 0.03, 0.2),
+    duplication: pick(random, 0, 0.02, 0.1),
+    diskMs: pick(random, [0.1, 2], [0.1, 10], [5, 80]),
     // Chosen so that the fastest clock, 1 + d, is `maxClockDrift` faster than the slowest, 1 - d.
     clockDrift: leaseReads === true ? maxClockDrift! / (2 + maxClockDrift!) : 0.05,
   };
@@ -212,36 +212,36 @@ function drawConditions(random: Random, { leaseReads, maxClockDrift }: Scenario[
 
 /** Lease reads do not tolerate clock jumps. */
 function drawWeights(random: Random, { leaseReads }: Scenario['options']): Partial<NemesisWeights> {
-  const clockJumpEveryMs = one(random, 500, 5000, Infinity);
+  const clockJumpEveryMs = pick(random, 500, 5000, Infinity);
   return {
-    cutEveryMs: one(random, 500, 2000, Infinity),
-    cutMs: one(random, [50, 400], [100, 1500]),
-    clogEveryMs: one(random, 1000, 3000, Infinity),
-    crashEveryMs: one(random, 300, 2000, Infinity),
-    crashEverySteps: one(random, 200, 1000, Infinity),
-    downMs: one(random, [1, 30], [5, 1000]),
-    pauseEveryMs: one(random, 1000, 4000, Infinity),
-    stallEveryMs: one(random, 1000, 3000, Infinity),
-    diskFailureEveryMs: one(random, 2000, Infinity),
-    lostDiskEveryMs: one(random, 4000, Infinity, Infinity),
-    wipeEveryMs: one(random, 2000, Infinity, Infinity),
+    cutEveryMs: pick(random, 500, 2000, Infinity),
+    cutMs: pick(random, [50, 400], [100, 1500]),
+    clogEveryMs: pick(random, 1000, 3000, Infinity),
+    crashEveryMs: pick(random, 300, 2000, Infinity),
+    crashEverySteps: pick(random, 200, 1000, Infinity),
+    downMs: pick(random, [1, 30], [5, 1000]),
+    pauseEveryMs: pick(random, 1000, 4000, Infinity),
+    stallEveryMs: pick(random, 1000, 3000, Infinity),
+    diskFailureEveryMs: pick(random, 2000, Infinity),
+    lostDiskEveryMs: pick(random, 4000, Infinity, Infinity),
+    wipeEveryMs: pick(random, 2000, Infinity, Infinity),
     clockJumpEveryMs: leaseReads === true ? Infinity : clockJumpEveryMs,
   };
 }
 
 /** Sometimes gives one server a low message size limit. Large commands are twice the higher of the two limits. */
-function drawSmall(random: Random, servers: readonly NodeId[]): Scenario['small'] {
-  return random() < 0.8 ? null : { node: one(random, ...servers), maxBytes: one(random, 10, 100) };
+function drawSizeLimit(random: Random, servers: readonly NodeId[]): Scenario['small'] {
+  return random() < 0.8 ? null : { node: pick(random, ...servers), maxBytes: pick(random, 10, 100) };
 }
 
 function drawPriorities(random: Random, servers: number): number[] {
   const equal = random() < 0.7;
-  return Array.from({ length: servers }, () => (equal ? 1 : one(random, 0, 0.5, 1)));
+  return Array.from({ length: servers }, () => (equal ? 1 : pick(random, 0, 0.5, 1)));
 }
 
 /** In some runs leaders crash soon after their election, before or after their first entries have reached the others. */
 function drawLeaderCrashes(random: Random): LeaderCrash[] {
-  const share = one(random, 0, 0.5, 0.95);
+  const share = pick(random, 0, 0.5, 0.95);
   return Array.from({ length: 200 }, () => {
     const afterMs = (random() < 0.5 ? 6 : 60) * random();
     return random() < share ? { afterMs, downMs: 1 + 200 * random() ** 2 } : null;
@@ -249,9 +249,9 @@ function drawLeaderCrashes(random: Random): LeaderCrash[] {
 }
 
 function drawLeaderChanges(random: Random, servers: readonly NodeId[]): (MembershipChange | null)[] {
-  const share = one(random, 0, 0, 0.3, 0.9);
+  const share = pick(random, 0, 0, 0.3, 0.9);
   return Array.from({ length: 200 }, () => {
-    const member = one(random, ...servers);
+    const member = pick(random, ...servers);
     return random() < share ? { type: 'remove', member } : null;
   });
 }
@@ -269,46 +269,51 @@ function drawActions(random: Random, untilMs: number, entriesPerSecond: number):
 }
 
 /** Generates arbitrary membership changes and leadership transfers. */
-function drawChanges(random: Random, servers: readonly NodeId[], untilMs: number, often: Operations): ClientAction[] {
+function drawChanges(random: Random, servers: readonly NodeId[], untilMs: number, rates: Operations): ClientAction[] {
   const actions: ClientAction[] = [];
-  if (often.changeEveryMs < Infinity) {
-    for (let at = 100 + 200 * random(); at < untilMs; at += 2 * often.changeEveryMs * random()) {
+  if (rates.changeEveryMs < Infinity) {
+    for (let at = 100 + 200 * random(); at < untilMs; at += 2 * rates.changeEveryMs * random()) {
       const cancelAfterMs = random() < 0.3 ? 300 * random() : null;
       const crash = random() < 0.2 ? { afterMs: 30 * random(), downMs: 1 + 300 * random() ** 2 } : null;
       actions.push({ type: 'change', at, change: drawChange(random, servers), cancelAfterMs, crash });
     }
   }
-  if (often.transferEveryMs < Infinity) {
-    for (let at = 300 * random(); at < untilMs; at += 2 * often.transferEveryMs * random()) {
-      actions.push({ type: 'transfer', at, to: random() < 0.4 ? null : one(random, ...servers) });
+  if (rates.transferEveryMs < Infinity) {
+    for (let at = 300 * random(); at < untilMs; at += 2 * rates.transferEveryMs * random()) {
+      actions.push({ type: 'transfer', at, to: random() < 0.4 ? null : pick(random, ...servers) });
     }
   }
   return actions;
 }
 
 function drawChange(random: Random, servers: readonly NodeId[]): ChangeAction['change'] {
-  const member = { id: one(random, ...servers), address: one(random, null, 'here', 'there') };
+  const member = { id: pick(random, ...servers), address: pick(random, null, 'here', 'there') };
   const kind = random();
   if (kind < 0.25) return { type: 'add', member, as: 'voter' };
   if (kind < 0.4) return { type: 'add', member, as: 'learner' };
   if (kind < 0.6) return { type: 'remove', member: member.id };
   if (kind < 0.7) return 'removeLeader';
-  const roles = servers.map((id) => ({ id, role: one(random, 'voter', 'voter', 'learner', 'none') }));
-  const those = (wanted: string): { id: NodeId; address: null }[] => {
+  const roles = servers.map((id) => ({ id, role: pick(random, 'voter', 'voter', 'learner', 'none') }));
+  const membersWith = (wanted: string): { id: NodeId; address: null }[] => {
     return roles.filter(({ role }) => role === wanted).map(({ id }) => ({ id, address: null }));
   };
-  const { voters, learners } = configurationOf(those('voter'), those('learner'));
+  const { voters, learners } = configurationOf(membersWith('voter'), membersWith('learner'));
   return { type: 'set', voters, learners };
 }
 
 /** Generates `forgetLeader` and `unreachable` notifications, which need not be true. */
-function drawNotices(random: Random, servers: readonly NodeId[], untilMs: number, often: Operations): ClientAction[] {
+function drawNotifications(
+  random: Random,
+  servers: readonly NodeId[],
+  untilMs: number,
+  rates: Operations,
+): ClientAction[] {
   const actions: ClientAction[] = [];
-  if (often.noticeEveryMs === Infinity) return actions;
-  for (let at = 300 * random(); at < untilMs; at += 2 * often.noticeEveryMs * random()) {
-    const node = one(random, ...servers);
+  if (rates.noticeEveryMs === Infinity) return actions;
+  for (let at = 300 * random(); at < untilMs; at += 2 * rates.noticeEveryMs * random()) {
+    const node = pick(random, ...servers);
     if (random() < 0.5) actions.push({ type: 'forgetLeader', at, node });
-    else actions.push({ type: 'unreachable', at, node, peer: one(random, ...servers) });
+    else actions.push({ type: 'unreachable', at, node, peer: pick(random, ...servers) });
   }
   return actions;
 }

@@ -9,10 +9,10 @@ import {
 import type { ZabMessage, ZabOptions } from '../../../src/entries/zab.js';
 import type { LeaderLogOutput } from '../../../src/replication/consensus/leader-log/commands.js';
 import type { LeaderLogState } from '../../../src/replication/consensus/leader-log/state.js';
-import { Primaries } from './primaries.js';
+import { PrimaryOrderChecker } from './primaries.js';
 import { FIRST_COMMAND, hasQuorum, RaftInvariants } from './raft-invariants.js';
 import type { ChangeAction, ClientAction, LeaderCrash, MembershipChange, Scenario } from './raft-scenario.js';
-import { RequestBook, type Request } from './request-book.js';
+import { RequestTracker, type Request } from './request-tracker.js';
 import type * as Raft from '../../../src/entries/raft.js';
 
 /** A Raft or Zab message. */
@@ -119,15 +119,15 @@ export class LogCluster implements SimulatedProtocol<
   readonly scenario: Scenario;
   readonly #protocol: LogModule;
   readonly #invariants: RaftInvariants;
-  readonly #requests = new RequestBook();
-  readonly #primaries = new Primaries();
+  readonly #requests = new RequestTracker();
+  readonly #primaries = new PrimaryOrderChecker();
   /** How many times each member has started on a blank disk. */
-  readonly #foundings = new Map<NodeId, number>();
+  readonly #bootstrapCounts = new Map<NodeId, number>();
   /** Members that were denied after restarting with a lost journal. */
   readonly #denied = new Set<NodeId>();
   #starts = 0;
   #healed = false;
-  #small: Scenario['small'];
+  #sizeLimit: Scenario['small'];
   #recoverable = true;
   #elections = 0;
   #proposals = 0;
@@ -143,7 +143,7 @@ export class LogCluster implements SimulatedProtocol<
   ) {
     this.scenario = scenario;
     this.#invariants = invariants;
-    this.#small = scenario.small;
+    this.#sizeLimit = scenario.small;
     this.#protocol = protocol;
     const { seed, ids, spares, conditions, faults } = scenario;
     const events = onEvent === undefined ? {} : { onEvent };
@@ -160,9 +160,9 @@ export class LogCluster implements SimulatedProtocol<
     this.simulation.run(2000);
     this.#recoverable = this.canRecover();
     if (!this.#recoverable) return;
-    this.#cancelWhatHangs();
+    this.#cancelStuckChanges();
     const { committed } = this.#invariants;
-    this.#waitWhileGettingOn(committed + 1);
+    this.#runWhileProgressing(committed + 1);
     this.#requireProgress(committed);
   }
 
@@ -194,19 +194,19 @@ export class LogCluster implements SimulatedProtocol<
       restore(application, disk.checkpoint.bytes);
     }
     const blank = disk.records.length === 0 && disk.checkpoint === null;
-    if (blank && ids.includes(id)) disk.records.push(...this.#found(id));
+    if (blank && ids.includes(id)) disk.records.push(...this.#bootstrapRecords(id));
     for (const record of disk.records) protocol.replay(state, record);
     const machine = protocol.create(options, state);
-    if (this.#small !== null) this.#dropWhatIsTooLarge(id, machine);
+    if (this.#sizeLimit !== null) this.#dropOversized(id, machine);
     return { machine, application };
   }
 
   /** Simulates a transport size limit: drops oversized messages and reports the limit to the machine. */
-  #dropWhatIsTooLarge(id: NodeId, machine: LogMachine): void {
+  #dropOversized(id: NodeId, machine: LogMachine): void {
     const take = machine.take.bind(machine);
     machine.take = () => {
       const effects = take();
-      const small = this.#small;
+      const small = this.#sizeLimit;
       if (small === null) return effects;
       const messages = effects.messages.filter(({ to, message }) => {
         if ((id !== small.node && to !== small.node) || sizeOf(message) <= small.maxBytes) return true;
@@ -220,11 +220,11 @@ export class LogCluster implements SimulatedProtocol<
   }
 
   /** Returns the bootstrap records for a member's new or wiped disk. */
-  #found(id: NodeId): Raft.RaftRecord[] {
+  #bootstrapRecords(id: NodeId): Raft.RaftRecord[] {
     const { ids, founded } = this.scenario;
-    const first = !this.#foundings.has(id);
-    const count = (this.#foundings.get(id) ?? 0) + 1;
-    this.#foundings.set(id, count);
+    const first = !this.#bootstrapCounts.has(id);
+    const count = (this.#bootstrapCounts.get(id) ?? 0) + 1;
+    this.#bootstrapCounts.set(id, count);
     const settled = founded && first;
     const others = settled ? ids.filter((other) => other !== id) : [];
     return [
@@ -248,7 +248,7 @@ export class LogCluster implements SimulatedProtocol<
   }
 
   deliver(host: Host, output: LeaderLogOutput): void {
-    if ('id' in output) this.#requests.answered(host, output.id);
+    if ('id' in output) this.#requests.recordReply(host, output.id);
     switch (output.type) {
       case 'apply':
         return this.#apply(host, output.entries);
@@ -282,19 +282,19 @@ export class LogCluster implements SimulatedProtocol<
       case 'removed':
         return this.#invariants.removed(host);
       case 'role':
-        return output.role === 'leader' ? this.#troubleLeader(host) : undefined;
+        return output.role === 'leader' ? this.#disruptLeader(host) : undefined;
       default: // `lost` and `drained` need no handling
     }
   }
 
-  #troubleLeader(host: Host): void {
+  #disruptLeader(host: Host): void {
     if (this.#healed) return;
     const { leaderCrashes, leaderChanges } = this.scenario;
     const election = this.#elections++;
     const crash = leaderCrashes[election] ?? null;
     const change = leaderChanges[election] ?? null;
     if (crash !== null) this.#crashLater(host, crash);
-    if (change !== null) this.#give(host, { type: 'changeMembers', id: this.#requests.next(), change });
+    if (change !== null) this.#submit(host, { type: 'changeMembers', id: this.#requests.next(), change });
   }
 
   #crashLater({ id: node }: Host, { afterMs, downMs }: NonNullable<LeaderCrash>): void {
@@ -367,7 +367,7 @@ export class LogCluster implements SimulatedProtocol<
     application.incoming.push(data);
     host.command({ type: 'snapshotReceived', index, offset: offset + data.length }, 1);
     if (!done) return;
-    const bytes = Uint8Array.from(application.incoming.flatMap((piece) => [...piece]));
+    const bytes = Uint8Array.from(application.incoming.flatMap((chunk) => [...chunk]));
     this.#replace(host, { header: { index, term, configuration }, bytes }, Infinity, carry, () => {
       restore(application, bytes);
       this.#invariants.restored(host, application);
@@ -395,25 +395,27 @@ export class LogCluster implements SimulatedProtocol<
       case 'snapshot':
         return this.#takeSnapshots();
       case 'change':
-        return this.#whenLed(() => this.#change(action));
+        return this.#whenLeaderExists(() => this.#change(action));
       case 'transfer':
-        return this.#whenLed(() => this.#ask((id) => ({ type: 'transfer', id, to: action.to })));
+        return this.#whenLeaderExists(() =>
+          this.#requestFromLeaders((id) => ({ type: 'transfer', id, to: action.to })),
+        );
       case 'forgetLeader':
-        return this.#tell(action.node, { type: 'forgetLeader' });
+        return this.#notify(action.node, { type: 'forgetLeader' });
       case 'unreachable':
-        this.#tell(action.node, { type: 'snapshotFailed', peer: action.peer });
-        return this.#tell(action.node, { type: 'unreachable', peer: action.peer });
+        this.#notify(action.node, { type: 'snapshotFailed', peer: action.peer });
+        return this.#notify(action.node, { type: 'unreachable', peer: action.peer });
     }
   }
 
   /** Operators wait for a leader, so that many requests come right after an election. */
-  #whenLed(act: () => void, patienceMs = 400): void {
+  #whenLeaderExists(act: () => void, timeoutMs = 400): void {
     const hosts = [...this.simulation.nodes.values()];
-    if (patienceMs <= 0 || hosts.some((host) => host.up && host.state().role === 'leader')) act();
-    else this.simulation.after(20, () => this.#whenLed(act, patienceMs - 20));
+    if (timeoutMs <= 0 || hosts.some((host) => host.up && host.state().role === 'leader')) act();
+    else this.simulation.after(20, () => this.#whenLeaderExists(act, timeoutMs - 20));
   }
 
-  #tell(id: NodeId, command: Raft.RaftCommand): void {
+  #notify(id: NodeId, command: Raft.RaftCommand): void {
     const host = this.simulation.nodes.get(id)!;
     if (host.up) host.command(command);
   }
@@ -421,7 +423,7 @@ export class LogCluster implements SimulatedProtocol<
   /**
    * Sends a request to every server that believes it leads, and occasionally to others. Each request must be answered.
    */
-  #ask(request: (id: number, host: Host) => Request, asked?: (id: number, host: Host) => void): void {
+  #requestFromLeaders(request: (id: number, host: Host) => Request, asked?: (id: number, host: Host) => void): void {
     for (const host of this.simulation.nodes.values()) {
       if (!host.up || (host.state().role !== 'leader' && this.simulation.random() > 0.1)) continue;
       const id = this.request(host, (next) => request(next, host));
@@ -432,20 +434,20 @@ export class LogCluster implements SimulatedProtocol<
   /** Gives a server a request that it must answer, and returns its id. */
   protected request(host: Host, request: (id: number) => Request): number {
     const id = this.#requests.next();
-    this.#give(host, request(id));
+    this.#submit(host, request(id));
     return id;
   }
 
-  #give(host: Host, command: Request): void {
+  #submit(host: Host, command: Request): void {
     host.command(command);
-    this.#requests.asked(host, command);
+    this.#requests.recordRequest(host, command);
   }
 
   #change({ change, cancelAfterMs, crash }: ChangeAction): void {
     const changeOf = (host: Host): MembershipChange => {
       return change === 'removeLeader' ? { type: 'remove', member: host.id } : change;
     };
-    this.#ask(
+    this.#requestFromLeaders(
       (id, host) => ({ type: 'changeMembers', id, change: changeOf(host) }),
       (id, host) => {
         if (cancelAfterMs !== null) host.command({ type: 'cancelChange', id }, cancelAfterMs);
@@ -456,7 +458,7 @@ export class LogCluster implements SimulatedProtocol<
 
   #propose(entries: number): void {
     if (this.scenario.inOrder) return this.#sendUpdates(entries);
-    this.#ask((id) => {
+    this.#requestFromLeaders((id) => {
       return { type: 'propose', id, payloads: Array.from({ length: entries }, () => this.#command()) };
     });
   }
@@ -467,15 +469,15 @@ export class LogCluster implements SimulatedProtocol<
       if (!host.up || !this.#primaries.leads(host)) continue;
       for (let left = updates; left > 0; left >>= 1) {
         const payloads = Array.from({ length: Math.ceil(left / 2) }, () => this.#command());
-        this.#give(host, this.#primaries.proposal(host, this.#requests.next(), payloads));
+        this.#submit(host, this.#primaries.proposal(host, this.#requests.next(), payloads));
       }
     }
   }
 
   /** Hosts refuse commands that are too large for a member; but there may be some in the log. */
   #command(): Uint8Array {
-    const isLarge = this.#small !== null && !this.#healed && this.simulation.random() < 0.02;
-    return numbered(++this.#proposals, isLarge ? 200 : 4);
+    const isLarge = this.#sizeLimit !== null && !this.#healed && this.simulation.random() < 0.02;
+    return numberedPayload(++this.#proposals, isLarge ? 200 : 4);
   }
 
   /** Keeps proposing at a rate that even the slowest options can sustain. */
@@ -489,7 +491,7 @@ export class LogCluster implements SimulatedProtocol<
       if (!host.up || this.simulation.random() > 0.5) continue;
       const id = this.#requests.next();
       this.#invariants.startRead(id);
-      this.#give(host, { type: 'read', id });
+      this.#submit(host, { type: 'read', id });
     }
   }
 
@@ -510,9 +512,9 @@ export class LogCluster implements SimulatedProtocol<
    * progress.
    */
   #raiseLimit(): void {
-    const small = this.#small?.node;
+    const small = this.#sizeLimit?.node;
     if (small === undefined || this.canRecover(small)) return;
-    this.#small = null;
+    this.#sizeLimit = null;
     for (const [id, host] of this.simulation.nodes) {
       const peers = id === small ? this.simulation.nodes.keys() : [small];
       for (const peer of peers) host.command({ type: 'limit', peer, maxBytes: Infinity });
@@ -532,7 +534,7 @@ export class LogCluster implements SimulatedProtocol<
   }
 
   /** Cancels membership changes that wait for a permanently lost server. */
-  #cancelWhatHangs(): void {
+  #cancelStuckChanges(): void {
     const living = this.living().map(({ id }) => id);
     for (const host of this.living()) {
       const { change } = host.state();
@@ -546,7 +548,7 @@ export class LogCluster implements SimulatedProtocol<
    * Runs until the liveness conditions hold, or until the slowest log has not grown towards `index` for 20 seconds.
    * There is no fixed deadline, because a long log replicates slowly at one entry per round trip.
    */
-  #waitWhileGettingOn(index: number): void {
+  #runWhileProgressing(index: number): void {
     // A new leader commits nothing until followers have its whole log.
     const goal = Math.max(index, ...this.members().map((host) => host.state().storedIndex));
     let slowest = -1;
@@ -562,17 +564,17 @@ export class LogCluster implements SimulatedProtocol<
 
   /** All servers except those that lost their disk or restarted with a new one. */
   protected living(): Host[] {
-    return [...this.simulation.nodes.values()].filter((host) => !host.lost && !this.#isNew(host));
+    return [...this.simulation.nodes.values()].filter((host) => !host.lost && !this.#hasLostJournal(host));
   }
 
   /**
    * Whether the server lost its journal and no leader has readmitted it. Any peer that knows the old journal will deny
    * it.
    */
-  #isNew(host: Host): boolean {
+  #hasLostJournal(host: Host): boolean {
     const { id } = host;
     if (host.up && host.state().admitted && host.state().acquaintances[id] !== undefined) return false;
-    return this.#denied.has(id) || (this.#foundings.get(id) ?? 0) > 1;
+    return this.#denied.has(id) || (this.#bootstrapCounts.get(id) ?? 0) > 1;
   }
 
   /** The leader with the highest term. */
@@ -600,14 +602,14 @@ export class LogCluster implements SimulatedProtocol<
     if (transfer !== null) return `the transfer ${transfer.id} does not end`;
     const late = this.members().filter(({ application }) => application.index < index);
     if (late.length > 0) return `${index} is not applied by ${late.map(({ id }) => id).join(', ')}`;
-    const unaware = this.living().filter((host) => !this.members().includes(host) && this.#couldHear(host));
+    const unaware = this.living().filter((host) => !this.members().includes(host) && this.#couldLearnOfRemoval(host));
     if (unaware.length > 0) return `${unaware.map(({ id }) => id).join(', ')} does not hear of its removal`;
     const unanswered = this.members().flatMap((host) => this.#requests.unanswered(host));
     return unanswered.length === 0 ? null : `nothing came of ${unanswered.join(', ')}`;
   }
 
   /** Whether a server still acts as a member, although a voter that it knows could notify it of its removal. */
-  #couldHear(host: Host): boolean {
+  #couldLearnOfRemoval(host: Host): boolean {
     const { id } = host;
     const { configurations, timers } = host.state();
     const own = configurations.at(-1)?.configuration;
@@ -625,8 +627,8 @@ export class LogCluster implements SimulatedProtocol<
   #requireProgress(committed: number): void {
     const missing = this.missing(committed + 1);
     if (missing === null) return;
-    const places = Array.from(this.simulation.nodes.values(), ({ id, application }) => `${id} ${application.index}`);
-    const after = `${committed} was committed after healing, much later still: ${places.join(', ')}`;
+    const positions = Array.from(this.simulation.nodes.values(), ({ id, application }) => `${id} ${application.index}`);
+    const after = `${committed} was committed after healing, much later still: ${positions.join(', ')}`;
     throw new Error(`liveness: ${missing}; ${after}`);
   }
 }
@@ -638,7 +640,7 @@ function idsIn(configuration: Raft.Configuration | undefined): NodeId[] {
 }
 
 /** A unique payload. */
-function numbered(count: number, length: number): Uint8Array {
+function numberedPayload(count: number, length: number): Uint8Array {
   const payload = new Uint8Array(length);
   payload.set([count >>> 24, count >>> 16, count >>> 8, count]);
   return payload;

@@ -8,7 +8,7 @@ import { configurationOf, entry } from './script.js';
 
 type AnyInput<Own> = Input<Own | LeaderLogMessage, RaftCommand>;
 type AnyMachine<Own, State> = Machine<Own | LeaderLogMessage, RaftCommand, LeaderLogOutput, RaftRecord, State>;
-type Done = Effects<unknown, LeaderLogOutput, RaftRecord>;
+type StepEffects = Effects<unknown, LeaderLogOutput, RaftRecord>;
 
 /** The checks to run at each step. */
 interface Checks<Own, State> {
@@ -21,7 +21,7 @@ interface Checks<Own, State> {
 export type ElectionMessages<Own, State> = (state: State, term: number, below: (count: number) => number) => Own[];
 
 /** Small limits, so that a short run reaches all of them. */
-export const NARROW: RaftOptions = {
+export const SMALL_LIMITS: RaftOptions = {
   id: 'a',
   electionTimeoutMs: 100,
   heartbeatIntervalMs: 10,
@@ -35,7 +35,11 @@ export const NARROW: RaftOptions = {
 };
 
 /** Generates Raft's election messages. */
-export function votes({ currentTerm, log }: RaftState, term: number, below: (count: number) => number): RaftMessage[] {
+export function raftElectionMessages(
+  { currentTerm, log }: RaftState,
+  term: number,
+  below: (count: number) => number,
+): RaftMessage[] {
   const last = { lastLogIndex: log.lastIndex, lastLogTerm: below(term + 1) };
   return [
     { type: 'preVote', term: term + 1, ...last },
@@ -48,7 +52,13 @@ export function votes({ currentTerm, log }: RaftState, term: number, below: (cou
 }
 
 /** The outputs that a host answers. */
-const ASKING: ReadonlySet<string> = new Set(['apply', 'readLog', 'checkpoint', 'readSnapshot', 'receiveSnapshot']);
+const HOST_REQUESTS: ReadonlySet<string> = new Set([
+  'apply',
+  'readLog',
+  'checkpoint',
+  'readSnapshot',
+  'receiveSnapshot',
+]);
 
 /**
  * Generates inputs that a network and a host might give this machine, timely or late, with arbitrary numbers. The
@@ -60,7 +70,7 @@ export class RandomInputs<Own, State extends LeaderLogState> {
   readonly #elections: ElectionMessages<Own, State>;
   #written = 0;
   /** The machine's requests that the host has not answered yet. */
-  readonly #open: LeaderLogOutput[] = [];
+  readonly #pendingRequests: LeaderLogOutput[] = [];
 
   /** @param state - the machine's state now */
   constructor(random: () => number, state: () => State, elections: ElectionMessages<Own, State>) {
@@ -70,11 +80,11 @@ export class RandomInputs<Own, State extends LeaderLogState> {
   }
 
   /** Feeds 250 inputs to the machine and returns its effects. */
-  drive(machine: AnyMachine<Own, State>, checks?: Checks<Own, State>): Done[][] {
-    const done: Done[][] = [];
+  drive(machine: AnyMachine<Own, State>, checks?: Checks<Own, State>): StepEffects[][] {
+    const done: StepEffects[][] = [];
     let now = 0;
     for (let step = 0; step < 250; step++) {
-      now += this.#wait();
+      now += this.#nextDelay();
       const input = this.next();
       const copy = checks?.copy(structuredClone(machine.state()));
       machine.step(input, now);
@@ -86,17 +96,17 @@ export class RandomInputs<Own, State extends LeaderLogState> {
         expect(copy.wakeAt).toBe(machine.wakeAt);
         checks!.look(machine.state());
       }
-      this.note(effects);
+      this.record(effects);
       done.push(effects);
     }
     return done;
   }
 
   /** Records the writes and host requests in the latest effects. */
-  note(effects: readonly Done[]): void {
+  record(effects: readonly StepEffects[]): void {
     for (const { writes, outputs } of effects) {
       this.#written += writes.length;
-      for (const { output } of outputs) if (ASKING.has(output.type)) this.#open.push(output);
+      for (const { output } of outputs) if (HOST_REQUESTS.has(output.type)) this.#pendingRequests.push(output);
     }
   }
 
@@ -104,23 +114,23 @@ export class RandomInputs<Own, State extends LeaderLogState> {
     return Math.floor(this.#random() * count);
   }
 
-  #one<T>(...choices: readonly T[]): T {
+  #pick<T>(...choices: readonly T[]): T {
     return choices[this.#below(choices.length)]!;
   }
 
   /** A random delay, occasionally long. */
-  #wait(): number {
+  #nextDelay(): number {
     return this.#random() < 0.1 ? this.#below(150) : this.#below(5);
   }
 
   next(): AnyInput<Own> {
     if (this.#random() < 0.3) return this.#message();
     if (this.#random() < 0.2) return { type: 'stored', upTo: this.#below(this.#written + 1) };
-    if (this.#random() < 0.5 && this.#open.length > 0) return { type: 'command', command: this.#answer() };
-    return this.#one<AnyInput<Own>>(
+    if (this.#random() < 0.5 && this.#pendingRequests.length > 0) return { type: 'command', command: this.#answer() };
+    return this.#pick<AnyInput<Own>>(
       { type: 'wake' },
       { type: 'stored', upTo: this.#written },
-      { type: 'peer', id: this.#one('b', 'c', 'x'), up: this.#random() < 0.5 },
+      { type: 'peer', id: this.#pick('b', 'c', 'x'), up: this.#random() < 0.5 },
       { type: 'command', command: { type: 'read', id: this.#below(100) } },
       { type: 'command', command: { type: 'propose', id: this.#below(100), payloads: [Uint8Array.of(1)] } },
       { type: 'command', command: { type: 'snapshot', index: this.#state().lastApplied } },
@@ -129,14 +139,14 @@ export class RandomInputs<Own, State extends LeaderLogState> {
 
   #message(): AnyInput<Own> {
     const { currentTerm, log, round, peers } = this.#state();
-    const term = Math.max(1, currentTerm + (this.#random() < 0.05 ? this.#one(-1, 1) : 0));
+    const term = Math.max(1, currentTerm + (this.#random() < 0.05 ? this.#pick(-1, 1) : 0));
     const index = this.#below(log.lastIndex + 2);
     const prevLogTerm = index === 0 ? 0 : (log.terms.findLast((start) => start.index <= index)?.term ?? 0);
     const own = this.#elections(this.#state(), term, (count) => this.#below(count));
     const entries = Array.from({ length: this.#below(3) }, (_, i) => entry(index + 1 + i, term));
     const answer = { type: 'appendEntriesReply', term, round: this.#below(round + 1) } as const;
     const sending = peers[0]?.snapshot?.index ?? 1;
-    const message = this.#one<Own | LeaderLogMessage>(
+    const message = this.#pick<Own | LeaderLogMessage>(
       ...own,
       { ...answer, success: true, matchIndex: index },
       { ...answer, success: true, matchIndex: log.lastIndex },
@@ -157,12 +167,12 @@ export class RandomInputs<Own, State extends LeaderLogState> {
         round: this.#below(3),
       },
       { type: 'installSnapshotReply', term, lastIncludedIndex: sending, offset: 2, installed: this.#random() < 0.3 },
-      this.#snapshotPiece(term),
+      this.#snapshotChunk(term),
     );
-    return { type: 'message', from: this.#one('b', 'b', 'c', 'x'), message };
+    return { type: 'message', from: this.#pick('b', 'b', 'c', 'x'), message };
   }
 
-  #snapshotPiece(term: number): LeaderLogMessage {
+  #snapshotChunk(term: number): LeaderLogMessage {
     const { install, commitIndex } = this.#state();
     return {
       type: 'installSnapshot',
@@ -177,7 +187,7 @@ export class RandomInputs<Own, State extends LeaderLogState> {
   }
 
   #answer(): RaftCommand {
-    const output = this.#open.splice(this.#below(this.#open.length), 1)[0]!;
+    const output = this.#pendingRequests.splice(this.#below(this.#pendingRequests.length), 1)[0]!;
     const { log, applying } = this.#state();
     switch (output.type) {
       case 'apply':
@@ -189,11 +199,11 @@ export class RandomInputs<Own, State extends LeaderLogState> {
       case 'checkpoint':
         return { type: 'compacted', index: output.index, firstIndex: Math.max(log.firstIndex, output.index - 1) };
       case 'readSnapshot': {
-        const data = this.#one(null, Uint8Array.of(1, 2));
+        const data = this.#pick(null, Uint8Array.of(1, 2));
         return { type: 'snapshotRead', to: output.to, index: output.index, offset: output.offset, data, done: false };
       }
       case 'receiveSnapshot':
-        if (output.done) return { type: this.#one('installed', 'installFailed'), index: output.index };
+        if (output.done) return { type: this.#pick('installed', 'installFailed'), index: output.index };
         return { type: 'snapshotReceived', index: output.index, offset: output.offset + output.data.length };
       default:
         return { type: 'applied', index: applying };
@@ -202,8 +212,8 @@ export class RandomInputs<Own, State extends LeaderLogState> {
 }
 
 /** Drains the machine's effects, checking that only NOTHING is empty. */
-function takeAll(machine: { take(): Done }): Done[] {
-  const all: Done[] = [];
+function takeAll(machine: { take(): StepEffects }): StepEffects[] {
+  const all: StepEffects[] = [];
   for (let effects = machine.take(); effects !== NOTHING; effects = machine.take()) {
     expect(effects.writes.length + effects.messages.length + effects.outputs.length).toBeGreaterThan(0);
     all.push(effects);

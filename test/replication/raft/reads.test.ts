@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { Server, type ServerOptions, type Taken } from './script.js';
+import { Server, type ServerOptions, type StepResult } from './script.js';
 
 /** A leader that has committed the entry that began its term, at index 1. */
 function leader(options: ServerOptions = {}): Server {
@@ -10,12 +10,12 @@ function leader(options: ServerOptions = {}): Server {
   return server;
 }
 
-function read(server: Server, id = 1): Taken {
+function read(server: Server, id = 1): StepResult {
   return server.command({ type: 'read', id });
 }
 
 /** The round of the heartbeat that was just sent to everybody. */
-function roundOf(taken: Taken): number {
+function roundOf(taken: StepResult): number {
   const rounds = new Set(taken.sent('appendEntries').map(({ round }) => round));
   rounds.delete(0);
   expect(rounds.size).toBe(1);
@@ -26,23 +26,25 @@ describe('a read (section 8; thesis, section 6.4)', () => {
   it('gets the commit index once a majority answered a heartbeat that was sent after it', () => {
     const server = leader();
     const taken = read(server);
-    expect(taken.said('readable')).toEqual([]);
+    expect(taken.outputsOf('readable')).toEqual([]);
     expect(taken.sent('appendEntries')).toHaveLength(2);
-    expect(server.accept('b', 1, roundOf(taken)).said('readable')).toEqual([{ type: 'readable', id: 1, index: 1 }]);
+    expect(server.accept('b', 1, roundOf(taken)).outputsOf('readable')).toEqual([
+      { type: 'readable', id: 1, index: 1 },
+    ]);
   });
 
   it('is not confirmed by the answer to a heartbeat that was sent before it', () => {
     const server = leader();
     const earlier = roundOf(server.passToWake());
     read(server);
-    expect(server.accept('b', 1, earlier).said('readable')).toEqual([]);
+    expect(server.accept('b', 1, earlier).outputsOf('readable')).toEqual([]);
   });
 
   it('is not confirmed by an acknowledgement of entries', () => {
     const server = leader();
     read(server);
     server.propose(1);
-    expect(server.accept('b', 2).said('readable')).toEqual([]);
+    expect(server.accept('b', 2).outputsOf('readable')).toEqual([]);
   });
 
   it('is confirmed by a follower that refuses the entries but not the leader', () => {
@@ -50,7 +52,7 @@ describe('a read (section 8; thesis, section 6.4)', () => {
     const round = roundOf(read(server));
     const refusal = { success: false, term: 1, prevLogIndex: 1, conflictTerm: 0, conflictIndex: 1, round } as const;
     const taken = server.receive('b', { type: 'appendEntriesReply', ...refusal });
-    expect(taken.said('readable')).toHaveLength(1);
+    expect(taken.outputsOf('readable')).toHaveLength(1);
   });
 
   it("is not confirmed by the refusal of a heartbeat from this server's earlier term", () => {
@@ -68,31 +70,31 @@ describe('a read (section 8; thesis, section 6.4)', () => {
     const server = leader({ term: 1 });
     expect(refusal!.term).toBe(server.state.currentTerm);
     read(server);
-    expect(server.receive('b', refusal!).said('readable')).toEqual([]);
-    expect(server.receive('c', refusal!).said('readable')).toEqual([]);
+    expect(server.receive('b', refusal!).outputsOf('readable')).toEqual([]);
+    expect(server.receive('c', refusal!).outputsOf('readable')).toEqual([]);
   });
 
   it('is confirmed by the answer to a later heartbeat too', () => {
     const server = leader();
     read(server);
     const later = roundOf(server.passToWake());
-    expect(server.accept('b', 1, later).said('readable')).toHaveLength(1);
+    expect(server.accept('b', 1, later).outputsOf('readable')).toHaveLength(1);
   });
 
   it('needs replies from two different followers in a cluster of five', () => {
     const server = leader({ members: ['a', 'b', 'c', 'd', 'e'] });
     const round = roundOf(read(server));
-    expect(server.accept('b', 1, round).said('readable')).toEqual([]);
-    expect(server.accept('b', 1, round).said('readable')).toEqual([]);
-    expect(server.accept('d', 1, round).said('readable')).toHaveLength(1);
+    expect(server.accept('b', 1, round).outputsOf('readable')).toEqual([]);
+    expect(server.accept('b', 1, round).outputsOf('readable')).toEqual([]);
+    expect(server.accept('d', 1, round).outputsOf('readable')).toHaveLength(1);
   });
 
   it('is not confirmed by non-members, nor by answers of an older term', () => {
     const server = leader();
     const round = roundOf(read(server));
-    expect(server.accept('x', 1, round).said('readable')).toEqual([]);
+    expect(server.accept('x', 1, round).outputsOf('readable')).toEqual([]);
     const old = { type: 'appendEntriesReply', success: true, term: 0, matchIndex: 1, round } as const;
-    expect(server.receive('b', old).said('readable')).toEqual([]);
+    expect(server.receive('b', old).outputsOf('readable')).toEqual([]);
   });
 
   it('uses the commit index at the time it started', () => {
@@ -102,14 +104,14 @@ describe('a read (section 8; thesis, section 6.4)', () => {
     server.stored();
     server.accept('c', 2);
     expect(server.state.commitIndex).toBe(2);
-    expect(server.accept('b', 2, round).said('readable')).toMatchObject([{ index: 1 }]);
+    expect(server.accept('b', 2, round).outputsOf('readable')).toMatchObject([{ index: 1 }]);
   });
 
   it('is confirmed immediately in a single-node cluster', () => {
     const server = new Server('a', { members: ['a'] });
     server.passToWake();
     server.stored();
-    expect(read(server).said('readable')).toEqual([{ type: 'readable', id: 1, index: 1 }]);
+    expect(read(server).outputsOf('readable')).toEqual([{ type: 'readable', id: 1, index: 1 }]);
   });
 });
 
@@ -119,9 +121,9 @@ describe('a read before the leader has committed an entry of its term', () => {
     server.elect();
     server.stored();
     const taken = read(server);
-    expect(taken.said('readable')).toEqual([]);
+    expect(taken.outputsOf('readable')).toEqual([]);
     const beat = roundOf(server.passToWake());
-    expect(server.accept('b', 2, beat).said('readable')).toEqual([]);
+    expect(server.accept('b', 2, beat).outputsOf('readable')).toEqual([]);
   });
 
   it("is confirmed at that entry's index by a heartbeat round started after the commit", () => {
@@ -131,17 +133,17 @@ describe('a read before the leader has committed an entry of its term', () => {
     read(server);
     const beat = roundOf(server.passToWake());
     const committed = server.accept('b', 3, beat);
-    expect(committed.said('readable')).toEqual([]);
+    expect(committed.outputsOf('readable')).toEqual([]);
     const round = roundOf(committed);
     expect(round).toBeGreaterThan(beat);
-    expect(server.accept('b', 3, round).said('readable')).toMatchObject([{ id: 1, index: 3 }]);
+    expect(server.accept('b', 3, round).outputsOf('readable')).toMatchObject([{ id: 1, index: 3 }]);
   });
 
   it('waits for the local write in a single-node cluster', () => {
     const server = new Server('a', { members: ['a'] });
     server.passToWake();
-    expect(read(server).said('readable')).toEqual([]);
-    expect(server.stored().said('readable')).toHaveLength(1);
+    expect(read(server).outputsOf('readable')).toEqual([]);
+    expect(server.stored().outputsOf('readable')).toHaveLength(1);
   });
 });
 
@@ -151,7 +153,7 @@ describe('several reads', () => {
     const reads = [1, 2, 3].map((id) => ({ type: 'command', command: { type: 'read', id } }) as const);
     const taken = server.step(...reads);
     expect(taken.sent('appendEntries', 'b')).toHaveLength(1);
-    const answered = server.accept('b', 1, roundOf(taken)).said('readable');
+    const answered = server.accept('b', 1, roundOf(taken)).outputsOf('readable');
     expect(answered.map(({ id }) => id)).toEqual([1, 2, 3]);
   });
 
@@ -159,16 +161,16 @@ describe('several reads', () => {
     const server = leader();
     const first = roundOf(read(server, 1));
     const second = roundOf(read(server, 2));
-    expect(server.accept('b', 1, first).said('readable')).toMatchObject([{ id: 1 }]);
-    expect(server.accept('b', 1, second).said('readable')).toMatchObject([{ id: 2 }]);
+    expect(server.accept('b', 1, first).outputsOf('readable')).toMatchObject([{ id: 1 }]);
+    expect(server.accept('b', 1, second).outputsOf('readable')).toMatchObject([{ id: 2 }]);
   });
 
   it('are confirmed only once, even if replies are duplicated', () => {
     const server = leader();
     const round = roundOf(read(server));
     server.accept('b', 1, round);
-    expect(server.accept('b', 1, round).said('readable')).toEqual([]);
-    expect(server.accept('c', 1, round).said('readable')).toEqual([]);
+    expect(server.accept('b', 1, round).outputsOf('readable')).toEqual([]);
+    expect(server.accept('c', 1, round).outputsOf('readable')).toEqual([]);
   });
 
   it('are refused only beyond `maxPendingReads`', () => {
@@ -176,16 +178,16 @@ describe('several reads', () => {
     read(server, 1);
     const round = roundOf(read(server, 2));
     const refused = { type: 'refused', id: 3, reason: 'overloaded', leader: 'a' };
-    expect(read(server, 3).said('refused')).toEqual([refused]);
-    expect(server.accept('b', 1, round).said('readable')).toHaveLength(2);
-    expect(read(server, 4).said('refused')).toEqual([]);
+    expect(read(server, 3).outputsOf('refused')).toEqual([refused]);
+    expect(server.accept('b', 1, round).outputsOf('readable')).toHaveLength(2);
+    expect(read(server, 4).outputsOf('refused')).toEqual([]);
   });
 });
 
 describe('refused reads', () => {
   it('a server that knows no leader refuses a read', () => {
     const server = new Server('a', { log: [1] });
-    expect(read(server).said('refused')).toMatchObject([{ id: 1, reason: 'notLeader', leader: null }]);
+    expect(read(server).outputsOf('refused')).toMatchObject([{ id: 1, reason: 'notLeader', leader: null }]);
   });
 
   it('a leader refuses pending reads when it learns of a newer leader', () => {
@@ -193,7 +195,7 @@ describe('refused reads', () => {
     read(server, 1);
     read(server, 2);
     const taken = server.append('b', { term: 5 });
-    expect(taken.said('refused').map(({ id, reason }) => [id, reason])).toEqual([
+    expect(taken.outputsOf('refused').map(({ id, reason }) => [id, reason])).toEqual([
       [1, 'notLeader'],
       [2, 'notLeader'],
     ]);
@@ -204,7 +206,7 @@ describe('refused reads', () => {
     const server = leader();
     read(server);
     const refused: unknown[] = [];
-    for (let beat = 0; beat <= 11; beat++) refused.push(...server.pass(10).said('refused'));
+    for (let beat = 0; beat <= 11; beat++) refused.push(...server.pass(10).outputsOf('refused'));
     expect(refused).toMatchObject([{ id: 1, reason: 'notLeader', leader: null }]);
   });
 
@@ -215,6 +217,6 @@ describe('refused reads', () => {
     server.elect();
     server.stored();
     const old = { type: 'appendEntriesReply', success: true, term: 1, matchIndex: 1, round } as const;
-    expect(server.receive('b', old).said('readable')).toEqual([]);
+    expect(server.receive('b', old).outputsOf('readable')).toEqual([]);
   });
 });

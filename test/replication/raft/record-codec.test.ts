@@ -27,7 +27,7 @@ const record: fc.Arbitrary<RaftRecord> = fc.oneof(
 );
 
 /** A record as a journal returns it: a view into a larger buffer. */
-function within(record: JournalRecord): JournalRecord {
+function asBufferView(record: JournalRecord): JournalRecord {
   const larger = new Uint8Array(record.data.length + 7).fill(0xff);
   larger.set(record.data, 3);
   return { ...record, data: larger.subarray(3, 3 + record.data.length) };
@@ -45,7 +45,7 @@ describe('Raft record codec', () => {
   it('round-trips every record', () => {
     fc.assert(
       fc.property(record, (written) => {
-        expect(decodeRecord(within(encodeRecord('group', written)))).toEqual(written);
+        expect(decodeRecord(asBufferView(encodeRecord('group', written)))).toEqual(written);
       }),
       { numRuns: budget(60, 1000) },
     );

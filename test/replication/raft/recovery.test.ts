@@ -12,7 +12,7 @@ import { Notebook, WatchedJournal } from './node-cluster.js';
 import { configurationOf, entries, entry } from './script.js';
 
 const members = configurationOf(['a', 'b', 'c']);
-const founding = { members: members.voters, identity: 'a new journal', newCluster: false };
+const bootstrapOptions = { members: members.voters, identity: 'a new journal', newCluster: false };
 const snapshot = { index: 5, term: 2, configuration: members };
 
 function recovered(journal: MemoryJournal, stateMachine = new Notebook()): Promise<RaftState> {
@@ -152,7 +152,7 @@ describe('recovery from a journal', () => {
   it('bootstraps with one entry of term 1, so that the first election is for term 2', async () => {
     const journal = new MemoryJournal();
     const state = await recovered(journal);
-    await bootstrap(journal, 'raft', state, { ...founding, members: [...members.voters].reverse() });
+    await bootstrap(journal, 'raft', state, { ...bootstrapOptions, members: [...members.voters].reverse() });
     expect(state).toMatchObject({ currentTerm: 1, votedFor: null, storedIndex: 1 });
     const again = await recovered(journal);
     expect(again).toEqual(state);
@@ -163,7 +163,7 @@ describe('recovery from a journal', () => {
     const journal = new WatchedJournal();
     journal.beforeAppend = () => Promise.reject(new Error('no room'));
     const state = await recovered(journal);
-    await expect(bootstrap(journal, 'raft', state, founding)).rejects.toThrow('no room');
+    await expect(bootstrap(journal, 'raft', state, bootstrapOptions)).rejects.toThrow('no room');
     expect(state.configurations).toEqual([]);
   });
 
@@ -173,7 +173,7 @@ describe('recovery from a journal', () => {
   ])('does not bootstrap a server that %s', async (_, records) => {
     const journal = await journalWith(...records.map((record) => encodeRecord('raft', record)));
     const state = await recovered(journal);
-    await bootstrap(journal, 'raft', state, founding);
+    await bootstrap(journal, 'raft', state, bootstrapOptions);
     expect(state.configurations).toEqual([]);
   });
 });

@@ -14,10 +14,10 @@ const seeds = seedsFor(20, 60);
  * The seed's scenario without disk losses. One initial member is repeatedly removed, wiped, restarted with its
  * `members` option and added back. Occasionally it is wiped without being removed.
  */
-function withReturns(seed: number): Scenario {
+function rejoinScenario(seed: number): Scenario {
   const scenario = scenarioOf({ seed });
   const random = seededRandom(seed, 5);
-  const founder = scenario.ids[seed % scenario.ids.length]!;
+  const wipedId = scenario.ids[seed % scenario.ids.length]!;
   const faults = scenario.faults.filter(({ fault }) => !['wipe', 'bitFlip', 'diskFailure'].includes(fault.type));
   const actions: ClientAction[] = scenario.actions.filter(({ type }) => type !== 'change');
   const ask = (at: number, change: MembershipChange): void => {
@@ -26,16 +26,16 @@ function withReturns(seed: number): Scenario {
   const add = (id: NodeId): MembershipChange => ({ type: 'add', member: { id, address: null }, as: 'voter' });
   for (const spare of scenario.spares) ask(scenario.faultyMs * random(), add(spare));
   for (let at = 400; at + 1000 < scenario.faultyMs; at += 1100) {
-    if (random() < 0.9) for (const later of [0, 150, 300]) ask(at + later, { type: 'remove', member: founder });
-    faults.push({ at: at + 400 * random(), fault: { type: 'wipe', node: founder, downMs: 400 * random() } });
-    for (const later of [500, 850]) ask(at + later, add(founder));
+    if (random() < 0.9) for (const later of [0, 150, 300]) ask(at + later, { type: 'remove', member: wipedId });
+    faults.push({ at: at + 400 * random(), fault: { type: 'wipe', node: wipedId, downMs: 400 * random() } });
+    for (const later of [500, 850]) ask(at + later, add(wipedId));
   }
   actions.sort((a, b) => a.at - b.at);
   return { ...scenario, founded: true, leaderChanges: [], faults, actions };
 }
 
 /** Records the new journals with which initial members were readmitted. */
-class Returns extends LogCluster {
+class RejoinCluster extends LogCluster {
   readonly released = new Set<string>();
 
   override check(host: Host): void {
@@ -63,7 +63,7 @@ describe.each([
   it(`keeps every invariant for ${seeds.length} seeds`, { timeout: 240_000 }, () => {
     let returns = 0;
     for (const seed of seeds) {
-      const cluster = new Returns(withReturns(seed), protocol);
+      const cluster = new RejoinCluster(rejoinScenario(seed), protocol);
       runCluster(cluster);
       returns += cluster.released.size;
     }

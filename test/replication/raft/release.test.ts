@@ -6,7 +6,7 @@ const introduction = { type: 'introduction', identity: 'new c' } as const;
 const reply = (known: string) => ({ type: 'introductionReply', identity: 'new c', known }) as const;
 
 /** The initial member `c`, restarted with an empty journal. */
-function returning({ admitted = false } = {}): Server {
+function wipedMember({ admitted = false } = {}): Server {
   const server = new Server('c');
   const state = initialState(server.options);
   replay(state, { type: 'identity', identity: 'new c', admitted, introduced: false });
@@ -93,9 +93,9 @@ describe('readmitting a wiped initial member that is now a learner', () => {
       id: 1,
       change: { type: 'add', member: { id: 'c', address: null }, as: 'voter' },
     });
-    expect(after.said('d', 'membersChanged')).toHaveLength(1);
+    expect(after.outputsOf('d', 'membersChanged')).toHaveLength(1);
 
-    const c = returning();
+    const c = wipedMember();
     const stale = new Group(a, b, c);
     for (let beat = 0; beat < 3; beat++) {
       stale.heartbeat('a');
@@ -107,7 +107,7 @@ describe('readmitting a wiped initial member that is now a learner', () => {
 
 describe('a wiped member that receives a readmission', () => {
   it('refuses pre-votes to candidates whose log ends before the readmission', () => {
-    const server = returning();
+    const server = wipedMember();
     server.receive('b', reply('joined 3 8'));
     const answers = [7, 8].flatMap((lastLogIndex) =>
       server.receive('b', { type: 'preVote', term: 9, lastLogIndex, lastLogTerm: 3 }).sent('preVoteReply', 'b'),
@@ -116,7 +116,7 @@ describe('a wiped member that receives a readmission', () => {
   });
 
   it('acknowledges nothing to a leader of an earlier term', () => {
-    const server = returning();
+    const server = wipedMember();
     for (const from of ['a', 'b']) server.receive(from, reply('joined 3 8'));
     const answers = server.append('a', { term: 2, prevLogIndex: 1, prevLogTerm: 1, round: 1 });
     expect([...answers.sent('appendEntriesReply'), ...server.stored().sent('appendEntriesReply')]).toMatchObject([
@@ -125,24 +125,24 @@ describe('a wiped member that receives a readmission', () => {
   });
 
   it('stores the term and the join position before its admission', () => {
-    const { writes } = returning().receive('b', reply('joined 3 8'));
+    const { writes } = wipedMember().receive('b', reply('joined 3 8'));
     expect(writes.map(({ type }) => type)).toEqual(['hardState', 'introduced', 'identity']);
   });
 
   it('is denied if it has already participated, as with `newCluster`', () => {
-    const server = returning({ admitted: true });
+    const server = wipedMember({ admitted: true });
     server.receive('b', reply('joined 3 8'));
     expect(server.state.admitted).toBe(false);
   });
 
   it('ignores a term that is too large to store', () => {
-    const server = returning();
+    const server = wipedMember();
     server.receive('b', reply(`joined ${'9'.repeat(20)} 8`));
     expect(server.state).toMatchObject({ admitted: false, currentTerm: 1 });
   });
 
   it('stays denied if another member denied it first', () => {
-    const server = returning();
+    const server = wipedMember();
     server.receive('a', reply('old c'));
     server.receive('b', reply('joined 3 8'));
     expect(server.state.admitted).toBe(false);

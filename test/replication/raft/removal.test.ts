@@ -4,14 +4,14 @@ import {
   configurationOf,
   entry,
   Group,
-  inShort,
+  formatConfiguration,
   membersOf,
   Server,
   type ServerOptions,
-  type Taken,
+  type StepResult,
 } from './script.js';
 
-function remove(server: Server, member: string): Taken {
+function remove(server: Server, member: string): StepResult {
   return server.change({ type: 'remove', member });
 }
 
@@ -29,11 +29,11 @@ it.each([
   group.lose = ({ to, message }) => to === 'd' && message.type === 'appendEntries' && message.entries.length === 0;
   const change = { type: 'set', voters: membersOf(voters), learners: [] } as const;
   group.command('a', { type: 'changeMembers', id: 1, change });
-  expect(group.said('d', 'removed')).toEqual([]);
+  expect(group.outputsOf('d', 'removed')).toEqual([]);
   const learner = group.servers.get('d')!;
   learner.now = learner.state.timers.election;
   group.settle('d', learner.step({ type: 'wake' }));
-  expect(group.said('d', 'removed')).toHaveLength(1);
+  expect(group.outputsOf('d', 'removed')).toHaveLength(1);
 });
 
 describe('a leader that is removed (thesis, section 4.2.2)', () => {
@@ -58,7 +58,7 @@ describe('a leader that is removed (thesis, section 4.2.2)', () => {
   it('accepts proposals until the removal commits', () => {
     const server = leader();
     remove(server, 'a');
-    expect(server.propose(1).said('accepted')).toHaveLength(1);
+    expect(server.propose(1).outputsOf('accepted')).toHaveLength(1);
   });
 
   it('reports the change as complete, not `lost`, when it steps down', () => {
@@ -104,8 +104,8 @@ describe('a leader that is removed (thesis, section 4.2.2)', () => {
     const server = leader();
     remove(server, 'a');
     const { round } = server.command({ type: 'read', id: 1 }).sent('appendEntries', 'b').at(-1)!;
-    expect(server.accept('b', 1, round).said('readable')).toEqual([]);
-    expect(server.accept('c', 1, round).said('readable')).toHaveLength(1);
+    expect(server.accept('b', 1, round).outputsOf('readable')).toEqual([]);
+    expect(server.accept('c', 1, round).outputsOf('readable')).toHaveLength(1);
   });
 
   it('does not count itself for check-quorum', () => {
@@ -134,8 +134,8 @@ describe('a leader that is removed (thesis, section 4.2.2)', () => {
     group.command('a', { type: 'changeMembers', id: 1, change: { type: 'remove', member: 'a' } });
     const leaders = [...group.servers.values()].filter(({ state }) => state.role === 'leader');
     expect(leaders.map(({ state }) => state.currentTerm)).toEqual([2]);
-    expect(inShort(leaders[0]!.configuration)).toBe('b c');
-    expect(group.said('a', 'membersChanged')).toHaveLength(1);
+    expect(formatConfiguration(leaders[0]!.configuration)).toBe('b c');
+    expect(group.outputsOf('a', 'membersChanged')).toHaveLength(1);
   });
 });
 
@@ -194,7 +194,7 @@ describe('a follower that is removed', () => {
     server.stored();
     server.accept('b');
     const left = server.accept('d');
-    expect(inShort(server.configuration)).toBe('a d e');
+    expect(formatConfiguration(server.configuration)).toBe('a d e');
     for (const id of ['b', 'c']) {
       const sent = left.sent('appendEntries', id).flatMap(({ entries }) => entries);
       expect(sent.map(({ index }) => index)).toContain(3);
@@ -214,9 +214,9 @@ describe('a follower that is removed', () => {
     const group = new Group(...['a', 'b', 'c'].map((id) => new Server(id, { preVote })));
     const [a, b, c] = [...group.servers.values()];
     group.campaign('a');
-    group.cut('c');
+    group.isolate('c');
     group.command('a', { type: 'changeMembers', id: 1, change: { type: 'remove', member: 'c' } });
-    expect(inShort(a!.configuration)).toBe('a b');
+    expect(formatConfiguration(a!.configuration)).toBe('a b');
     group.heal();
     for (let i = 0; i < 3; i++) {
       group.heartbeat('a');
@@ -224,7 +224,7 @@ describe('a follower that is removed', () => {
       group.heartbeat('a');
       if (c!.state.timers.election < Infinity) group.settle('c', c!.passToWake());
     }
-    expect(group.said('c', 'removed')).toHaveLength(1);
+    expect(group.outputsOf('c', 'removed')).toHaveLength(1);
     expect(c!.state.role).toBe('follower');
     expect([a!, b!].map(({ state }) => [state.role, state.currentTerm])).toEqual([
       ['leader', 1],
@@ -235,11 +235,11 @@ describe('a follower that is removed', () => {
   it('learns of a missed removal even if it was a learner', () => {
     const group = new Group(...['a', 'b', 'c', 'd'].map((id) => new Server(id, { learners: ['d'] })));
     group.campaign('a');
-    group.cut('d');
+    group.isolate('d');
     group.command('a', { type: 'changeMembers', id: 1, change: { type: 'remove', member: 'd' } });
     group.heal();
     group.settle('d', group.servers.get('d')!.passToWake());
-    expect(group.said('d', 'removed')).toHaveLength(1);
+    expect(group.outputsOf('d', 'removed')).toHaveLength(1);
   });
 
   it('does not restart its election timer by voting after a `removed` message', () => {
@@ -252,8 +252,8 @@ describe('a follower that is removed', () => {
 
   it('stops its election timer on a `removed` message, until a leader contacts it', () => {
     const server = new Server('c', { log: [1] });
-    expect(server.receive('b', { type: 'removed', term: 1, index: 2 }).said('removed')).toHaveLength(1);
-    expect(server.receive('a', { type: 'removed', term: 1, index: 2 }).said('removed')).toEqual([]);
+    expect(server.receive('b', { type: 'removed', term: 1, index: 2 }).outputsOf('removed')).toHaveLength(1);
+    expect(server.receive('a', { type: 'removed', term: 1, index: 2 }).outputsOf('removed')).toEqual([]);
     expect(server.machine.wakeAt).toBe(Infinity);
     server.append('a');
     expect(server.passToWake().sent('preVote')).toHaveLength(2);
@@ -266,12 +266,12 @@ describe('a follower that is removed', () => {
       { type: 'message', from: 'b', message: { type: 'removed', term: 1, index: 2 } },
       { type: 'message', from: 'a', message: { type: 'appendEntries', ...heartbeat } },
     );
-    expect(taken.said('removed')).toEqual([]);
+    expect(taken.outputsOf('removed')).toEqual([]);
     expect(server.machine.wakeAt).toBeLessThan(Infinity);
   });
 
   /** Member `c`, with entry 1 (term 1) committed and an uncommitted configuration at entry 3 (term 2). */
-  function withNews(): Server {
+  function withUncommittedConfiguration(): Server {
     const server = new Server('c', { log: [1] });
     const added = configurationEntry(3, 2, configurationOf(['a', 'b', 'c'], { learners: ['d'] }));
     server.append('a', { term: 2, leaderCommit: 1, entries: [entry(2, 2), added] });
@@ -286,7 +286,9 @@ describe('a follower that is removed', () => {
     ['ignores `removed` for a higher index in an older term', 'b', 1, 9, false],
     ['accepts `removed` for a lower index in a newer term', 'b', 3, 2, true],
   ])('%s', (_, from, term, index, believes) => {
-    expect(withNews().receive(from, { type: 'removed', term, index }).said('removed')).toHaveLength(believes ? 1 : 0);
+    expect(
+      withUncommittedConfiguration().receive(from, { type: 'removed', term, index }).outputsOf('removed'),
+    ).toHaveLength(believes ? 1 : 0);
   });
 
   it('is not sent `removed` until the removal is committed', () => {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { RaftMessage } from '../../../src/entries/raft.js';
-import { configurationOf, entries, entry, Group, Server, type Message, type Taken } from './script.js';
+import { configurationOf, entries, entry, Group, Server, type Message, type StepResult } from './script.js';
 
 /** A leader in term 3 whose log ends with its no-op at index 3. Both followers are being probed. */
 function leader(options: ConstructorParameters<typeof Server>[1] = {}): Server {
@@ -11,13 +11,13 @@ function leader(options: ConstructorParameters<typeof Server>[1] = {}): Server {
 }
 
 /** A leader whose follower `b` is caught up, while `c` has never replied. */
-function leaderInStep(options: ConstructorParameters<typeof Server>[1] = {}): Server {
+function syncedLeader(options: ConstructorParameters<typeof Server>[1] = {}): Server {
   const server = leader(options);
   server.accept('b', server.state.log.lastIndex);
   return server;
 }
 
-function reject(server: Server, from: string, reply: Partial<Message<'appendEntriesReply'>>): Taken {
+function reject(server: Server, from: string, reply: Partial<Message<'appendEntriesReply'>>): StepResult {
   const refusal = { prevLogIndex: 0, conflictTerm: 0, conflictIndex: 1, round: 0, ...reply };
   return server.receive(from, {
     type: 'appendEntriesReply',
@@ -27,7 +27,7 @@ function reject(server: Server, from: string, reply: Partial<Message<'appendEntr
   } as RaftMessage);
 }
 
-function indexes(taken: Taken, to: string): number[][] {
+function indexes(taken: StepResult, to: string): number[][] {
   return taken.sent('appendEntries', to).map((message) => message.entries.map(({ index }) => index));
 }
 
@@ -218,7 +218,7 @@ describe('a leader handling a rejected append', () => {
   });
 
   it('ignores a late rejection of entries that the follower has since acknowledged', () => {
-    const server = leaderInStep();
+    const server = syncedLeader();
     expect(reject(server, 'b', { prevLogIndex: 2, conflictIndex: 1 }).messages).toEqual([]);
     expect(server.state.peers[0]).toMatchObject({ flow: 'replicate', nextIndex: 4 });
   });
@@ -231,7 +231,7 @@ describe('a leader handling a rejected append', () => {
   });
 
   it('falls back from pipelining to probing, starting after the match index', () => {
-    const server = leaderInStep();
+    const server = syncedLeader();
     server.propose(1, 2);
     const taken = reject(server, 'b', { prevLogIndex: 5, conflictTerm: 0, conflictIndex: 1 });
     expect(server.state.peers[0]).toMatchObject({ flow: 'probe', nextIndex: 4 });
@@ -239,20 +239,20 @@ describe('a leader handling a rejected append', () => {
   });
 
   it('never moves `nextIndex` into acknowledged entries, whatever the hint says', () => {
-    const server = leaderInStep();
+    const server = syncedLeader();
     server.propose(1);
     reject(server, 'b', { prevLogIndex: 4, conflictTerm: 1, conflictIndex: 0 });
     expect(server.state.peers[0]).toMatchObject({ nextIndex: 4, matchIndex: 3 });
   });
 
   it('resends acknowledged entries if a rejected heartbeat shows that the follower lost them', () => {
-    const taken = reject(leaderInStep(), 'b', { prevLogIndex: 3, conflictIndex: 1, round: 1 });
+    const taken = reject(syncedLeader(), 'b', { prevLogIndex: 3, conflictIndex: 1, round: 1 });
     expect(indexes(taken, 'b')).toEqual([[1, 2, 3]]);
   });
 
   it('does not loop when the follower keeps rejecting acknowledged entries', () => {
     // The follower lost its disk, which Raft does not allow; but operators replace disks.
-    const server = leaderInStep();
+    const server = syncedLeader();
     server.step({ type: 'peer', id: 'b', up: true });
     server.propose(1);
     const refusal = { prevLogIndex: 3, conflictTerm: 0, conflictIndex: 1 };
@@ -271,7 +271,7 @@ describe('an acknowledgement', () => {
   });
 
   it('does not lower the match index when late or duplicated', () => {
-    const server = leaderInStep();
+    const server = syncedLeader();
     server.propose(1);
     server.accept('b', 4);
     server.accept('b', 3);
@@ -280,7 +280,7 @@ describe('an acknowledgement', () => {
   });
 
   it('covers earlier appends whose acknowledgements were lost', () => {
-    const server = leaderInStep();
+    const server = syncedLeader();
     for (const payload of [1, 2, 3]) server.propose(payload);
     expect(server.state.peers[0]!.inflight).toEqual([4, 5, 6]);
     server.accept('b', 6);
@@ -312,7 +312,7 @@ describe('a follower that is probed', () => {
   });
 
   it('a connection change restarts probing, since in-flight entries may be lost', () => {
-    const server = leaderInStep();
+    const server = syncedLeader();
     server.propose(1);
     const taken = server.step({ type: 'peer', id: 'b', up: false });
     expect(server.state.peers[0]).toMatchObject({ flow: 'probe', nextIndex: 4 });
@@ -320,20 +320,20 @@ describe('a follower that is probed', () => {
   });
 
   it("a non-member's connection does not trigger a probe", () => {
-    const server = leaderInStep();
+    const server = syncedLeader();
     expect(server.step({ type: 'peer', id: 'x', up: true }).messages).toEqual([]);
   });
 });
 
 describe('a caught-up follower', () => {
   it('gets entries at once, without waiting for answers', () => {
-    const server = leaderInStep();
+    const server = syncedLeader();
     expect(indexes(server.propose(1), 'b')).toEqual([[4]]);
     expect(indexes(server.propose(2), 'b')).toEqual([[5]]);
   });
 
   it('gets the proposals of one batch in one append', () => {
-    const server = leaderInStep();
+    const server = syncedLeader();
     const proposals = [1, 2].map((id) => {
       const command = { type: 'propose', id, payloads: [Uint8Array.of(id)] } as const;
       return { type: 'command', command } as const;
@@ -342,14 +342,14 @@ describe('a caught-up follower', () => {
   });
 
   it('gets appends of at most `maxAppendBytes`, with at least one entry each', () => {
-    const server = leaderInStep({ maxAppendBytes: 140 }); // each entry counts as 65 bytes
+    const server = syncedLeader({ maxAppendBytes: 140 }); // each entry counts as 65 bytes
     expect(indexes(server.propose(1, 2, 3, 4, 5), 'b')).toEqual([[4, 5], [6, 7], [8]]);
-    const small = leaderInStep({ maxAppendBytes: 1 });
+    const small = syncedLeader({ maxAppendBytes: 1 });
     expect(indexes(small.propose(1, 2), 'b')).toEqual([[4], [5]]);
   });
 
   it('has at most `maxInflightAppends` unanswered appends, and gets more as it replies', () => {
-    const server = leaderInStep({ maxAppendBytes: 1, maxInflightAppends: 3 });
+    const server = syncedLeader({ maxAppendBytes: 1, maxInflightAppends: 3 });
     expect(indexes(server.propose(1, 2, 3, 4, 5, 6), 'b')).toEqual([[4], [5], [6]]);
     expect(indexes(server.propose(7), 'b')).toEqual([]);
     expect(indexes(server.accept('b', 4), 'b').flat()).toEqual([7]);
@@ -357,7 +357,7 @@ describe('a caught-up follower', () => {
   });
 
   it('still gets heartbeats when its window is full, and their replies advance the window', () => {
-    const server = leaderInStep({ maxAppendBytes: 1, maxInflightAppends: 2 });
+    const server = syncedLeader({ maxAppendBytes: 1, maxInflightAppends: 2 });
     server.propose(1, 2, 3);
     const [beat] = server.passToWake().sent('appendEntries', 'b');
     expect(beat).toMatchObject({ prevLogIndex: 5, entries: [], round: 1 });
@@ -365,7 +365,7 @@ describe('a caught-up follower', () => {
   });
 
   it('rejects the next heartbeat after a lost append, and is resent the entry', () => {
-    const leader = leaderInStep();
+    const leader = syncedLeader();
     const follower = new Server('b', { log: [1, 2, 3] });
     leader.propose(1); // lost
     const [beat] = leader.passToWake().sent('appendEntries', 'b');
@@ -375,7 +375,7 @@ describe('a caught-up follower', () => {
   });
 
   it('shares one entries array with other followers at the same index', () => {
-    const server = leaderInStep();
+    const server = syncedLeader();
     server.accept('c', 3);
     const [toB, toC] = server.propose(1, 2).sent('appendEntries');
     expect(toB!.entries).toBe(toC!.entries);
@@ -384,7 +384,7 @@ describe('a caught-up follower', () => {
 
 describe('entries that are no longer in memory', () => {
   /** A leader that has entries 1 to 10 on disk and only the last ones in memory; b and c have nothing. */
-  function forgetful(): Server {
+  function leaderWithEvictedLog(): Server {
     const server = new Server('a', { log: [1, 1, 1, 1, 1, 2, 2, 2, 2, 2], logMemoryBytes: 200, maxAppendBytes: 1000 });
     server.elect();
     server.stored();
@@ -393,49 +393,51 @@ describe('entries that are no longer in memory', () => {
   const ask = { prevLogIndex: 10, conflictTerm: 0, conflictIndex: 1 };
 
   it('are read from the journal', () => {
-    const server = forgetful();
+    const server = leaderWithEvictedLog();
     const taken = reject(server, 'b', ask);
     const from = server.state.log.lastIndex - server.state.log.entries.length + 1;
     expect(from).toBeGreaterThan(2);
-    expect(taken.said('readLog')).toEqual([{ type: 'readLog', reader: 'b', from: 1, to: from - 1, maxBytes: 1000 }]);
+    expect(taken.outputsOf('readLog')).toEqual([
+      { type: 'readLog', reader: 'b', from: 1, to: from - 1, maxBytes: 1000 },
+    ]);
     expect(taken.sent('appendEntries', 'b')).toEqual([]);
   });
 
   it('are sent when the journal read completes, and the rest are read next', () => {
-    const server = forgetful();
-    const [question] = reject(server, 'b', ask).said('readLog');
+    const server = leaderWithEvictedLog();
+    const [question] = reject(server, 'b', ask).outputsOf('readLog');
     const found = [1, 2, 3].map((index) => server.journal.get(index)!);
     const taken = server.command({ type: 'logRead', reader: 'b', entries: found });
     expect(indexes(taken, 'b')).toEqual([[1, 2, 3]]);
     const next = server.accept('b', 3);
-    expect(next.said('readLog')).toMatchObject([{ reader: 'b', from: 4, to: question!.to }]);
+    expect(next.outputsOf('readLog')).toMatchObject([{ reader: 'b', from: 4, to: question!.to }]);
   });
 
   it('are sent a few batches at a time, so that a lagging follower cannot starve the others', () => {
-    const server = forgetful();
+    const server = leaderWithEvictedLog();
     reject(server, 'b', ask);
-    const piece = (place: number): Taken =>
-      server.command({ type: 'logRead', reader: 'b', entries: [server.journal.get(place)!] });
-    piece(1);
+    const deliverRead = (index: number): StepResult =>
+      server.command({ type: 'logRead', reader: 'b', entries: [server.journal.get(index)!] });
+    deliverRead(1);
     server.accept('b', 1); // the match index is known, so appends are pipelined
-    for (const place of [2, 3, 4]) {
-      expect(piece(place).said('readLog')).toMatchObject([{ reader: 'b', from: place + 1 }]);
+    for (const index of [2, 3, 4]) {
+      expect(deliverRead(index).outputsOf('readLog')).toMatchObject([{ reader: 'b', from: index + 1 }]);
     }
-    expect(piece(5).said('readLog')).toEqual([]);
-    expect(server.accept('b', 2).said('readLog')).toMatchObject([{ reader: 'b', from: 6 }]);
+    expect(deliverRead(5).outputsOf('readLog')).toEqual([]);
+    expect(server.accept('b', 2).outputsOf('readLog')).toMatchObject([{ reader: 'b', from: 6 }]);
   });
 
   it('are not read again while a read is pending', () => {
-    const server = forgetful();
+    const server = leaderWithEvictedLog();
     reject(server, 'b', ask);
-    expect(server.propose(1).said('readLog')).toEqual([]);
-    expect(server.passToWake().said('readLog')).toEqual([]);
+    expect(server.propose(1).outputsOf('readLog')).toEqual([]);
+    expect(server.passToWake().outputsOf('readLog')).toEqual([]);
   });
 
   it('are read separately for each follower that needs them', () => {
-    const server = forgetful();
+    const server = leaderWithEvictedLog();
     reject(server, 'b', ask);
-    expect(reject(server, 'c', ask).said('readLog')).toMatchObject([{ reader: 'c' }]);
+    expect(reject(server, 'c', ask).outputsOf('readLog')).toMatchObject([{ reader: 'c' }]);
   });
 
   const stale: readonly [string, (server: Server) => void, number[]][] = [
@@ -445,7 +447,7 @@ describe('entries that are no longer in memory', () => {
   ];
 
   it.each(stale)('are not sent if the read returns entries %s', (_, prepare, which) => {
-    const server = forgetful();
+    const server = leaderWithEvictedLog();
     reject(server, 'b', ask);
     prepare(server);
     const found = which.map((index) => (index < 0 ? entry(1, 2) : server.journal.get(index)!));
@@ -454,7 +456,7 @@ describe('entries that are no longer in memory', () => {
   });
 
   it('are replaced by a snapshot if their predecessor is compacted during the read', () => {
-    const server = forgetful();
+    const server = leaderWithEvictedLog();
     reject(server, 'b', ask);
     server.command({ type: 'logRead', reader: 'b', entries: [1, 2, 3].map((index) => server.journal.get(index)!) });
     server.accept('b', 3);
@@ -463,11 +465,11 @@ describe('entries that are no longer in memory', () => {
       { type: 'command', command: { type: 'logRead', reader: 'b', entries: [server.journal.get(4)!] } },
     );
     expect(taken.sent('appendEntries', 'b')).toEqual([]);
-    expect(taken.said('readSnapshot')).toMatchObject([{ to: 'b', index: 5 }]);
+    expect(taken.outputsOf('readSnapshot')).toMatchObject([{ to: 'b', index: 5 }]);
   });
 
   it('are sent once if the read result is delivered twice', () => {
-    const server = forgetful();
+    const server = leaderWithEvictedLog();
     reject(server, 'b', ask);
     const answer = { type: 'logRead', reader: 'b', entries: [server.journal.get(1)!] } as const;
     const taken = server.step({ type: 'command', command: answer }, { type: 'command', command: answer });
@@ -475,7 +477,7 @@ describe('entries that are no longer in memory', () => {
   });
 
   it('are not sent if the leader steps down during the read', () => {
-    const server = forgetful();
+    const server = leaderWithEvictedLog();
     reject(server, 'b', ask);
     server.append('c', { term: 9 });
     const taken = server.command({ type: 'logRead', reader: 'b', entries: [server.journal.get(1)!] });
@@ -485,7 +487,7 @@ describe('entries that are no longer in memory', () => {
 
 describe('a new commit index', () => {
   it('is sent to a follower immediately, and only once, when no entries are waiting', () => {
-    const server = leaderInStep();
+    const server = syncedLeader();
     server.propose(1);
     server.stored();
     const [told] = server.accept('b', 4).sent('appendEntries', 'b');
@@ -494,7 +496,7 @@ describe('a new commit index', () => {
   });
 
   it('is also carried by heartbeats, in case the first message is lost', () => {
-    const server = leaderInStep();
+    const server = syncedLeader();
     const [beat] = server.passToWake().sent('appendEntries', 'c');
     expect(beat).toMatchObject({ leaderCommit: 3, entries: [] });
   });
@@ -504,7 +506,7 @@ describe('proposals', () => {
   it('are appended in order by a leader, which reports their index', () => {
     const server = leader();
     const taken = server.command({ type: 'propose', id: 7, payloads: [Uint8Array.of(1), Uint8Array.of(2)] });
-    expect(taken.said('accepted')).toEqual([{ type: 'accepted', id: 7, index: 4, term: 3 }]);
+    expect(taken.outputsOf('accepted')).toEqual([{ type: 'accepted', id: 7, index: 4, term: 3 }]);
     expect(taken.writes).toMatchObject([
       { index: 4, term: 3, data: Uint8Array.of(1) },
       { index: 5, term: 3, data: Uint8Array.of(2) },
@@ -513,28 +515,28 @@ describe('proposals', () => {
 
   it('are refused by a follower, which names the leader if known', () => {
     const server = new Server('a', { log: [1] });
-    expect(server.propose(1).said('refused')).toMatchObject([{ id: 1, reason: 'notLeader', leader: null }]);
+    expect(server.propose(1).outputsOf('refused')).toMatchObject([{ id: 1, reason: 'notLeader', leader: null }]);
     server.append('b');
-    expect(server.propose(1).said('refused')).toMatchObject([{ id: 1, reason: 'notLeader', leader: 'b' }]);
+    expect(server.propose(1).outputsOf('refused')).toMatchObject([{ id: 1, reason: 'notLeader', leader: 'b' }]);
   });
 
   it('are refused beyond `maxUncommittedBytes` until earlier entries are applied', () => {
-    const server = leaderInStep({ maxUncommittedBytes: 130 }); // fits two entries
+    const server = syncedLeader({ maxUncommittedBytes: 130 }); // fits two entries
     server.command({ type: 'applied', index: 3 });
-    expect(server.propose(1).said('accepted')).toHaveLength(1);
-    expect(server.propose(2).said('accepted')).toHaveLength(1);
-    expect(server.propose(3).said('refused')).toMatchObject([{ id: 1, reason: 'overloaded', leader: 'a' }]);
+    expect(server.propose(1).outputsOf('accepted')).toHaveLength(1);
+    expect(server.propose(2).outputsOf('accepted')).toHaveLength(1);
+    expect(server.propose(3).outputsOf('refused')).toMatchObject([{ id: 1, reason: 'overloaded', leader: 'a' }]);
     server.stored();
     server.accept('b', 5);
     server.command({ type: 'applied', index: 5 });
-    expect(server.propose(4).said('accepted')).toHaveLength(1);
+    expect(server.propose(4).outputsOf('accepted')).toHaveLength(1);
   });
 
   it('may exceed `maxUncommittedBytes` if the backlog is empty', () => {
-    const server = leaderInStep({ maxUncommittedBytes: 130 });
+    const server = syncedLeader({ maxUncommittedBytes: 130 });
     server.command({ type: 'applied', index: 3 });
     const payloads = [new Uint8Array(1000)];
-    expect(server.command({ type: 'propose', id: 1, payloads }).said('accepted')).toHaveLength(1);
-    expect(server.command({ type: 'propose', id: 2, payloads }).said('refused')).toHaveLength(1);
+    expect(server.command({ type: 'propose', id: 1, payloads }).outputsOf('accepted')).toHaveLength(1);
+    expect(server.command({ type: 'propose', id: 2, payloads }).outputsOf('refused')).toHaveLength(1);
   });
 });

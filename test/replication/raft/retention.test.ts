@@ -20,7 +20,7 @@ function leader(matchIndex: number, options: ServerOptions = {}): Server {
 
 /** Takes a snapshot at `index` and returns the first retained index. */
 function keptFrom(server: Server, index = ENTRIES): number | undefined {
-  return server.command({ type: 'snapshot', index }).said('checkpoint')[0]?.firstIndex;
+  return server.command({ type: 'snapshot', index }).outputsOf('checkpoint')[0]?.firstIndex;
 }
 
 describe('log retention after a snapshot', () => {
@@ -71,7 +71,7 @@ describe('log retention after a snapshot', () => {
     const refusal = { success: false, prevLogIndex: 99, conflictTerm: 0, conflictIndex: 1, round: 0 } as const;
     const term = server.state.currentTerm;
     const asked = server.receive('d', { type: 'appendEntriesReply', term, ...refusal });
-    expect(asked.said('readSnapshot')).toMatchObject([{ index: 75 }]);
+    expect(asked.outputsOf('readSnapshot')).toMatchObject([{ index: 75 }]);
     expect(keptFrom(server)).toBe(76);
   });
 

@@ -31,46 +31,46 @@ export type Output<T extends LeaderLogOutput['type']> = Extract<LeaderLogOutput,
 interface Typed {
   readonly type: string;
 }
-type Sent<Own> = Own | LeaderLogMessage;
-type Done<Own> = Effects<Sent<Own>, LeaderLogOutput, RaftRecord>;
+type AnyMessage<Own> = Own | LeaderLogMessage;
+type StepEffects<Own> = Effects<AnyMessage<Own>, LeaderLogOutput, RaftRecord>;
 
 /** The factory functions for a protocol's machine. */
 interface Module<Own, State, Options> {
   initialState(options: Options): State;
-  create(options: Options, state: State): Machine<Sent<Own>, RaftCommand, LeaderLogOutput, RaftRecord, State>;
+  create(options: Options, state: State): Machine<AnyMessage<Own>, RaftCommand, LeaderLogOutput, RaftRecord, State>;
 }
 
 /** The effects of one step, with helpers to query them. */
-export class Taken<Own extends Typed = VoteMessage> {
+export class StepResult<Own extends Typed = VoteMessage> {
   readonly writes: readonly RaftRecord[];
-  readonly messages: Done<Own>['messages'];
+  readonly messages: StepEffects<Own>['messages'];
   readonly outputs: readonly LeaderLogOutput[];
 
-  constructor(effects: readonly Done<Own>[]) {
+  constructor(effects: readonly StepEffects<Own>[]) {
     this.writes = effects.flatMap(({ writes }) => writes);
     this.messages = effects.flatMap(({ messages }) => messages);
     this.outputs = effects.flatMap(({ outputs }) => outputs.map(({ output }) => output));
   }
 
   /** The messages of a type, to one server or to all. */
-  sent<T extends Sent<Own>['type']>(type: T, to?: NodeId): Extract<Sent<Own>, { type: T }>[] {
+  sent<T extends AnyMessage<Own>['type']>(type: T, to?: NodeId): Extract<AnyMessage<Own>, { type: T }>[] {
     const fits = this.messages.filter(({ message, to: other }) => message.type === type && (to ?? other) === other);
-    return fits.map(({ message }) => message as Extract<Sent<Own>, { type: T }>);
+    return fits.map(({ message }) => message as Extract<AnyMessage<Own>, { type: T }>);
   }
 
   /** Which write each message of a type waits for. */
-  after(type: Sent<Own>['type']): number[] {
+  after(type: AnyMessage<Own>['type']): number[] {
     return this.messages.filter(({ message }) => message.type === type).map(({ after }) => after);
   }
 
   /** The outputs of a type. */
-  said<T extends LeaderLogOutput['type']>(type: T): Output<T>[] {
+  outputsOf<T extends LeaderLogOutput['type']>(type: T): Output<T>[] {
     return this.outputs.filter((output): output is Output<T> => output.type === type);
   }
 }
 
 /** The initial state of a scripted server. */
-export interface Beginning {
+export interface InitialServerState {
   /**
    * The voters, including this server.
    * @defaultValue a, b, c
@@ -92,7 +92,7 @@ export interface Beginning {
 }
 
 /** The initial state and options of a scripted Raft server. */
-export interface ServerOptions extends Beginning, Partial<RaftOptions> {}
+export interface ServerOptions extends InitialServerState, Partial<RaftOptions> {}
 
 /** Members without an address. */
 export function membersOf(ids: readonly NodeId[]): Member[] {
@@ -113,7 +113,7 @@ export function configurationEntry(index: number, term: number, data: Configurat
 }
 
 /** Formats a configuration: `a b`, `a b|c d` while it is joint, `a b +e` with a learner. */
-export function inShort({ voters, outgoing, learners }: Configuration): string {
+export function formatConfiguration({ voters, outgoing, learners }: Configuration): string {
   const ids = (members: readonly Member[]): string => members.map(({ id }) => id).join(' ');
   const joint = outgoing.length > 0 ? `|${ids(outgoing)}` : '';
   return `${ids(voters)}${joint}${learners.map(({ id }) => ` +${id}`).join('')}`;
@@ -137,14 +137,14 @@ export abstract class ScriptedServer<
 > {
   readonly id: NodeId;
   readonly options: Options;
-  machine: Machine<Sent<Own>, RaftCommand, LeaderLogOutput, RaftRecord, State>;
+  machine: Machine<AnyMessage<Own>, RaftCommand, LeaderLogOutput, RaftRecord, State>;
   now = 0;
   /** The number of the last write that the machine issued. */
   written = 0;
   /** The simulated journal: the latest entry at each index. */
   readonly journal = new Map<number, Entry>();
 
-  constructor(protocol: Module<Own, State, Options>, id: NodeId, options: Beginning & Partial<Options>) {
+  constructor(protocol: Module<Own, State, Options>, id: NodeId, options: InitialServerState & Partial<Options>) {
     const { members = ['a', 'b', 'c'], outgoing, learners, log = [], term, votedFor, committed = 0, ...rest } = options;
     this.id = id;
     this.options = { electionTimeoutMs: 100, heartbeatIntervalMs: 10, ...rest, id } as unknown as Options;
@@ -177,48 +177,48 @@ export abstract class ScriptedServer<
   }
 
   /** Processes the inputs and drains the effects, as a host does at the end of a turn. */
-  step(...inputs: readonly Input<Sent<Own>, RaftCommand>[]): Taken<Own> {
+  step(...inputs: readonly Input<AnyMessage<Own>, RaftCommand>[]): StepResult<Own> {
     for (const input of inputs) this.machine.step(input, this.now);
-    const all: Done<Own>[] = [];
+    const all: StepEffects<Own>[] = [];
     for (let effects = this.machine.take(); effects !== NOTHING; effects = this.machine.take()) {
       all.push(effects);
       this.written += effects.writes.length;
       for (const record of effects.writes) if (isEntry(record)) this.journal.set(record.index, record);
     }
-    return new Taken<Own>(all);
+    return new StepResult<Own>(all);
   }
 
-  receive(from: NodeId, message: Sent<Own>): Taken<Own> {
+  receive(from: NodeId, message: AnyMessage<Own>): StepResult<Own> {
     return this.step({ type: 'message', from, message });
   }
 
-  command(command: RaftCommand): Taken<Own> {
+  command(command: RaftCommand): StepResult<Own> {
     return this.step({ type: 'command', command });
   }
 
   /** Marks the writes up to `upTo` as durable; by default all of them. */
-  stored(upTo = this.written): Taken<Own> {
+  stored(upTo = this.written): StepResult<Own> {
     return this.step({ type: 'stored', upTo });
   }
 
   /** Lets time pass and wakes the machine. */
-  pass(ms: number): Taken<Own> {
+  pass(ms: number): StepResult<Own> {
     this.now += ms;
     return this.step({ type: 'wake' });
   }
 
   /** Waits for the next deadline of the machine. */
-  passToWake(): Taken<Own> {
+  passToWake(): StepResult<Own> {
     return this.pass(Math.max(0, this.machine.wakeAt - this.now));
   }
 
   /** Proposes one single-byte command per argument. */
-  propose(...payloads: readonly number[]): Taken<Own> {
+  propose(...payloads: readonly number[]): StepResult<Own> {
     return this.command({ type: 'propose', id: 1, payloads: payloads.map((byte) => Uint8Array.of(byte)) });
   }
 
   /** Requests a membership change. */
-  change(change: MembershipChange, id = 1): Taken<Own> {
+  change(change: MembershipChange, id = 1): StepResult<Own> {
     return this.command({ type: 'changeMembers', id, change });
   }
 
@@ -228,10 +228,10 @@ export abstract class ScriptedServer<
   }
 
   /** Makes this server the leader. All its writes become durable, except the no-op that starts its term. */
-  abstract elect(): Taken<Own>;
+  abstract elect(): StepResult<Own>;
 
   /** Delivers an append. By default it has the current term and follows this server's last entry. */
-  append(from: NodeId, message: Partial<Message<'appendEntries'>> = {}): Taken<Own> {
+  append(from: NodeId, message: Partial<Message<'appendEntries'>> = {}): StepResult<Own> {
     const { log, currentTerm } = this.state;
     const prevLogIndex = message.prevLogIndex ?? log.lastIndex;
     const prevLogTerm = message.prevLogTerm ?? this.journal.get(prevLogIndex)?.term ?? 0;
@@ -248,7 +248,7 @@ export abstract class ScriptedServer<
   }
 
   /** Delivers a follower's acknowledgement up to `matchIndex`; by default of the whole log. */
-  accept(from: NodeId, matchIndex = this.state.log.lastIndex, round = 0): Taken<Own> {
+  accept(from: NodeId, matchIndex = this.state.log.lastIndex, round = 0): StepResult<Own> {
     const { currentTerm: term } = this.state;
     return this.receive(from, { type: 'appendEntriesReply', success: true, term, matchIndex, round });
   }
@@ -263,7 +263,7 @@ export class Server extends ScriptedServer<VoteMessage, RaftState, RaftOptions> 
   }
 
   /** Starts a campaign and grants it every vote. */
-  elect(): Taken {
+  elect(): StepResult {
     this.expectNotToLead();
     this.now = Math.max(this.now, this.state.timers.election);
     this.step({ type: 'wake' });
@@ -274,7 +274,7 @@ export class Server extends ScriptedServer<VoteMessage, RaftState, RaftOptions> 
       this.receive(id, { type: 'preVoteReply', term: campaignTerm - 1, campaignTerm, granted: true });
     }
     this.stored();
-    let taken = new Taken<VoteMessage>([]);
+    let taken = new StepResult<VoteMessage>([]);
     for (const id of others) {
       if (this.state.role !== 'candidate') break;
       taken = this.receive(id, { type: 'requestVoteReply', term: this.state.currentTerm, voteGranted: true });
@@ -284,25 +284,25 @@ export class Server extends ScriptedServer<VoteMessage, RaftState, RaftOptions> 
   }
 }
 
-interface Letter<Own> {
+interface Envelope<Own> {
   readonly from: NodeId;
   readonly to: NodeId;
-  readonly message: Sent<Own>;
+  readonly message: AnyMessage<Own>;
 }
 
 /** Servers whose messages reach each other in order, whose disks answer at once, and whose hosts apply at once. */
-export class ScriptedGroup<Own extends Typed, One extends ScriptedServer<Own, LeaderLogState, LeaderLogOptions>> {
-  readonly servers: ReadonlyMap<NodeId, One>;
+export class ScriptedGroup<Own extends Typed, TServer extends ScriptedServer<Own, LeaderLogState, LeaderLogOptions>> {
+  readonly servers: ReadonlyMap<NodeId, TServer>;
   /** Every message that arrived. */
-  readonly letters: Letter<Own>[] = [];
+  readonly letters: Envelope<Own>[] = [];
   /** The outputs of all servers. */
   readonly outputs: { readonly id: NodeId; readonly output: LeaderLogOutput }[] = [];
   /** Selects messages to drop, in addition to those of partitioned servers. */
-  lose: (letter: Letter<Own>) => boolean = () => false;
-  readonly #cut = new Set<NodeId>();
-  #onTheWay: Letter<Own>[] = [];
+  lose: (envelope: Envelope<Own>) => boolean = () => false;
+  readonly #isolated = new Set<NodeId>();
+  #inFlight: Envelope<Own>[] = [];
 
-  constructor(...servers: readonly One[]) {
+  constructor(...servers: readonly TServer[]) {
     this.servers = new Map(servers.map((server) => [server.id, server]));
   }
 
@@ -312,32 +312,32 @@ export class ScriptedGroup<Own extends Typed, One extends ScriptedServer<Own, Le
   }
 
   /** A server's outputs of the given type. */
-  said<T extends LeaderLogOutput['type']>(id: NodeId, type: T): Output<T>[] {
-    const own = this.outputs.filter((told) => told.id === id).map(({ output }) => output);
+  outputsOf<T extends LeaderLogOutput['type']>(id: NodeId, type: T): Output<T>[] {
+    const own = this.outputs.filter((item) => item.id === id).map(({ output }) => output);
     return own.filter((output): output is Output<T> => output.type === type);
   }
 
   /** Partitions the servers, dropping all their messages. Messages to members outside the group are always dropped. */
-  cut(...ids: readonly NodeId[]): void {
-    for (const id of ids) this.#cut.add(id);
+  isolate(...ids: readonly NodeId[]): void {
+    for (const id of ids) this.#isolated.add(id);
   }
 
   /** Heals all links. */
   heal(): void {
-    this.#cut.clear();
+    this.#isolated.clear();
     this.lose = () => false;
   }
 
   /** Carries out a server's effects and delivers messages until none are left. */
-  settle(id: NodeId, taken: Taken<Own>): void {
+  settle(id: NodeId, taken: StepResult<Own>): void {
     this.#carryOut(id, taken);
-    for (let letter = this.#onTheWay.shift(); letter !== undefined; letter = this.#onTheWay.shift()) {
-      const server = this.servers.get(letter.to);
-      const lost = this.#cut.has(letter.from) || this.#cut.has(letter.to) || this.lose(letter);
+    for (let envelope = this.#inFlight.shift(); envelope !== undefined; envelope = this.#inFlight.shift()) {
+      const server = this.servers.get(envelope.to);
+      const lost = this.#isolated.has(envelope.from) || this.#isolated.has(envelope.to) || this.lose(envelope);
       if (server === undefined || lost) continue;
-      this.letters.push(letter);
+      this.letters.push(envelope);
       if (this.letters.length > 10_000) throw new Error('the servers talk for ever');
-      this.#carryOut(letter.to, server.receive(letter.from, letter.message));
+      this.#carryOut(envelope.to, server.receive(envelope.from, envelope.message));
     }
   }
 
@@ -358,12 +358,13 @@ export class ScriptedGroup<Own extends Typed, One extends ScriptedServer<Own, Le
   }
 
   /** How many messages of a type arrived. */
-  count(type: Sent<Own>['type'], to?: NodeId): number {
-    return this.letters.filter((letter) => letter.message.type === type && (to ?? letter.to) === letter.to).length;
+  count(type: AnyMessage<Own>['type'], to?: NodeId): number {
+    return this.letters.filter((envelope) => envelope.message.type === type && (to ?? envelope.to) === envelope.to)
+      .length;
   }
 
-  #carryOut(id: NodeId, taken: Taken<Own>): void {
-    for (const { to, message } of taken.messages) this.#onTheWay.push({ from: id, to, message });
+  #carryOut(id: NodeId, taken: StepResult<Own>): void {
+    for (const { to, message } of taken.messages) this.#inFlight.push({ from: id, to, message });
     const server = this.servers.get(id)!;
     if (taken.writes.length > 0) this.#carryOut(id, server.stored());
     for (const output of taken.outputs) {
@@ -372,7 +373,7 @@ export class ScriptedGroup<Own extends Typed, One extends ScriptedServer<Own, Le
     }
   }
 
-  #answer(server: One, output: LeaderLogOutput): void {
+  #answer(server: TServer, output: LeaderLogOutput): void {
     if (output.type === 'apply') {
       this.#carryOut(server.id, server.command({ type: 'applied', index: output.entries.at(-1)!.index }));
     } else if (output.type === 'readLog') {

@@ -1,7 +1,7 @@
 import { afterAll, describe, expect, it } from 'vitest';
 import { isThorough, seedsFor } from '../../support/budget.js';
 import { hasDefaultSeeds } from '../seeds.js';
-import { plant, uproot } from '../../support/mutants.js';
+import { plant, removeMutant } from '../../support/mutants.js';
 import { raftMutants } from './mutants.js';
 import { scenarioOf, type Scenario } from './raft-scenario.js';
 import { runScenario, type LogModule, type RunResult } from './raft-simulation.js';
@@ -60,7 +60,7 @@ describe('Raft in simulation', () => {
 
 describe.runIf(isThorough)('Raft simulation with a planted bug', () => {
   const planted = raftMutants.slice(1, 4); // the first takes thousands of seeds, the second hundreds
-  afterAll(() => planted.forEach(uproot));
+  afterAll(() => planted.forEach(removeMutant));
 
   it.each(planted)('detects the mutant: $name', { timeout: 240_000 }, async (mutant) => {
     const copy = (await import(`${plant(mutant)}entries/raft.ts`)) as LogModule;

@@ -1,27 +1,27 @@
 import { describe, expect, it } from 'vitest';
 import type { NodeId } from '../../../src/entries/core.js';
 import { machineStatus } from '../../../src/replication/consensus/leader-log/node/status.js';
-import { Group, Server, type ServerOptions, type Taken } from './script.js';
+import { Group, Server, type ServerOptions, type StepResult } from './script.js';
 
 /** Sends the commands that a host issues after dropping an oversized message. */
-function limit(server: Server, peer: NodeId, maxBytes: number): Taken {
+function limit(server: Server, peer: NodeId, maxBytes: number): StepResult {
   return server.step(
     { type: 'command', command: { type: 'limit', peer, maxBytes } },
     { type: 'command', command: { type: 'unreachable', peer } },
   );
 }
 
-function propose(server: Server, ...sizes: readonly number[]): Taken {
+function propose(server: Server, ...sizes: readonly number[]): StepResult {
   return server.command({ type: 'propose', id: 1, payloads: sizes.map((size) => new Uint8Array(size)) });
 }
 
 /** The indexes of the entries in each append to a follower. */
-function sent(taken: Taken, to: NodeId): number[][] {
+function sent(taken: StepResult, to: NodeId): number[][] {
   return taken.sent('appendEntries', to).map(({ entries }) => entries.map(({ index }) => index));
 }
 
 /** A leader with entry 1; entry 2 does not fit into a message to `b`, which has entry 1. */
-function heldUp(options: ServerOptions = {}): Server {
+function leaderWithOversizedEntry(options: ServerOptions = {}): Server {
   const server = new Server('a', options).lead();
   server.command({ type: 'applied', index: 1 });
   propose(server, 1000);
@@ -31,13 +31,13 @@ function heldUp(options: ServerOptions = {}): Server {
 }
 
 /** Delivers a follower's rejection of an append at `prevLogIndex`: it lacks the entries from `first` onward. */
-function refuse(server: Server, from: NodeId, prevLogIndex: number, first: number): Taken {
+function refuse(server: Server, from: NodeId, prevLogIndex: number, first: number): StepResult {
   const refusal = { success: false, prevLogIndex, conflictTerm: 0, conflictIndex: first, round: 0 } as const;
   return server.receive(from, { type: 'appendEntriesReply', term: server.state.currentTerm, ...refusal });
 }
 
 /** Delivers a follower's rejection that shows it lacks entry 2. */
-function lacks(server: Server, from: NodeId): Taken {
+function lacks(server: Server, from: NodeId): StepResult {
   return refuse(server, from, 2, 2);
 }
 
@@ -71,7 +71,7 @@ describe('a follower with a lower message size limit', () => {
   });
 
   it('is not resent entries immediately when the reported limit is unchanged', () => {
-    const server = heldUp();
+    const server = leaderWithOversizedEntry();
     propose(server, 1);
     expect(limit(server, 'b', 500).messages).toEqual([]);
   });
@@ -83,7 +83,7 @@ describe('a follower with a lower message size limit', () => {
     server.accept('c');
     const refusal = { success: false, prevLogIndex: 4, conflictTerm: 0, conflictIndex: 1, round: 0 } as const;
     server.receive('b', { type: 'appendEntriesReply', term: server.state.currentTerm, ...refusal });
-    expect(limit(server, 'b', 140).said('readLog')).toEqual([]); // a read is already pending
+    expect(limit(server, 'b', 140).outputsOf('readLog')).toEqual([]); // a read is already pending
     const entries = [1, 2, 3, 4].map((index) => server.journal.get(index)!);
     const taken = server.command({ type: 'logRead', reader: 'b', entries });
     expect(sent(taken, 'b')).toEqual([[1, 2]]);
@@ -99,40 +99,42 @@ describe('a follower with a lower message size limit', () => {
     server.command({ type: 'compacted', index: 3, firstIndex: 4 });
     const refusal = { success: false, prevLogIndex: 3, conflictTerm: 0, conflictIndex: 2, round: 1 } as const;
     const asked = server.receive('b', { type: 'appendEntriesReply', term: 1, ...refusal });
-    expect(asked.said('readSnapshot')).toMatchObject([{ maxBytes: 1000 }]);
+    expect(asked.outputsOf('readSnapshot')).toMatchObject([{ maxBytes: 1000 }]);
     server.command({ type: 'snapshotRead', to: 'b', index: 3, offset: 0, data: new Uint8Array(1000), done: false });
     server.command({ type: 'limit', peer: 'b', maxBytes: 300 });
     server.command({ type: 'snapshotFailed', peer: 'b' });
-    expect(server.passToWake().said('readSnapshot')).toMatchObject([{ offset: 0, maxBytes: 300 }]);
+    expect(server.passToWake().outputsOf('readSnapshot')).toMatchObject([{ offset: 0, maxBytes: 300 }]);
   });
 });
 
 describe("an entry that exceeds a follower's message size limit", () => {
   it('is skipped at first, in case the follower already has it', () => {
-    const server = heldUp();
+    const server = leaderWithOversizedEntry();
     const { prevLogIndex, entries } = propose(server, 1).sent('appendEntries', 'b')[0]!;
     expect([prevLogIndex, entries.length]).toEqual([2, 1]);
-    expect(server.accept('b', 3).said('tooLarge')).toEqual([]);
+    expect(server.accept('b', 3).outputsOf('tooLarge')).toEqual([]);
     expect(sent(propose(server, 1), 'b')).toEqual([[4]]);
   });
 
   it('is reported as `tooLarge` once, when the follower turns out to lack it', () => {
-    const server = heldUp();
-    expect(lacks(server, 'b').said('tooLarge')).toEqual([{ type: 'tooLarge', peer: 'b', index: 2 }]);
-    expect(propose(server, 1).said('tooLarge')).toEqual([]);
+    const server = leaderWithOversizedEntry();
+    expect(lacks(server, 'b').outputsOf('tooLarge')).toEqual([{ type: 'tooLarge', peer: 'b', index: 2 }]);
+    expect(propose(server, 1).outputsOf('tooLarge')).toEqual([]);
   });
 
   it.each([
     ['both', 2],
     ['the second', 3],
   ])('is reported even if the next entry is also too large, when the follower lacks %s', (_, first) => {
-    const server = heldUp();
+    const server = leaderWithOversizedEntry();
     propose(server, 1000);
-    expect(refuse(server, 'b', 3, first).said('tooLarge')).toEqual([{ type: 'tooLarge', peer: 'b', index: first }]);
+    expect(refuse(server, 'b', 3, first).outputsOf('tooLarge')).toEqual([
+      { type: 'tooLarge', peer: 'b', index: first },
+    ]);
   });
 
   it('does not block other followers or commits', () => {
-    const server = heldUp();
+    const server = leaderWithOversizedEntry();
     lacks(server, 'b');
     expect(sent(propose(server, 1), 'c')).toEqual([[3]]);
     server.stored();
@@ -141,48 +143,48 @@ describe("an entry that exceeds a follower's message size limit", () => {
   });
 
   it('triggers a snapshot for the follower as soon as the entry is applied', () => {
-    const server = heldUp();
+    const server = leaderWithOversizedEntry();
     server.accept('c');
-    expect(lacks(server, 'b').said('snapshotNeeded')).toEqual([]);
-    expect(server.command({ type: 'applied', index: 2 }).said('snapshotNeeded')).toHaveLength(1);
+    expect(lacks(server, 'b').outputsOf('snapshotNeeded')).toEqual([]);
+    expect(server.command({ type: 'applied', index: 2 }).outputsOf('snapshotNeeded')).toHaveLength(1);
     server.command({ type: 'snapshot', index: 2 });
     const taken = server.command({ type: 'compacted', index: 2, firstIndex: 1 });
-    expect(taken.said('readSnapshot')).toMatchObject([{ to: 'b', index: 2 }]);
-    expect(taken.said('snapshotNeeded')).toEqual([]);
+    expect(taken.outputsOf('readSnapshot')).toMatchObject([{ to: 'b', index: 2 }]);
+    expect(taken.outputsOf('snapshotNeeded')).toEqual([]);
   });
 
   it('triggers another snapshot if the completed snapshot does not cover it', () => {
-    const server = heldUp();
+    const server = leaderWithOversizedEntry();
     server.accept('c');
     server.command({ type: 'applied', index: 2 });
     lacks(server, 'b');
     const taken = server.command({ type: 'compacted', index: 1, firstIndex: 1 });
-    expect(taken.said('snapshotNeeded')).toHaveLength(1);
+    expect(taken.outputsOf('snapshotNeeded')).toHaveLength(1);
   });
 
   it('triggers another snapshot if the first fails', () => {
-    const server = heldUp();
+    const server = leaderWithOversizedEntry();
     server.accept('c');
     server.command({ type: 'applied', index: 2 });
-    expect(lacks(server, 'b').said('snapshotNeeded')).toHaveLength(1);
-    expect(lacks(server, 'b').said('snapshotNeeded')).toEqual([]);
-    expect(server.command({ type: 'snapshotNotTaken' }).said('snapshotNeeded')).toHaveLength(1);
+    expect(lacks(server, 'b').outputsOf('snapshotNeeded')).toHaveLength(1);
+    expect(lacks(server, 'b').outputsOf('snapshotNeeded')).toEqual([]);
+    expect(server.command({ type: 'snapshotNotTaken' }).outputsOf('snapshotNeeded')).toHaveLength(1);
   });
 
   it('triggers another snapshot after the leader is re-elected', () => {
-    const server = heldUp();
+    const server = leaderWithOversizedEntry();
     server.accept('c');
     server.command({ type: 'applied', index: 2 });
-    expect(lacks(server, 'b').said('snapshotNeeded')).toHaveLength(1);
+    expect(lacks(server, 'b').outputsOf('snapshotNeeded')).toHaveLength(1);
     server.append('c', { term: 2 });
     server.elect();
     limit(server, 'b', 500);
     lacks(server, 'b'); // the entry is skipped at first, in case `b` has it
-    expect(lacks(server, 'b').said('snapshotNeeded')).toHaveLength(1);
+    expect(lacks(server, 'b').outputsOf('snapshotNeeded')).toHaveLength(1);
   });
 
   it('is sent again after the follower reconnects', () => {
-    const server = heldUp();
+    const server = leaderWithOversizedEntry();
     lacks(server, 'b');
     expect(sent(server.step({ type: 'peer', id: 'b', up: true }), 'b')).toEqual([[2]]);
   });
@@ -203,7 +205,7 @@ describe('a leader with an entry that is too large for a majority', () => {
   });
 
   it('keeps leading if the followers that lack the entry do not form a quorum', () => {
-    const server = heldUp({ members: ['a', 'b', 'c', 'd'] });
+    const server = leaderWithOversizedEntry({ members: ['a', 'b', 'c', 'd'] });
     limit(server, 'c', 500);
     lacks(server, 'b');
     lacks(server, 'c');
@@ -211,7 +213,7 @@ describe('a leader with an entry that is too large for a majority', () => {
   });
 
   it('keeps leading if that majority depends on an unresponsive follower', () => {
-    const server = heldUp({ members: ['a', 'b', 'c', 'd', 'e'] });
+    const server = leaderWithOversizedEntry({ members: ['a', 'b', 'c', 'd', 'e'] });
     for (const id of ['c', 'd']) limit(server, id, 500);
     lacks(server, 'd');
     for (let beat = 0; beat < 10; beat++) {
@@ -235,7 +237,7 @@ describe('a leader with an entry that is too large for a majority', () => {
   });
 
   it('keeps leading if the entry is already committed', () => {
-    const server = heldUp();
+    const server = leaderWithOversizedEntry();
     server.accept('c', 2);
     limit(server, 'c', 500);
     lacks(server, 'b');
@@ -255,7 +257,7 @@ it('a leader blocked by an oversized entry hands over to a voter, even if a lear
 });
 
 it('the status names the entry that is too large for a follower', () => {
-  const server = heldUp();
+  const server = leaderWithOversizedEntry();
   lacks(server, 'b');
   expect(machineStatus('a', server.state, server.now).peers.map((peer) => peer.tooLargeIndex)).toEqual([2, null]);
 });

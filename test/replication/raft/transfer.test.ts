@@ -1,17 +1,17 @@
 import { describe, expect, it } from 'vitest';
 import type { NodeId } from '../../../src/entries/core.js';
-import { Group, Server, type ServerOptions, type Taken } from './script.js';
+import { Group, Server, type ServerOptions, type StepResult } from './script.js';
 
 /** A leader with a stored log, whose followers have all of it. */
 function leader(options: ServerOptions = {}): Server {
   return new Server('a', options).lead();
 }
 
-function transfer(server: Server, to: NodeId | null, id = 7): Taken {
+function transfer(server: Server, to: NodeId | null, id = 7): StepResult {
   return server.command({ type: 'transfer', id, to });
 }
 
-function toldToCampaign(taken: Taken): NodeId[] {
+function timeoutNowRecipients(taken: StepResult): NodeId[] {
   return taken.messages.filter(({ message }) => message.type === 'timeoutNow').map(({ to }) => to);
 }
 
@@ -24,33 +24,33 @@ function follower(id: NodeId, options: ServerOptions = {}): Server {
 
 describe('a leader transferring leadership (thesis, section 3.10)', () => {
   it('sends `timeoutNow` immediately to an up-to-date successor', () => {
-    expect(toldToCampaign(transfer(leader(), 'b'))).toEqual(['b']);
+    expect(timeoutNowRecipients(transfer(leader(), 'b'))).toEqual(['b']);
   });
 
   it('picks the follower that replied most recently when logs are equally long', () => {
     const server = leader({ members: ['a', 'b', 'c', 'd'] });
     server.now += 5;
     server.accept('c');
-    expect(toldToCampaign(transfer(server, null))).toEqual(['c']);
+    expect(timeoutNowRecipients(transfer(server, null))).toEqual(['c']);
   });
 
   it('brings the log of its successor up to date first', () => {
     const server = leader();
     server.propose(1);
-    expect(toldToCampaign(transfer(server, 'b'))).toEqual([]);
-    expect(toldToCampaign(server.accept('c'))).toEqual([]);
-    expect(toldToCampaign(server.accept('b'))).toEqual(['b']);
+    expect(timeoutNowRecipients(transfer(server, 'b'))).toEqual([]);
+    expect(timeoutNowRecipients(server.accept('c'))).toEqual([]);
+    expect(timeoutNowRecipients(server.accept('b'))).toEqual(['b']);
   });
 
   it('sends a lagging successor its missing entries, then completes the transfer', () => {
     const group = new Group(...['a', 'b', 'c'].map((id) => new Server(id)));
     group.campaign('a');
-    group.cut('b');
+    group.isolate('b');
     group.settle('a', group.servers.get('a')!.propose(1, 2, 3));
     group.heal();
     group.command('a', { type: 'transfer', id: 1, to: 'b' });
     group.heartbeat('a');
-    expect(group.said('a', 'transferred')).toEqual([{ type: 'transferred', id: 1, leader: 'b' }]);
+    expect(group.outputsOf('a', 'transferred')).toEqual([{ type: 'transferred', id: 1, leader: 'b' }]);
     expect(group.servers.get('b')!.terms).toEqual([1, 1, 1, 1, 2]);
   });
 
@@ -65,14 +65,14 @@ describe('a leader transferring leadership (thesis, section 3.10)', () => {
     const server = leader();
     transfer(server, 'b');
     const { round } = server.command({ type: 'read', id: 2 }).sent('appendEntries', 'b')[0]!;
-    expect(server.accept('b', 1, round).said('readable')).toHaveLength(1);
+    expect(server.accept('b', 1, round).outputsOf('readable')).toHaveLength(1);
   });
 
   it('resends `timeoutNow` with each heartbeat', () => {
     const server = leader();
     transfer(server, 'b');
-    expect(toldToCampaign(server.passToWake())).toEqual(['b']);
-    expect(toldToCampaign(server.passToWake())).toEqual(['b']);
+    expect(timeoutNowRecipients(server.passToWake())).toEqual(['b']);
+    expect(timeoutNowRecipients(server.passToWake())).toEqual(['b']);
   });
 
   it('keeps leading when nobody took over within an election timeout', () => {
@@ -85,14 +85,16 @@ describe('a leader transferring leadership (thesis, section 3.10)', () => {
     const refused = { type: 'refused', id: 7, reason: 'timeout', leader: 'a' };
     expect(server.pass(9).outputs).toEqual([]);
     expect(server.pass(1).outputs).toEqual([refused]);
-    expect(server.propose(1).said('accepted')).toHaveLength(1);
-    expect(toldToCampaign(server.passToWake())).toEqual([]);
+    expect(server.propose(1).outputsOf('accepted')).toHaveLength(1);
+    expect(timeoutNowRecipients(server.passToWake())).toEqual([]);
   });
 
   it('emits `transferred` once the successor leads', () => {
     const server = leader();
     transfer(server, 'b');
-    expect(server.append('b', { term: 2 }).said('transferred')).toEqual([{ type: 'transferred', id: 7, leader: 'b' }]);
+    expect(server.append('b', { term: 2 }).outputsOf('transferred')).toEqual([
+      { type: 'transferred', id: 7, leader: 'b' },
+    ]);
     expect(server.state.timers.transfer).toBe(Infinity);
   });
 
@@ -107,8 +109,8 @@ describe('a leader transferring leadership (thesis, section 3.10)', () => {
     const server = leader();
     transfer(server, 'b');
     const request = { type: 'requestVote', term: 2, lastLogIndex: 1, lastLogTerm: 1, transfer: true } as const;
-    expect(server.receive('b', request).said('refused')).toEqual([]);
-    expect(server.append('b', { term: 2 }).said('transferred')).toHaveLength(1);
+    expect(server.receive('b', request).outputsOf('refused')).toEqual([]);
+    expect(server.append('b', { term: 2 }).outputsOf('transferred')).toHaveLength(1);
   });
 
   it('ends the transfer if it is re-elected before the successor', () => {
@@ -119,7 +121,7 @@ describe('a leader transferring leadership (thesis, section 3.10)', () => {
     server.elect();
     expect(server.state.transfer).toBeNull();
     expect(server.state.timers.transfer).toBe(Infinity);
-    expect(server.propose(1).said('accepted')).toHaveLength(1);
+    expect(server.propose(1).outputsOf('accepted')).toHaveLength(1);
   });
 
   it('reports a timeout if it has stepped down and no new leader appears', () => {
@@ -127,7 +129,7 @@ describe('a leader transferring leadership (thesis, section 3.10)', () => {
     transfer(server, 'b');
     server.receive('b', { type: 'requestVote', term: 2, lastLogIndex: 0, lastLogTerm: 0, transfer: true });
     const refused = { type: 'refused', id: 7, reason: 'timeout', leader: null };
-    expect(server.pass(100).said('refused')).toEqual([refused]);
+    expect(server.pass(100).outputsOf('refused')).toEqual([refused]);
   });
 
   it('picks the responsive voter with the longest log', () => {
@@ -148,7 +150,7 @@ describe('a leader transferring leadership (thesis, section 3.10)', () => {
   it('completes a transfer to itself immediately', () => {
     const server = leader();
     expect(transfer(server, 'a').outputs).toEqual([{ type: 'transferred', id: 7, leader: 'a' }]);
-    expect(server.propose(1).said('accepted')).toHaveLength(1);
+    expect(server.propose(1).outputsOf('accepted')).toHaveLength(1);
   });
 });
 
@@ -162,14 +164,14 @@ describe('a transfer request', () => {
     const server = new Server('a', { learners: ['d'], ...options });
     server.elect();
     const refused = { type: 'refused', id: 7, reason: 'noSuccessor', leader: 'a' };
-    expect(transfer(server, to).said('refused')).toEqual([refused]);
+    expect(transfer(server, to).outputsOf('refused')).toEqual([refused]);
     expect(server.state.transfer).toBe(null);
   });
 
   it('is refused if no target is named and no follower is responsive', () => {
     const server = leader({ checkQuorum: false });
     server.pass(100);
-    expect(transfer(server, null).said('refused')).toMatchObject([{ reason: 'noSuccessor' }]);
+    expect(transfer(server, null).outputsOf('refused')).toMatchObject([{ reason: 'noSuccessor' }]);
   });
 
   it('is refused by a follower', () => {
@@ -180,7 +182,7 @@ describe('a transfer request', () => {
   it('is refused during another transfer, which continues', () => {
     const server = leader();
     transfer(server, 'b', 1);
-    expect(transfer(server, 'c', 2).said('refused')).toMatchObject([{ id: 2, reason: 'transferring' }]);
+    expect(transfer(server, 'c', 2).outputsOf('refused')).toMatchObject([{ id: 2, reason: 'transferring' }]);
     expect(server.state.transfer).toEqual({ id: 1, to: 'b' });
   });
 });
@@ -291,7 +293,7 @@ describe('a leadership transfer', () => {
     const asked = group.count('preVote');
     group.command('a', { type: 'transfer', id: 1, to: 'd' });
     expect(group.count('preVote')).toBe(asked);
-    expect(group.said('a', 'transferred')).toHaveLength(1);
+    expect(group.outputsOf('a', 'transferred')).toHaveLength(1);
     for (const { id, state } of group.servers.values()) {
       expect([state.role, state.leader, state.currentTerm]).toEqual([id === 'd' ? 'leader' : 'follower', 'd', 2]);
     }

@@ -72,7 +72,7 @@ class SessionCluster implements Proposer<string> {
   }
 
   /** Waits until all running members have applied the whole log. */
-  async inStep(): Promise<void> {
+  async caughtUp(): Promise<void> {
     await this.cluster.until('all in step', () => {
       const applied = [...this.cluster.running.values()].map(({ node }) => node.status().appliedIndex);
       const last = [...this.cluster.running.values()].map(({ node }) => node.status().lastIndex);
@@ -105,7 +105,7 @@ describe('sessions on a Raft cluster', () => {
     expect(await cluster.settled(proposal)).toBe('2: once');
     expect(sessions.proposals()).toBeGreaterThan(1);
     await sessions.startMember(id);
-    await sessions.inStep();
+    await sessions.caughtUp();
     expect(sessions.lines()).toEqual(new Array(3).fill(['before', 'once']));
     await cluster.settled(session.close());
   });
@@ -132,7 +132,7 @@ describe('sessions on a Raft cluster', () => {
     await cluster.leader();
     const session = await sessions.open();
     await cluster.settled(session.propose(line('one')));
-    await sessions.inStep();
+    await sessions.caughtUp();
     for (const id of ['a', 'b', 'c']) await cluster.settled(cluster.get(id).node.snapshot());
     for (const id of ['a', 'b', 'c']) await cluster.stop(id);
     for (const id of ['a', 'b', 'c']) await sessions.startMember(id);
@@ -140,7 +140,7 @@ describe('sessions on a Raft cluster', () => {
     const copy = await cluster.settled(sessions.propose(sessions.lastProposal));
     expect(copy).toEqual({ type: 'result', result: '1: one' });
     expect(await cluster.settled(session.propose(line('two')))).toBe('2: two');
-    await sessions.inStep();
+    await sessions.caughtUp();
     const snapshots = await Promise.all([...sessions.machines.values()].map((machine) => collect(machine.snapshot())));
     expect(snapshots[1]).toEqual(snapshots[0]);
     expect(snapshots[2]).toEqual(snapshots[0]);
@@ -164,7 +164,7 @@ describe('sessions on a Raft cluster', () => {
       await sessions.startMember(id);
     }
     const results = await cluster.settled(Promise.all(answers));
-    await sessions.inStep();
+    await sessions.caughtUp();
     const [lines, ...others] = sessions.lines();
     for (const other of others) expect(other).toEqual(lines);
     expect(new Set(lines).size).toBe(lines!.length);
@@ -181,7 +181,7 @@ describe('over the network', () => {
     openRequests(network.transport('server').channel('log'), {
       clock: systemClock,
       handler: async (body) => {
-        const answer = await log.one(body as Uint8Array);
+        const answer = await log.appendOne(body as Uint8Array);
         if (++asked % 2 === 0) throw new Error('the answer is lost');
         return answer;
       },

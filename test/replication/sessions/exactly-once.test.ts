@@ -9,7 +9,7 @@ import {
 } from '../../../src/entries/host/sessions.js';
 import { encodeSessionCommand, type SessionCommand } from '../../../src/replication/sessions/session-command.js';
 import { budget } from '../../support/budget.js';
-import { bytes, collect, cut, Ledger } from './ledger.js';
+import { bytes, collect, splitChunks, Ledger } from './ledger.js';
 
 /** A client action: send a new command, retry one, acknowledge the oldest, or send a keep-alive. */
 type Move =
@@ -30,19 +30,19 @@ const move: fc.Arbitrary<Move> = fc.oneof(
 /** Converts client actions into session commands, including retries, in send order. */
 function commandsOf(moves: readonly Move[]): SessionCommand[] {
   const clients = Array.from({ length: CLIENTS }, (_, i) => ({ session: i + 1, sent: 0, lowest: 1 }));
-  return moves.flatMap((made): SessionCommand[] => {
-    const state = clients[made.client]!;
+  return moves.flatMap((action): SessionCommand[] => {
+    const state = clients[action.client]!;
     const { session } = state;
     const command = (sequence: number): SessionCommand => {
       const payload = bytes(`${session}/${sequence}`);
       return { type: 'command', stampMs: 5, session, sequence, lowest: state.lowest, payload };
     };
-    switch (made.do) {
+    switch (action.do) {
       case 'send':
         return [command(++state.sent)];
       case 'repeat': {
         const outstanding = state.sent - state.lowest + 1;
-        return outstanding < 1 ? [] : [command(state.lowest + (made.which % outstanding))];
+        return outstanding < 1 ? [] : [command(state.lowest + (action.which % outstanding))];
       }
       case 'acknowledge':
         if (state.lowest <= state.sent) state.lowest++;
@@ -57,15 +57,15 @@ function commandsOf(moves: readonly Move[]): SessionCommand[] {
 const opening = Array.from({ length: CLIENTS }, (_, i): SessionCommand => ({ type: 'open', stampMs: 5, id: `c${i}` }));
 
 /** The network's effect on one command: the delay of each delivered copy. With no copies, the command is lost. */
-interface Disorder {
+interface DeliveryFault {
   readonly copies: readonly number[];
 }
-const disorder: fc.Arbitrary<readonly Disorder[]> = fc.array(
+const deliveryFaults: fc.Arbitrary<readonly DeliveryFault[]> = fc.array(
   fc.record({ copies: fc.array(fc.nat(12), { maxLength: 3 }) }),
   { minLength: 60, maxLength: 60 },
 );
 
-function shuffled(commands: readonly SessionCommand[], faults: readonly Disorder[]): SessionCommand[] {
+function shuffled(commands: readonly SessionCommand[], faults: readonly DeliveryFault[]): SessionCommand[] {
   const placed = commands.flatMap((command, i) => {
     const { copies } = faults[i % faults.length]!;
     return copies.map((delay) => ({ command, at: i + delay }));
@@ -76,7 +76,7 @@ function shuffled(commands: readonly SessionCommand[], faults: readonly Disorder
 /**
  * A reference model that never evicts: it keeps every result, and each client's lowest unacknowledged sequence number.
  */
-class Twin {
+class ReferenceModel {
   readonly lines: string[] = [];
   readonly #results = new Map<string, string>();
   readonly #lowest = new Map<number, number>();
@@ -90,9 +90,9 @@ class Twin {
     const line = `${command.session}/${command.sequence}`;
     const known = this.#results.get(line);
     if (known !== undefined) return known;
-    const made = `${this.lines.push(line)}: ${line}`;
-    this.#results.set(line, made);
-    return made;
+    const result = `${this.lines.push(line)}: ${line}`;
+    this.#results.set(line, result);
+    return result;
   }
 }
 
@@ -118,7 +118,7 @@ class Member {
     const snapshot = await collect(this.machine.snapshot());
     this.ledger = new Ledger();
     this.machine = withSessions(this.ledger);
-    await this.machine.restore(cut(snapshot, 7));
+    await this.machine.restore(splitChunks(snapshot, 7));
   }
 }
 
@@ -129,12 +129,12 @@ const moves = fc.array(move, { minLength: 1, maxLength: 60 });
 describe('a random log of duplicated, reordered and lost commands', () => {
   it('applies each command at most once and matches a model, under any batching and restarts', async () => {
     await fc.assert(
-      fc.asyncProperty(moves, disorder, batches, restarts, async (made, faults, sizes, turns) => {
+      fc.asyncProperty(moves, deliveryFaults, batches, restarts, async (made, faults, sizes, turns) => {
         const log = [...opening, ...shuffled(commandsOf(made), faults)];
-        const [member, twin] = [new Member(), new Twin()];
+        const [member, model] = [new Member(), new ReferenceModel()];
         await member.feed(log.map(encodeSessionCommand), sizes, turns);
-        expect(member.results).toEqual(log.map((command) => twin.apply(command)));
-        expect(member.ledger.lines).toEqual(twin.lines);
+        expect(member.results).toEqual(log.map((command) => model.apply(command)));
+        expect(member.ledger.lines).toEqual(model.lines);
         expect(new Set(member.ledger.lines).size).toBe(member.ledger.lines.length);
       }),
       { numRuns: budget(50, 300) },
@@ -146,7 +146,7 @@ const stampMs = fc.oneof(fc.nat(20_000), fc.constantFrom(0, 2 ** 41, 2 ** 53 - 1
 const session = fc.nat(12);
 const sequence = fc.integer({ min: 1, max: 6 });
 /** Generates any log entry: session commands, limit changes, plain commands and invalid bytes. */
-const anything: fc.Arbitrary<Uint8Array> = fc.oneof(
+const anyEntry: fc.Arbitrary<Uint8Array> = fc.oneof(
   fc
     .record({ stampMs, session, sequence, ahead: fc.nat(5), text: fc.string({ maxLength: 5 }) })
     .map(({ ahead, text, ...rest }) => {
@@ -179,7 +179,7 @@ const limits = sessionLimits({ maxSessions: 2, maxOutstanding: 3 });
 describe('members that are fed the same log', () => {
   it('produce byte-identical snapshots regardless of batching and restarts', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(anything, { maxLength: 60 }), batches, restarts, async (log, sizes, turns) => {
+      fc.asyncProperty(fc.array(anyEntry, { maxLength: 60 }), batches, restarts, async (log, sizes, turns) => {
         const [one, other] = [new Member(), new Member()];
         await one.feed(log, [1], new Set());
         await other.feed(log, sizes, turns);
@@ -191,7 +191,7 @@ describe('members that are fed the same log', () => {
   });
 
   it('stay within `maxSessions` and `maxOutstanding` under either rules version', async () => {
-    const commands = anything.filter((data) => data[0] !== limits[0]);
+    const commands = anyEntry.filter((data) => data[0] !== limits[0]);
     await fc.assert(
       fc.asyncProperty(fc.array(commands, { maxLength: 60 }), batches, fc.boolean(), async (log, sizes, isNew) => {
         const member = new Member();

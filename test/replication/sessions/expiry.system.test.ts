@@ -11,12 +11,12 @@ const DAY = 24 * HOUR;
 /** A client that sends keep-alives. Its clock offset is a function of the true time. */
 class Client {
   readonly #log: Log;
-  readonly #off: (nowMs: number) => number;
+  readonly #offsetAt: (nowMs: number) => number;
   session = 0;
 
-  constructor(log: Log, off: (nowMs: number) => number = () => 0) {
+  constructor(log: Log, offsetAt: (nowMs: number) => number = () => 0) {
     this.#log = log;
-    this.#off = off;
+    this.#offsetAt = offsetAt;
   }
 
   async open(id: string): Promise<this> {
@@ -25,42 +25,42 @@ class Client {
   }
 
   get stampMs(): number {
-    return this.#log.nowMs + this.#off(this.#log.nowMs);
+    return this.#log.nowMs + this.#offsetAt(this.#log.nowMs);
   }
 
   /** Sends a keep-alive, and returns whether the session is still open. */
-  async isHeard(): Promise<boolean> {
+  async keepAlive(): Promise<boolean> {
     const command: SessionCommand = { type: 'keepAlive', stampMs: this.stampMs, session: this.session, lowest: 1 };
-    return (await this.#log.one(command)).type === 'done';
+    return (await this.#log.appendOne(command)).type === 'done';
   }
 }
 
 /** Advances time while the clients send keep-alives every `everyMs`. Returns whether all their sessions stayed open. */
-async function pass(log: Log, ms: number, everyMs: number, clients: readonly Client[]): Promise<boolean> {
-  let isWell = true;
+async function advance(log: Log, ms: number, everyMs: number, clients: readonly Client[]): Promise<boolean> {
+  let allOpen = true;
   for (const end = log.nowMs + ms; log.nowMs < end;) {
     log.nowMs = Math.min(log.nowMs + everyMs, end);
-    for (const client of clients) isWell = (await client.isHeard()) && isWell;
+    for (const client of clients) allOpen = (await client.keepAlive()) && allOpen;
   }
-  return isWell;
+  return allOpen;
 }
 
 describe('a session whose client is silent', () => {
   it('stays open for exactly the session timeout', async () => {
     const log = new Log();
     const [idle, busy] = [await new Client(log).open('idle'), await new Client(log).open('busy')];
-    await pass(log, HOUR, MINUTE, [busy]);
+    await advance(log, HOUR, MINUTE, [busy]);
     expect(log.machine.status().sessions).toBe(2);
-    await pass(log, 1, 1, [busy]);
+    await advance(log, 1, 1, [busy]);
     expect(log.machine.status().sessions).toBe(1);
-    expect(await idle.isHeard()).toBe(false);
+    expect(await idle.keepAlive()).toBe(false);
   });
 
   it('expires even if each other client only rarely sends a command', async () => {
     const log = new Log();
     await log.open('idle');
     const clients = await Promise.all(Array.from({ length: 20 }, (_, i) => new Client(log).open(`c${i}`)));
-    for (let i = 0; i < 130; i++) await pass(log, MINUTE, MINUTE, [clients[i % 20]!]);
+    for (let i = 0; i < 130; i++) await advance(log, MINUTE, MINUTE, [clients[i % 20]!]);
     expect(log.machine.status().sessions).toBe(20);
   });
 });
@@ -69,18 +69,18 @@ describe('an active session', () => {
   it("survives another client's burst of commands after a quiet night", async () => {
     const log = new Log();
     const [one, other] = [await new Client(log).open('one'), await new Client(log).open('other')];
-    await pass(log, 8 * HOUR, 10 * MINUTE, [one, other]);
-    for (let i = 0; i < 100; i++) await one.isHeard();
-    expect(await other.isHeard()).toBe(true);
+    await advance(log, 8 * HOUR, 10 * MINUTE, [one, other]);
+    for (let i = 0; i < 100; i++) await one.keepAlive();
+    expect(await other.keepAlive()).toBe(true);
   });
 
   it('survives a long outage, even if all other clients reconnect first', async () => {
     const log = new Log();
     const clients = await Promise.all(Array.from({ length: 50 }, (_, i) => new Client(log).open(`c${i}`)));
-    await pass(log, HOUR, 10 * MINUTE, clients);
+    await advance(log, HOUR, 10 * MINUTE, clients);
     log.nowMs += 3 * DAY;
-    expect(await pass(log, budget(100, 1000), 1, clients.slice(1))).toBe(true);
-    expect(await clients[0]!.isHeard()).toBe(true);
+    expect(await advance(log, budget(100, 1000), 1, clients.slice(1))).toBe(true);
+    expect(await clients[0]!.keepAlive()).toBe(true);
   });
 
   const hours = (nowMs: number): number => Math.floor(nowMs / HOUR);
@@ -92,13 +92,13 @@ describe('an active session', () => {
     ['jumps between two days with each command', (nowMs) => (Math.floor(nowMs / MINUTE) % 2) * DAY],
     ['is erratic', (nowMs) => Math.floor((Math.sin(nowMs) + 1) * 10 * DAY)],
     ['is near the maximum timestamp', () => Number.MAX_SAFE_INTEGER - 3 * 10 ** 12],
-  ])("survives when another client's clock %s", async (_, off) => {
+  ])("survives when another client's clock %s", async (_, offsetAt) => {
     const log = new Log();
     const [quiet, others] = [await new Client(log).open('quiet'), await new Client(log).open('other')];
-    const wrong = await new Client(log, off).open('wrong');
+    const wrong = await new Client(log, offsetAt).open('wrong');
     for (let i = 0; i < 48; i++) {
-      expect(await pass(log, 30 * MINUTE, MINUTE, [others, wrong])).toBe(true);
-      expect(await quiet.isHeard()).toBe(true);
+      expect(await advance(log, 30 * MINUTE, MINUTE, [others, wrong])).toBe(true);
+      expect(await quiet.keepAlive()).toBe(true);
     }
   });
 
@@ -107,7 +107,7 @@ describe('an active session', () => {
     const clients = await Promise.all(
       Array.from({ length: 50 }, (_, i) => new Client(log, () => i * DAY).open(`c${i}`)),
     );
-    expect(await pass(log, 5 * HOUR, 20 * MINUTE, clients)).toBe(true);
+    expect(await advance(log, 5 * HOUR, 20 * MINUTE, clients)).toBe(true);
   });
 });
 
@@ -116,19 +116,19 @@ it('an idle session expires even if all clocks are set back by a day', async () 
   const noon = log.nowMs + HOUR / 2;
   const busy = await new Client(log, (nowMs) => (nowMs > noon ? -DAY : 0)).open('busy');
   await log.open('idle');
-  await pass(log, 2 * HOUR, MINUTE, [busy]);
+  await advance(log, 2 * HOUR, MINUTE, [busy]);
   expect(log.machine.status().sessions).toBe(1);
 });
 
 it("the log time resets to the next client's clock when no session is open", async () => {
   const log = new Log();
   const wrong = await new Client(log, () => 1000 * DAY).open('wrong');
-  await pass(log, 10 * HOUR, HOUR, [wrong]);
+  await advance(log, 10 * HOUR, HOUR, [wrong]);
   await log.append(log.close(wrong.session));
   const rare = await new Client(log).open('rare');
   expect(log.machine.status().logTimeMs).toBe(log.nowMs);
   await log.open('idle');
-  await pass(log, 5 * HOUR, HOUR / 4, [rare]);
+  await advance(log, 5 * HOUR, HOUR / 4, [rare]);
   expect(log.machine.status().sessions).toBe(1);
 });
 
@@ -140,18 +140,18 @@ describe('opening a session beyond `maxSessions`', () => {
     const log = new Log();
     await log.append(three);
     const clients = await Promise.all(['a', 'b', 'c'].map((id) => new Client(log).open(id)));
-    const answer = await log.one(opening(log));
+    const answer = await log.appendOne(opening(log));
     expect(answer).toEqual({ type: 'refused', code: 'overloaded', reason: 'too-many-sessions' });
     expect(() => resultOf(answer)).toThrow(expect.objectContaining({ code: 'too-many-sessions', outcome: 'failed' }));
-    for (const client of clients) expect(await client.isHeard()).toBe(true);
+    for (const client of clients) expect(await client.keepAlive()).toBe(true);
   });
 
   it('succeeds once another session has been idle for the whole timeout', async () => {
     const log = new Log();
     await log.append(three);
     const clients = await Promise.all(['gone', 'b', 'c'].map((id) => new Client(log).open(id)));
-    await pass(log, HOUR + MINUTE, MINUTE, clients.slice(1));
-    expect(await log.one(opening(log))).toMatchObject({ type: 'opened' });
+    await advance(log, HOUR + MINUTE, MINUTE, clients.slice(1));
+    expect(await log.appendOne(opening(log))).toMatchObject({ type: 'opened' });
     expect(log.machine.status().sessions).toBe(3);
   });
 
@@ -159,12 +159,12 @@ describe('opening a session beyond `maxSessions`', () => {
     const log = new Log();
     await log.append(three);
     for (const id of ['a', 'b', 'c']) await log.open(id);
-    expect(await log.one(opening(log))).toEqual(refused('overloaded', 'too-many-sessions'));
+    expect(await log.appendOne(opening(log))).toEqual(refused('overloaded', 'too-many-sessions'));
     for (let i = 0; i < 20; i++) {
       log.nowMs += 10 * MINUTE;
-      await log.one(opening(log));
+      await log.appendOne(opening(log));
     }
-    expect(await log.one(opening(log))).toMatchObject({ type: 'opened' });
+    expect(await log.appendOne(opening(log))).toMatchObject({ type: 'opened' });
   });
 
   it('never evicts live sessions, even if retried with a clock far ahead', async () => {
@@ -175,7 +175,7 @@ describe('opening a session beyond `maxSessions`', () => {
       log.nowMs += 1000;
       await log.append(opening(log), opening(log, log.nowMs + DAY), opening(log, log.nowMs + 2 * DAY));
     }
-    for (const client of clients) expect(await client.isHeard()).toBe(true);
+    for (const client of clients) expect(await client.keepAlive()).toBe(true);
   });
 
   it('returns the existing session if the open is a retry', async () => {
@@ -188,7 +188,7 @@ describe('opening a session beyond `maxSessions`', () => {
 
 it('the log time resets after all sessions close, even if the next session reuses an id', async () => {
   const log = new Log();
-  await log.one(log.close(await log.open('a')));
+  await log.appendOne(log.close(await log.open('a')));
   log.nowMs += 10 * DAY;
   await log.open('a');
   expect(log.machine.status().logTimeMs).toBe(log.nowMs);

@@ -4,7 +4,7 @@ import { Log, refused, result } from './ledger.js';
 
 const TIMEOUT = 16_000;
 /** The most that one timestamp can advance the log time. */
-const LEAP = TIMEOUT / 16;
+const MAX_STEP_MS = TIMEOUT / 16;
 
 /** Returns a log under the version 1 rules, with a session timeout of 16 s. */
 async function shortSessions(): Promise<Log> {
@@ -14,9 +14,9 @@ async function shortSessions(): Promise<Log> {
 }
 
 /** Advances the log time with keep-alives from one session. */
-async function pass(log: Log, session: number, ms: number): Promise<void> {
+async function advance(log: Log, session: number, ms: number): Promise<void> {
   for (const end = log.nowMs + ms; log.nowMs < end;) {
-    log.nowMs = Math.min(log.nowMs + LEAP, end);
+    log.nowMs = Math.min(log.nowMs + MAX_STEP_MS, end);
     await log.append(log.keepAlive(session));
   }
 }
@@ -25,11 +25,11 @@ describe('an idle session under the version 1 rules', () => {
   it('stays open for exactly the session timeout', async () => {
     const log = await shortSessions();
     const [idle, busy] = [await log.open('idle'), await log.open('busy')];
-    await pass(log, busy, TIMEOUT);
+    await advance(log, busy, TIMEOUT);
     expect(log.machine.status().sessions).toBe(2);
-    await pass(log, busy, 1);
+    await advance(log, busy, 1);
     expect(log.machine.status().sessions).toBe(1);
-    expect(await log.one(log.command(idle, 1))).toEqual(refused('session-expired'));
+    expect(await log.appendOne(log.command(idle, 1))).toEqual(refused('session-expired'));
     expect(log.ledger.lines).toEqual([]);
   });
 
@@ -40,20 +40,20 @@ describe('an idle session under the version 1 rules', () => {
   ])('has its timeout reset by %s', async (_, use) => {
     const log = await shortSessions();
     const [idle, busy] = [await log.open('idle'), await log.open('busy')];
-    await pass(log, busy, TIMEOUT);
+    await advance(log, busy, TIMEOUT);
     await log.append(use(log, idle));
-    await pass(log, busy, TIMEOUT);
+    await advance(log, busy, TIMEOUT);
     expect(log.machine.status().sessions).toBe(2);
-    await pass(log, busy, 1);
+    await advance(log, busy, 1);
     expect(log.machine.status().sessions).toBe(1);
   });
 
   it('survives if its own command is the first to pass its deadline', async () => {
     const log = await shortSessions();
     const [idle, busy] = [await log.open('idle'), await log.open('busy')];
-    await pass(log, busy, TIMEOUT);
+    await advance(log, busy, TIMEOUT);
     log.nowMs += 500;
-    expect(await log.one(log.command(idle, 1, 'x'))).toEqual(result('1: x'));
+    expect(await log.appendOne(log.command(idle, 1, 'x'))).toEqual(result('1: x'));
   });
 });
 
@@ -73,12 +73,12 @@ describe('the log time under the version 1 rules', () => {
     const { logTimeMs } = log.machine.status();
     log.nowMs += 10 ** 12;
     await log.open('b');
-    expect(log.machine.status()).toMatchObject({ sessions: 2, logTimeMs: logTimeMs + LEAP });
+    expect(log.machine.status()).toMatchObject({ sessions: 2, logTimeMs: logTimeMs + MAX_STEP_MS });
     for (let i = 0; i < 15; i++) await log.open('b');
     expect(log.machine.status().sessions).toBe(2);
     await log.open('b');
     expect(log.machine.status().sessions).toBe(1);
-    expect(await log.one(log.command(idle, 1))).toEqual(refused('session-expired'));
+    expect(await log.appendOne(log.command(idle, 1))).toEqual(refused('session-expired'));
   });
 
   it('adopts any timestamp while no session is open', async () => {
@@ -104,7 +104,7 @@ describe('opening a session beyond `maxSessions` under the version 1 rules', () 
     await log.append(sessionLimits({ maxSessions: 1 }));
     await log.open('a');
     const b = await log.open('b');
-    expect(await log.one(log.keepAlive(b))).toEqual({ type: 'done' });
+    expect(await log.appendOne(log.keepAlive(b))).toEqual({ type: 'done' });
   });
 });
 

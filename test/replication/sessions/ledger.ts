@@ -42,7 +42,7 @@ export async function collect(chunks: Iterable<Uint8Array> | AsyncIterable<Uint8
 }
 
 /** Splits bytes into chunks of the given size. */
-export async function* cut(all: Uint8Array, size: number): AsyncGenerator<Uint8Array> {
+export async function* splitChunks(all: Uint8Array, size: number): AsyncGenerator<Uint8Array> {
   for (let at = 0; at < all.length; at += size) yield all.subarray(at, at + size);
 }
 
@@ -69,13 +69,13 @@ export class Log {
   }
 
   /** Applies one command. */
-  async one(command: SessionCommand | Uint8Array): Promise<SessionAnswer> {
+  async appendOne(command: SessionCommand | Uint8Array): Promise<SessionAnswer> {
     return (await this.append(command))[0]!;
   }
 
   /** Opens a session and returns its number. */
   async open(id: string, stampMs = this.nowMs): Promise<number> {
-    const answer = await this.one({ type: 'open', stampMs, id });
+    const answer = await this.appendOne({ type: 'open', stampMs, id });
     if (answer.type !== 'opened') throw new Error(`not opened, but ${answer.type}`);
     return answer.session;
   }

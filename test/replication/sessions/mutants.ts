@@ -260,14 +260,14 @@ export const clientSessionMutants: readonly Mutant[] = [
     name: 'a snapshot omits which sessions can be evicted',
     suite: 'test/replication/sessions/table-codec.test.ts',
     file: 'replication/sessions/table-codec.ts',
-    find: 'Number(isSpare)]',
+    find: 'Number(isEvictable)]',
     replace: '0]',
   },
   {
     name: 'shares the clock of refused clients with a fork',
     suite: 'test/replication/sessions/table.test.ts',
     file: 'replication/sessions/table.ts',
-    find: ', { refused: { ...this.time.refusedClock } }',
+    find: ', { refusedClock: { ...this.time.refusedClock } }',
     replace: '',
   },
 ];

@@ -1,5 +1,5 @@
 import { it } from 'vitest';
-import { endsByItself } from '../../io/transport/ends-by-itself.js';
+import { expectExit } from '../../io/transport/expect-exit.js';
 
 /** Returns a client program with its own in-memory log. It exits with an error unless it reaches its last line. */
 const client = (body: string): string => `
@@ -31,7 +31,7 @@ it('a pending call keeps the process alive, and an idle session does not', async
     refusals = 2;
     await session.propose(Uint8Array.of(1));
   `);
-  await endsByItself(program);
+  await expectExit(program);
 });
 
 it('a call that is waiting only on a timer keeps the process alive', async () => {
@@ -45,7 +45,7 @@ it('a call that is waiting only on a timer keeps the process alive', async () =>
     await session.propose(Uint8Array.of(1));
     await session.close();
   `);
-  await endsByItself(program);
+  await expectExit(program);
 });
 
 it('an aborted call no longer keeps the process alive', async () => {
@@ -55,5 +55,5 @@ it('an aborted call no longer keeps the process alive', async () => {
     const signal = AbortSignal.timeout(50);
     await session.propose(Uint8Array.of(1), { signal }).catch(() => {});
   `);
-  await endsByItself(program);
+  await expectExit(program);
 });

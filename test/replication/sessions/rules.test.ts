@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { plainCommand, sessionRules, withSessions } from '../../../src/entries/host/sessions.js';
-import { anyLog, digest } from './any-log.js';
-import { bytes, collect, cut, Ledger, Log, refused, result } from './ledger.js';
+import { randomLog, digest } from './random-log.js';
+import { bytes, collect, splitChunks, Ledger, Log, refused, result } from './ledger.js';
 
 /** The digests that version 0.1.0 produced for `randomLog(1)`, `randomLog(2)` and so on. */
-const FIRST_VERSION = [
+const FIRST_VERSION_DIGESTS = [
   '60cf846ce8a51532',
   'a339549d2aa04462',
   '64c7bf4e50b43dc9',
@@ -19,17 +19,17 @@ const FIRST_VERSION = [
 const rulesCommand = (...rest: number[]): Uint8Array => Uint8Array.of(0xfe, 0x51, 0x53, 0x45, 0x53, ...rest);
 
 describe('a log under the version 1 rules', () => {
-  it.each(FIRST_VERSION.map((expected, i) => [i + 1, expected] as const))(
+  it.each(FIRST_VERSION_DIGESTS.map((expected, i) => [i + 1, expected] as const))(
     'produces the same answers and snapshots as version 0.1.0 (seed %d)',
     async (seed, expected) => {
-      expect(await digest(withSessions(new Ledger()), anyLog(seed))).toBe(expected);
+      expect(await digest(withSessions(new Ledger()), randomLog(seed))).toBe(expected);
     },
   );
 
   it('switches to the newest rules on a `sessionRules()` command', async () => {
     const log = new Log('long ago');
     expect(log.machine.status().rules).toBeUndefined();
-    expect(await log.one(sessionRules())).toEqual({ type: 'done' });
+    expect(await log.appendOne(sessionRules())).toEqual({ type: 'done' });
     expect(log.machine.status().rules).toBe(2);
   });
 
@@ -37,13 +37,13 @@ describe('a log under the version 1 rules', () => {
     const log = new Log('long ago');
     const session = await log.open('a');
     await log.append(log.command(session, 1, 'x'), sessionRules(), sessionRules());
-    expect(await log.one(log.command(session, 1, 'x'))).toEqual(result('1: x'));
+    expect(await log.appendOne(log.command(session, 1, 'x'))).toEqual(result('1: x'));
   });
 
   it('upgrades identically on a member restored from a version 1 snapshot', async () => {
     const [one, other] = [new Log('long ago'), new Log('long ago')];
     for (const id of ['a', 'b', 'c']) await one.open(id);
-    await other.machine.restore(cut(await one.snapshot(), 9));
+    await other.machine.restore(splitChunks(await one.snapshot(), 9));
     other.index = one.index;
     for (const log of [one, other]) {
       log.nowMs += 10_000_000;
@@ -84,7 +84,7 @@ describe('a rules command for an unknown version', () => {
     ['with an unknown payload', rulesCommand(3, 9, 9, 9)],
   ])('fails the member instead of letting it diverge: %s', async (_, command) => {
     const log = new Log();
-    await expect(log.one(command)).rejects.toMatchObject({ code: 'unknown-rules' });
+    await expect(log.appendOne(command)).rejects.toMatchObject({ code: 'unknown-rules' });
   });
 
   it('is rejected by `checkCommand`, so that a client cannot crash the members', () => {
@@ -101,13 +101,13 @@ describe('a rules command for an unknown version', () => {
     ['no version', rulesCommand()],
     ['only the first byte of the prefix', Uint8Array.of(0xfe, 3)],
   ])('is refused as malformed, without failing the member, if it has %s', async (_, command) => {
-    expect(await new Log().one(command)).toEqual(refused('malformed'));
+    expect(await new Log().appendOne(command)).toEqual(refused('malformed'));
   });
 });
 
 it('the rules version is never downgraded', async () => {
   const log = new Log();
-  expect(await log.one(rulesCommand(1, 0))).toEqual({ type: 'done' });
+  expect(await log.appendOne(rulesCommand(1, 0))).toEqual({ type: 'done' });
   expect(log.machine.status().rules).toBe(2);
 });
 

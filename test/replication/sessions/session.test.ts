@@ -24,14 +24,14 @@ import { bytes, Log } from './ledger.js';
  * The outcome of an attempt. An `unanswered` attempt is applied, a `lost` one is not, and a `pending` one waits for the
  * test.
  */
-type Fate = 'answered' | 'unanswered' | 'lost' | 'not the leader' | 'pending';
+type AttemptOutcome = 'answered' | 'unanswered' | 'lost' | 'not the leader' | 'pending';
 
 /** A proposer whose attempts have the outcomes listed in `fates`. Once that list is empty, attempts succeed. */
-class Way implements Proposer {
+class ScriptedProposer implements Proposer {
   readonly clock = new VirtualClock(0, 1_700_000_000_000);
   readonly timers = new CountingClock(this.clock);
   log: Log;
-  fates: Fate[] = [];
+  fates: AttemptOutcome[] = [];
   /** The attempts, and when they were made. */
   readonly attempts: (SessionCommand & { readonly at: number })[] = [];
   /** Callbacks that release the pending attempts. */
@@ -48,7 +48,7 @@ class Way implements Proposer {
     if (fate === 'lost') throw new TimeoutError('the proposal', 10);
     if (fate === 'not the leader') throw new NotLeaderError('b');
     if (fate === 'pending') await new Promise<void>((resolve) => this.pending.push(resolve));
-    const answer = await this.log.one(command);
+    const answer = await this.log.appendOne(command);
     if (fate === 'unanswered') throw new TimeoutError('the proposal', 10);
     return answer;
   }
@@ -82,45 +82,45 @@ const failure = (promise: Promise<unknown>): Promise<unknown> =>
     (error: unknown) => error,
   );
 
-const refusals = (count: number): Fate[] => new Array<Fate>(count).fill('not the leader');
+const refusals = (count: number): AttemptOutcome[] => new Array<AttemptOutcome>(count).fill('not the leader');
 
 describe('a command', () => {
-  it.each<Fate>(['lost', 'unanswered', 'not the leader'])(
+  it.each<AttemptOutcome>(['lost', 'unanswered', 'not the leader'])(
     'is applied exactly once after attempts that end as "%s"',
     async (fate) => {
-      const way = new Way();
-      const session = await way.open();
-      way.fates = [fate, fate];
+      const proposer = new ScriptedProposer();
+      const session = await proposer.open();
+      proposer.fates = [fate, fate];
       const proposal = session.propose(bytes('x'));
-      await way.clock.run(1000);
+      await proposer.clock.run(1000);
       expect(await proposal).toBe('1: x');
-      expect(way.lines).toEqual(['x']);
-      expect(way.attempts).toMatchObject(new Array(3).fill({ sequence: way.first }));
+      expect(proposer.lines).toEqual(['x']);
+      expect(proposer.attempts).toMatchObject(new Array(3).fill({ sequence: proposer.first }));
     },
   );
 
   it('is retried with its original bytes even if the caller mutates the buffer', async () => {
-    const way = new Way();
-    const session = await way.open();
-    way.fates = ['lost'];
+    const proposer = new ScriptedProposer();
+    const session = await proposer.open();
+    proposer.fates = ['lost'];
     const payload = bytes('x');
     const proposal = session.propose(payload);
     payload.set(bytes('y'));
-    await way.clock.run(1000);
+    await proposer.clock.run(1000);
     expect(await proposal).toBe('1: x');
-    expect(way.lines).toEqual(['x']);
+    expect(proposer.lines).toEqual(['x']);
   });
 
   it('gets a fresh timestamp and acknowledgement on each attempt', async () => {
-    const way = new Way();
-    const session = await way.open();
-    way.fates = ['answered', 'lost'];
+    const proposer = new ScriptedProposer();
+    const session = await proposer.open();
+    proposer.fates = ['answered', 'lost'];
     const proposals = [session.propose(bytes('x')), session.propose(bytes('y'))];
-    await way.clock.run(1000);
+    await proposer.clock.run(1000);
     await Promise.all(proposals);
     const start = 1_700_000_000_000;
-    const [x, y] = [way.first, way.first + 1];
-    expect(way.attempts).toMatchObject([
+    const [x, y] = [proposer.first, proposer.first + 1];
+    expect(proposer.attempts).toMatchObject([
       { sequence: x, lowest: x, stampMs: start },
       { sequence: y, lowest: x, stampMs: start },
       { sequence: y, lowest: y, stampMs: start + 10 },
@@ -128,35 +128,35 @@ describe('a command', () => {
   });
 
   it('is retried with exponential backoff up to `maxPauseMs`', async () => {
-    const way = new Way();
-    const session = await way.open({ minPauseMs: 10, maxPauseMs: 50, random: () => 0.999_999 });
-    way.fates = new Array<Fate>(5).fill('lost');
+    const proposer = new ScriptedProposer();
+    const session = await proposer.open({ minPauseMs: 10, maxPauseMs: 50, random: () => 0.999_999 });
+    proposer.fates = new Array<AttemptOutcome>(5).fill('lost');
     const proposal = session.propose(bytes('x'));
-    await way.clock.run(1000);
+    await proposer.clock.run(1000);
     await proposal;
-    expect(way.attempts.map(({ at }) => Math.round(at))).toEqual([0, 10, 30, 70, 120, 170]);
+    expect(proposer.attempts.map(({ at }) => Math.round(at))).toEqual([0, 10, 30, 70, 120, 170]);
   });
 
   it('is retried with jitter that shortens the backoff by at most half', async () => {
-    const way = new Way();
-    const session = await way.open({ minPauseMs: 10, maxPauseMs: 50, random: () => 0 });
-    way.fates = ['lost', 'lost'];
+    const proposer = new ScriptedProposer();
+    const session = await proposer.open({ minPauseMs: 10, maxPauseMs: 50, random: () => 0 });
+    proposer.fates = ['lost', 'lost'];
     const proposal = session.propose(bytes('x'));
-    await way.clock.run(1000);
+    await proposer.clock.run(1000);
     await proposal;
-    expect(way.attempts.map(({ at }) => Math.round(at))).toEqual([0, 5, 15]);
+    expect(proposer.attempts.map(({ at }) => Math.round(at))).toEqual([0, 5, 15]);
   });
 
   it('is applied later if a lowered `maxOutstanding` refuses it at first', async () => {
-    const way = new Way();
-    const session = await way.open();
-    await way.log.append(sessionLimits({ maxOutstanding: 1 }));
-    way.fates = ['pending'];
+    const proposer = new ScriptedProposer();
+    const session = await proposer.open();
+    await proposer.log.append(sessionLimits({ maxOutstanding: 1 }));
+    proposer.fates = ['pending'];
     const proposals = [session.propose(bytes('x')), session.propose(bytes('y'))];
-    await way.clock.run(100);
-    expect(way.lines).toEqual([]);
-    way.pending[0]!();
-    await way.clock.run(1000);
+    await proposer.clock.run(100);
+    expect(proposer.lines).toEqual([]);
+    proposer.pending[0]!();
+    await proposer.clock.run(1000);
     expect(await Promise.all(proposals)).toEqual(['1: x', '2: y']);
   });
 
@@ -164,83 +164,83 @@ describe('a command', () => {
     ['the error is permanent', new QuorateError('too-large', 'too large'), 'failed'],
     ['the error is not a `QuorateError`', new TypeError('no such function'), undefined],
   ])('is not retried when %s', async (_, error, outcome) => {
-    const way = new Way();
-    const session = await way.open();
-    way.propose = () => Promise.reject(error);
+    const proposer = new ScriptedProposer();
+    const session = await proposer.open();
+    proposer.propose = () => Promise.reject(error);
     const caught = (await failure(session.propose(bytes('x')))) as QuorateError;
     expect(caught).toBe(error);
     expect(caught.outcome).toBe(outcome);
   });
 
   it('is retried only on errors that the `repeat` option accepts', async () => {
-    const way = new Way();
-    const session = await way.open({ repeat: (error) => error instanceof TypeError });
+    const proposer = new ScriptedProposer();
+    const session = await proposer.open({ repeat: (error) => error instanceof TypeError });
     const errors = [new TypeError('fetch failed'), new QuorateError('too-large', 'too large')];
-    way.propose = () => Promise.reject(errors.shift()!);
+    proposer.propose = () => Promise.reject(errors.shift()!);
     const caught = failure(session.propose(bytes('x')));
-    await way.clock.run(1000);
+    await proposer.clock.run(1000);
     expect(await caught).toMatchObject({ code: 'too-large', outcome: 'unknown' });
   });
 
   it('has an unknown outcome if any earlier attempt had one', async () => {
-    const way = new Way();
-    const session = await way.open();
+    const proposer = new ScriptedProposer();
+    const session = await proposer.open();
     const errors = [new TimeoutError('the proposal', 10), new QuorateError('closed', 'the node is closed')];
-    way.propose = () => Promise.reject(errors.shift()!);
+    proposer.propose = () => Promise.reject(errors.shift()!);
     const caught = failure(session.propose(bytes('x')));
-    await way.clock.run(1000);
+    await proposer.clock.run(1000);
     expect(await caught).toMatchObject({ code: 'closed', outcome: 'unknown', cause: { outcome: 'failed' } });
   });
 
   it('is not retried if the state machine lacks `withSessions`', async () => {
-    const way = new Way();
-    const session = await way.open();
+    const proposer = new ScriptedProposer();
+    const session = await proposer.open();
     let applied = 0;
-    way.propose = async () => `applied ${++applied}` as never;
+    proposer.propose = async () => `applied ${++applied}` as never;
     expect(await failure(session.propose(bytes('x')))).toMatchObject({ code: 'malformed', outcome: 'unknown' });
     expect(applied).toBe(1);
   });
 
   it('rejects with `malformed` if the answer is not a result', async () => {
-    const way = new Way();
-    const session = await way.open();
-    way.propose = async () => ({ type: 'done' });
+    const proposer = new ScriptedProposer();
+    const session = await proposer.open();
+    proposer.propose = async () => ({ type: 'done' });
     expect(await failure(session.propose(bytes('x')))).toMatchObject({ code: 'malformed', outcome: 'unknown' });
   });
 
   it('is rejected if it is not a `Uint8Array`', async () => {
-    const session = await new Way().open();
+    const session = await new ScriptedProposer().open();
     await expect(session.propose('x' as never)).rejects.toMatchObject({ code: 'invalid-option' });
   });
 
   it('rejects with `result-not-kept` if it was applied but its result cannot be cached', async () => {
-    const way = new Way();
-    way.log.ledger.answer = () => Number.NaN;
-    const session = await way.open();
+    const proposer = new ScriptedProposer();
+    proposer.log.ledger.answer = () => Number.NaN;
+    const session = await proposer.open();
     expect(await failure(session.propose(bytes('x')))).toMatchObject({ code: 'result-not-kept', outcome: 'unknown' });
-    expect(way.lines).toEqual(['x']);
+    expect(proposer.lines).toEqual(['x']);
   });
 });
 
 describe('a session under random failures', () => {
-  const fate = fc.constantFrom<Fate>('answered', 'unanswered', 'lost', 'not the leader');
+  const fate = fc.constantFrom<AttemptOutcome>('answered', 'unanswered', 'lost', 'not the leader');
 
   it('applies each command once with the right result, even if every attempt is replayed', async () => {
     const window = fc.integer({ min: 1, max: 5 });
     await fc.assert(
       fc.asyncProperty(fc.array(fate, { maxLength: 60 }), window, fc.nat(20), async (fates, maxOutstanding, count) => {
-        const way = new Way();
-        const opening = openSession<unknown>(way, { clock: way.clock, random: () => 0, maxOutstanding });
-        way.fates = [...fates];
-        await way.clock.run(60_000);
+        const proposer = new ScriptedProposer();
+        const opening = openSession<unknown>(proposer, { clock: proposer.clock, random: () => 0, maxOutstanding });
+        proposer.fates = [...fates];
+        await proposer.clock.run(60_000);
         const session = await opening;
         const texts = Array.from({ length: count }, (_, i) => `line ${i}`);
         const proposals = texts.map((text) => session.propose(bytes(text)));
-        await way.clock.run(120_000);
+        await proposer.clock.run(120_000);
         const results = await Promise.all(proposals);
-        for (const attempt of way.attempts) await way.log.one(attempt);
-        expect([...way.lines].sort()).toEqual([...texts].sort());
-        expect(results).toEqual(texts.map((text) => `${way.lines.indexOf(text) + 1}: ${text}`));
+        for (const attempt of proposer.attempts) await proposer.log.appendOne(attempt);
+        expect([...proposer.lines].sort()).toEqual([...texts].sort());
+        expect(results).toEqual(texts.map((text) => `${proposer.lines.indexOf(text) + 1}: ${text}`));
       }),
     );
   });
@@ -248,116 +248,116 @@ describe('a session under random failures', () => {
 
 describe('concurrent commands', () => {
   it('queue in order beyond `maxOutstanding`', async () => {
-    const way = new Way();
-    const session = await way.open({ maxOutstanding: 2 });
-    way.fates = ['pending', 'pending', 'pending'];
+    const proposer = new ScriptedProposer();
+    const session = await proposer.open({ maxOutstanding: 2 });
+    proposer.fates = ['pending', 'pending', 'pending'];
     const proposals = ['a', 'b', 'c', 'd'].map((text) => session.propose(bytes(text)));
-    await way.clock.run(0);
+    await proposer.clock.run(0);
     expect(session.status()).toMatchObject({ outstanding: 2, waiting: 2 });
-    way.pending[1]!();
-    await way.clock.run(0);
+    proposer.pending[1]!();
+    await proposer.clock.run(0);
     expect(session.status(), 'the oldest one holds up the window').toMatchObject({ outstanding: 1, waiting: 2 });
-    way.pending[0]!();
-    await way.clock.run(0);
-    way.pending[2]!();
-    await way.clock.run(0);
+    proposer.pending[0]!();
+    await proposer.clock.run(0);
+    proposer.pending[2]!();
+    await proposer.clock.run(0);
     expect(await Promise.all(proposals)).toEqual(['2: a', '1: b', '4: c', '3: d']);
   });
 
   it("respect the log's `maxOutstanding` if it is lower than the client's", async () => {
-    const way = new Way();
-    await way.log.append(sessionLimits({ maxOutstanding: 2 }));
-    const session = await way.open({ maxOutstanding: 5 });
-    way.fates = ['pending', 'pending'];
+    const proposer = new ScriptedProposer();
+    await proposer.log.append(sessionLimits({ maxOutstanding: 2 }));
+    const session = await proposer.open({ maxOutstanding: 5 });
+    proposer.fates = ['pending', 'pending'];
     const proposals = ['a', 'b', 'c'].map((text) => session.propose(bytes(text)));
-    await way.clock.run(0);
+    await proposer.clock.run(0);
     expect(session.status()).toMatchObject({ outstanding: 2, waiting: 1 });
-    way.pending.forEach((go) => go());
+    proposer.pending.forEach((go) => go());
     await Promise.all(proposals);
   });
 
   it('are rejected with `overloaded` beyond `maxWaiting`', async () => {
-    const way = new Way();
-    const session = await way.open({ maxOutstanding: 1, maxWaiting: 2 });
-    way.fates = ['pending'];
+    const proposer = new ScriptedProposer();
+    const session = await proposer.open({ maxOutstanding: 1, maxWaiting: 2 });
+    proposer.fates = ['pending'];
     const proposals = ['a', 'b', 'c'].map((text) => session.propose(bytes(text)));
     expect(await failure(session.propose(bytes('d')))).toMatchObject({ code: 'overloaded', outcome: 'failed' });
-    way.pending[0]!();
+    proposer.pending[0]!();
     await Promise.all(proposals);
-    expect(way.lines).toEqual(['a', 'b', 'c']);
+    expect(proposer.lines).toEqual(['a', 'b', 'c']);
   });
 });
 
 describe('an abort signal', () => {
   it('cancels a queued command before it is proposed', async () => {
-    const way = new Way();
-    const session = await way.open({ maxOutstanding: 1 });
-    way.fates = ['pending'];
+    const proposer = new ScriptedProposer();
+    const session = await proposer.open({ maxOutstanding: 1 });
+    proposer.fates = ['pending'];
     const first = session.propose(bytes('a'));
     const controller = new AbortController();
     const second = failure(session.propose(bytes('b'), { signal: controller.signal }));
     controller.abort(new Error('enough'));
     expect(await second).toMatchObject({ message: 'enough' });
-    way.pending[0]!();
+    proposer.pending[0]!();
     await first;
-    expect(way.attempts).toHaveLength(1);
+    expect(proposer.attempts).toHaveLength(1);
   });
 
   it('cancels an in-flight command, which cannot be applied after the next command', async () => {
-    const way = new Way();
-    const session = await way.open();
-    way.fates = ['pending'];
+    const proposer = new ScriptedProposer();
+    const session = await proposer.open();
+    proposer.fates = ['pending'];
     const controller = new AbortController();
     const first = failure(session.propose(bytes('a'), { signal: controller.signal }));
-    await way.clock.run(0);
+    await proposer.clock.run(0);
     controller.abort(new Error('enough'));
     expect(await first).toMatchObject({ message: 'enough' });
     await session.propose(bytes('b'));
-    way.pending[0]!();
-    await way.clock.run(0);
-    expect(way.lines).toEqual(['b']);
+    proposer.pending[0]!();
+    await proposer.clock.run(0);
+    expect(proposer.lines).toEqual(['b']);
   });
 
   it('stops retries, even if the in-flight attempt fails afterwards', async () => {
-    const way = new Way();
-    const session = await way.open();
-    const propose = way.propose.bind(way);
+    const proposer = new ScriptedProposer();
+    const session = await proposer.open();
+    const propose = proposer.propose.bind(proposer);
     const attempts: ((reason: Error) => void)[] = [];
-    way.propose = () => new Promise((_, reject) => attempts.push(reject));
+    proposer.propose = () => new Promise((_, reject) => attempts.push(reject));
     const controller = new AbortController();
     const proposal = failure(session.propose(bytes('a'), { signal: controller.signal }));
     controller.abort();
     await proposal;
     attempts[0]!(new TimeoutError('the proposal', 10));
-    await way.clock.run(1000);
-    way.propose = propose;
+    await proposer.clock.run(1000);
+    proposer.propose = propose;
     expect(attempts).toHaveLength(1);
   });
 
   it('cancels a backoff without leaking a timer', async () => {
-    const way = new Way();
-    const session = await way.open();
-    way.fates = ['lost'];
+    const proposer = new ScriptedProposer();
+    const session = await proposer.open();
+    proposer.fates = ['lost'];
     const controller = new AbortController();
     const proposal = failure(session.propose(bytes('a'), { signal: controller.signal }));
-    await way.clock.run(1);
+    await proposer.clock.run(1);
     controller.abort(new Error('enough'));
     expect(await proposal).toMatchObject({ message: 'enough' });
-    expect(way.timers.armed).toBe(0);
+    expect(proposer.timers.armed).toBe(0);
   });
 
   it('rejects immediately if it is already aborted', async () => {
-    const way = new Way();
-    const session = await way.open();
+    const proposer = new ScriptedProposer();
+    const session = await proposer.open();
     const signal = AbortSignal.abort(new Error('enough'));
     await expect(session.propose(bytes('a'), { signal })).rejects.toThrow('enough');
-    await expect(openSession(way, { signal })).rejects.toThrow('enough');
-    expect(way.attempts).toEqual([]);
+    await expect(openSession(proposer, { signal })).rejects.toThrow('enough');
+    expect(proposer.attempts).toEqual([]);
   });
 
   it('has its listener removed when the command completes', async () => {
-    const way = new Way();
-    const session = await way.open();
+    const proposer = new ScriptedProposer();
+    const session = await proposer.open();
     let listeners = 0;
     const { signal } = new AbortController();
     signal.addEventListener = () => void listeners++;
@@ -371,105 +371,105 @@ describe('a call with `callTimeoutMs`', () => {
   const callTimeoutMs = 100;
 
   it('times out as `failed`, with the last error as cause, if every attempt was refused', async () => {
-    const way = new Way();
-    way.propose = () => Promise.reject(new QuorateError('unreachable', 'b cannot be reached'));
-    const opening = failure(openSession(way, { clock: way.timers, callTimeoutMs }));
-    await way.clock.run(callTimeoutMs);
+    const proposer = new ScriptedProposer();
+    proposer.propose = () => Promise.reject(new QuorateError('unreachable', 'b cannot be reached'));
+    const opening = failure(openSession(proposer, { clock: proposer.timers, callTimeoutMs }));
+    await proposer.clock.run(callTimeoutMs);
     expect(await opening).toMatchObject({ code: 'timeout', outcome: 'failed', cause: { code: 'unreachable' } });
-    expect(way.timers.armed).toBe(0);
+    expect(proposer.timers.armed).toBe(0);
   });
 
-  it.each<[string, Fate[], string | undefined]>([
+  it.each<[string, AttemptOutcome[], string | undefined]>([
     ['an earlier attempt was lost', ['lost', ...refusals(9)], 'not-leader'],
     ['a retry is in flight', ['not the leader', 'pending'], 'not-leader'],
     ['its first attempt is in flight', ['pending'], undefined],
   ])('times out with an unknown outcome if %s', async (_, fates, cause) => {
-    const way = new Way();
-    const session = await way.open({ callTimeoutMs });
-    way.fates = fates;
+    const proposer = new ScriptedProposer();
+    const session = await proposer.open({ callTimeoutMs });
+    proposer.fates = fates;
     const proposal = failure(session.propose(bytes('x')));
-    await way.clock.run(callTimeoutMs);
+    await proposer.clock.run(callTimeoutMs);
     const error = (await proposal) as QuorateError;
     expect(error).toMatchObject({ code: 'timeout', outcome: 'unknown' });
     expect((error.cause as QuorateError | undefined)?.code).toBe(cause);
     expect(session.status()).toMatchObject({ outstanding: 0, waiting: 0 });
-    expect(way.timers.armed).toBe(0);
+    expect(proposer.timers.armed).toBe(0);
   });
 
   it('times out as `failed`, and is never proposed, if it is still queued', async () => {
-    const way = new Way();
-    const session = await way.open({ callTimeoutMs, maxOutstanding: 1 });
-    way.fates = ['pending'];
+    const proposer = new ScriptedProposer();
+    const session = await proposer.open({ callTimeoutMs, maxOutstanding: 1 });
+    proposer.fates = ['pending'];
     const proposals = ['a', 'b', 'c'].map((text) => failure(session.propose(bytes(text))));
-    await way.clock.run(callTimeoutMs);
+    await proposer.clock.run(callTimeoutMs);
     const outcomes = (await Promise.all(proposals)).map((error) => (error as QuorateError).outcome);
     expect(outcomes).toEqual(['unknown', 'failed', 'failed']);
-    expect(way.attempts).toHaveLength(1);
+    expect(proposer.attempts).toHaveLength(1);
   });
 
   it('leaves no timer when its session is closed', async () => {
-    const way = new Way();
-    const session = await way.open({ callTimeoutMs });
+    const proposer = new ScriptedProposer();
+    const session = await proposer.open({ callTimeoutMs });
     await session.propose(bytes('x'));
     await session.close();
-    expect(way.timers.armed).toBe(0);
+    expect(proposer.timers.armed).toBe(0);
   });
 });
 
 describe('openSession', () => {
-  it.each<Fate>(['lost', 'unanswered', 'not the leader'])(
+  it.each<AttemptOutcome>(['lost', 'unanswered', 'not the leader'])(
     'opens exactly one session after an attempt that ends as "%s"',
     async (fate) => {
-      const way = new Way();
-      way.fates = [fate];
-      const opening = way.open({ id: 'me' });
-      await way.clock.run(1000);
+      const proposer = new ScriptedProposer();
+      proposer.fates = [fate];
+      const opening = proposer.open({ id: 'me' });
+      await proposer.clock.run(1000);
       const session = await opening;
       expect(session.id).toBe('me');
       expect(session.number).toBe(1);
-      expect(way.log.machine.status().sessions).toBe(1);
+      expect(proposer.log.machine.status().sessions).toBe(1);
     },
   );
 
   it('rejects with `session-in-use` if another client has used the id', async () => {
-    const way = new Way();
-    const session = await way.open({ id: 'me' });
+    const proposer = new ScriptedProposer();
+    const session = await proposer.open({ id: 'me' });
     await session.propose(bytes('x'));
-    await expect(way.open({ id: 'me' })).rejects.toMatchObject({ code: 'session-in-use', outcome: 'failed' });
+    await expect(proposer.open({ id: 'me' })).rejects.toMatchObject({ code: 'session-in-use', outcome: 'failed' });
   });
 
   it('generates a random 128-bit id by default', async () => {
-    const way = new Way();
+    const proposer = new ScriptedProposer();
     const draws = [0, 0.25, 0.5, 0.999_999_999_9];
-    const session = await way.open({ random: () => draws.shift() ?? 0 });
+    const session = await proposer.open({ random: () => draws.shift() ?? 0 });
     expect(session.id).toBe('000000004000000080000000ffffffff');
   });
 
   it('rejects when its signal aborts during a backoff', async () => {
-    const way = new Way();
-    way.fates = ['lost'];
+    const proposer = new ScriptedProposer();
+    proposer.fates = ['lost'];
     const controller = new AbortController();
-    const opening = failure(openSession(way, { clock: way.timers, signal: controller.signal }));
-    await way.clock.run(1);
+    const opening = failure(openSession(proposer, { clock: proposer.timers, signal: controller.signal }));
+    await proposer.clock.run(1);
     controller.abort(new Error('enough'));
     expect(await opening).toMatchObject({ message: 'enough' });
-    expect(way.timers.armed).toBe(0);
+    expect(proposer.timers.armed).toBe(0);
   });
 
-  it.each<[string, SessionOptions, Fate[], number]>([
+  it.each<[string, SessionOptions, AttemptOutcome[], number]>([
     ['the answer arrives too late', {}, ['pending'], 0],
     ['the answer is lost', {}, ['unanswered'], 0],
     ['no attempt reaches the leader', {}, refusals(9), 0],
     ['a session with an explicit id stays open', { id: 'x' }, ['pending'], 1],
   ])('cleans up a session with a generated id after a timeout: %s', async (_, options, fates, left) => {
-    const way = new Way();
-    way.fates = fates;
-    const opening = failure(openSession(way, { clock: way.timers, callTimeoutMs: 10, ...options }));
-    await way.clock.run(10);
-    way.pending[0]?.();
+    const proposer = new ScriptedProposer();
+    proposer.fates = fates;
+    const opening = failure(openSession(proposer, { clock: proposer.timers, callTimeoutMs: 10, ...options }));
+    await proposer.clock.run(10);
+    proposer.pending[0]?.();
     expect(await opening).toMatchObject({ code: 'timeout' });
-    await way.clock.run(0);
-    expect(way.log.machine.status().sessions).toBe(left);
+    await proposer.clock.run(0);
+    expect(proposer.log.machine.status().sessions).toBe(left);
   });
 
   it.each([
@@ -483,182 +483,185 @@ describe('openSession', () => {
     ['callTimeoutMs', 2 ** 31],
   ])('rejects an invalid %s: %j', async (name, value) => {
     const options = { [name]: value } as SessionOptions;
-    await expect(openSession(new Way(), options)).rejects.toMatchObject({ code: 'invalid-option', option: name });
+    await expect(openSession(new ScriptedProposer(), options)).rejects.toMatchObject({
+      code: 'invalid-option',
+      option: name,
+    });
   });
 });
 
 describe('an expired session', () => {
   it('rejects a command with `session-expired` and a `failed` outcome', async () => {
-    const way = new Way();
-    const session = await way.open();
-    await way.log.append(way.log.close(session.number));
+    const proposer = new ScriptedProposer();
+    const session = await proposer.open();
+    await proposer.log.append(proposer.log.close(session.number));
     const error = await failure(session.propose(bytes('x')));
     expect(error).toMatchObject({ name: 'SessionExpiredError', code: 'session-expired', outcome: 'failed' });
     expect(session.status().expired).toBe(true);
   });
 
   it('rejects a command with an unknown outcome when an earlier attempt may have been applied', async () => {
-    const way = new Way();
-    const session = await way.open();
-    way.fates = ['unanswered'];
+    const proposer = new ScriptedProposer();
+    const session = await proposer.open();
+    proposer.fates = ['unanswered'];
     const proposal = failure(session.propose(bytes('x')));
-    await way.clock.run(1);
-    await way.log.append(way.log.close(session.number));
-    await way.clock.run(1000);
+    await proposer.clock.run(1);
+    await proposer.log.append(proposer.log.close(session.number));
+    await proposer.clock.run(1000);
     expect(await proposal).toMatchObject({ code: 'session-expired', outcome: 'unknown' });
-    expect(way.lines).toEqual(['x']);
+    expect(proposer.lines).toEqual(['x']);
   });
 
   it('rejects with a `failed` outcome if all earlier attempts definitely failed', async () => {
-    const way = new Way();
-    const session = await way.open();
-    way.fates = ['not the leader'];
-    await way.log.append(way.log.close(session.number));
+    const proposer = new ScriptedProposer();
+    const session = await proposer.open();
+    proposer.fates = ['not the leader'];
+    await proposer.log.append(proposer.log.close(session.number));
     const proposal = failure(session.propose(bytes('x')));
-    await way.clock.run(1000);
+    await proposer.clock.run(1000);
     expect(await proposal).toMatchObject({ code: 'session-expired', outcome: 'failed' });
   });
 
   it('rejects queued and later commands without proposing them', async () => {
-    const way = new Way();
-    const session = await way.open({ maxOutstanding: 1 });
-    await way.log.append(way.log.close(session.number));
+    const proposer = new ScriptedProposer();
+    const session = await proposer.open({ maxOutstanding: 1 });
+    await proposer.log.append(proposer.log.close(session.number));
     const proposals = ['a', 'b', 'c'].map((text) => failure(session.propose(bytes(text))));
     for (const error of await Promise.all(proposals)) expect(error).toMatchObject({ code: 'session-expired' });
     await expect(session.propose(bytes('d'))).rejects.toMatchObject({ code: 'session-expired', outcome: 'failed' });
-    expect(way.attempts).toHaveLength(1);
+    expect(proposer.attempts).toHaveLength(1);
   });
 });
 
 describe('an expired session under the version 1 rules', () => {
   /** Returns the types of the commands sent after the initial open. */
-  const types = (way: Way): string[] => way.attempts.map(({ type }) => type);
+  const types = (proposer: ScriptedProposer): string[] => proposer.attempts.map(({ type }) => type);
 
   it('is reopened, and the command is applied in the new session', async () => {
-    const way = new Way('long ago');
-    const session = await way.open();
-    await way.log.append(way.log.close(session.number));
+    const proposer = new ScriptedProposer('long ago');
+    const session = await proposer.open();
+    await proposer.log.append(proposer.log.close(session.number));
     expect(await session.propose(bytes('x'))).toBe('1: x');
-    expect(types(way)).toEqual(['command', 'open', 'command']);
+    expect(types(proposer)).toEqual(['command', 'open', 'command']);
     expect(session.number).toBe(4);
     expect(session.status().expired).toBe(false);
   });
 
   it('is reopened once for all queued commands, which keep their order', async () => {
-    const way = new Way('long ago');
-    const session = await way.open({ maxOutstanding: 2 });
-    await way.log.append(way.log.close(session.number));
+    const proposer = new ScriptedProposer('long ago');
+    const session = await proposer.open({ maxOutstanding: 2 });
+    await proposer.log.append(proposer.log.close(session.number));
     await Promise.all(['a', 'b', 'c', 'd'].map((text) => session.propose(bytes(text))));
-    expect(way.lines).toEqual(['a', 'b', 'c', 'd']);
-    expect(types(way).filter((type) => type === 'open')).toHaveLength(1);
+    expect(proposer.lines).toEqual(['a', 'b', 'c', 'd']);
+    expect(types(proposer).filter((type) => type === 'open')).toHaveLength(1);
   });
 
   it('rejects a command that may already have been applied, and continues with the rest', async () => {
-    const way = new Way('long ago');
-    const session = await way.open();
-    way.fates = ['unanswered'];
+    const proposer = new ScriptedProposer('long ago');
+    const session = await proposer.open();
+    proposer.fates = ['unanswered'];
     const [first, second] = [failure(session.propose(bytes('x'))), session.propose(bytes('y'))];
-    await way.clock.run(0);
-    expect(way.lines).toEqual(['x', 'y']);
+    await proposer.clock.run(0);
+    expect(proposer.lines).toEqual(['x', 'y']);
     expect(await second).toBe('2: y');
-    await way.log.append(way.log.close(session.number));
+    await proposer.log.append(proposer.log.close(session.number));
     const third = session.propose(bytes('z'));
-    await way.clock.run(1000);
+    await proposer.clock.run(1000);
     expect(await first).toMatchObject({ code: 'session-expired', outcome: 'unknown' });
     expect(await third).toBe('3: z');
-    expect(way.lines).toEqual(['x', 'y', 'z']);
+    expect(proposer.lines).toEqual(['x', 'y', 'z']);
   });
 
   it('is not reopened while another command is still in flight', async () => {
-    const way = new Way('long ago');
-    const session = await way.open();
-    await way.log.append(way.log.close(session.number));
-    way.fates = ['pending'];
+    const proposer = new ScriptedProposer('long ago');
+    const session = await proposer.open();
+    await proposer.log.append(proposer.log.close(session.number));
+    proposer.fates = ['pending'];
     const proposals = ['a', 'b'].map((text) => session.propose(bytes(text)));
-    await way.clock.run(1000);
-    expect(types(way)).toEqual(['command', 'command']);
-    way.pending[0]!();
+    await proposer.clock.run(1000);
+    expect(types(proposer)).toEqual(['command', 'command']);
+    proposer.pending[0]!();
     expect(await Promise.all(proposals)).toEqual(['1: a', '2: b']);
   });
 
   it('stops reopening if the waiting command is aborted', async () => {
-    const way = new Way('long ago');
-    const session = await way.open();
-    await way.log.append(way.log.close(session.number));
-    way.fates = ['answered', 'lost'];
+    const proposer = new ScriptedProposer('long ago');
+    const session = await proposer.open();
+    await proposer.log.append(proposer.log.close(session.number));
+    proposer.fates = ['answered', 'lost'];
     const controller = new AbortController();
     const proposal = failure(session.propose(bytes('x'), { signal: controller.signal }));
-    await way.clock.run(1);
+    await proposer.clock.run(1);
     controller.abort(new Error('enough'));
     expect(await proposal).toMatchObject({ message: 'enough' });
-    await way.clock.run(10_000);
-    expect(types(way)).toEqual(['command', 'open']);
+    await proposer.clock.run(10_000);
+    expect(types(proposer)).toEqual(['command', 'open']);
     expect(await session.propose(bytes('y'))).toBe('1: y');
   });
 
   it('rejects the command as `failed`, with the cause, if reopening fails', async () => {
-    const way = new Way('long ago');
-    const session = await way.open();
-    await way.log.append(way.log.close(session.number));
-    const propose = way.propose.bind(way);
-    way.propose = (command) => (command[0] === 0xf9 ? Promise.reject(new TypeError('no way')) : propose(command));
+    const proposer = new ScriptedProposer('long ago');
+    const session = await proposer.open();
+    await proposer.log.append(proposer.log.close(session.number));
+    const propose = proposer.propose.bind(proposer);
+    proposer.propose = (command) => (command[0] === 0xf9 ? Promise.reject(new TypeError('no way')) : propose(command));
     const error = await failure(session.propose(bytes('x')));
     expect(error).toMatchObject({ code: 'session-expired', outcome: 'failed', cause: { message: 'no way' } });
   });
 
   it('is reopened by the next command after a failed reopen', async () => {
-    const way = new Way('long ago');
-    const session = await way.open({ repeat: () => false });
-    await way.log.append(way.log.close(session.number));
-    way.fates = ['answered', 'not the leader'];
+    const proposer = new ScriptedProposer('long ago');
+    const session = await proposer.open({ repeat: () => false });
+    await proposer.log.append(proposer.log.close(session.number));
+    proposer.fates = ['answered', 'not the leader'];
     expect(await failure(session.propose(bytes('x')))).toMatchObject({ code: 'session-expired' });
     const next = session.propose(bytes('y'));
-    await way.clock.run(0);
-    expect(types(way)).toEqual(['command', 'open', 'open', 'command']);
+    await proposer.clock.run(0);
+    expect(types(proposer)).toEqual(['command', 'open', 'open', 'command']);
     await next;
   });
 
   it('can be closed while it is reopening', async () => {
-    const way = new Way('long ago');
-    const session = await way.open();
-    await way.log.append(way.log.close(session.number));
-    way.fates = ['answered', 'pending'];
+    const proposer = new ScriptedProposer('long ago');
+    const session = await proposer.open();
+    await proposer.log.append(proposer.log.close(session.number));
+    proposer.fates = ['answered', 'pending'];
     const proposal = failure(session.propose(bytes('x')));
-    await way.clock.run(0);
+    await proposer.clock.run(0);
     await session.close();
     expect(await proposal).toMatchObject({ code: 'closed', outcome: 'failed' });
-    way.pending[0]!();
-    await way.clock.run(1000);
-    expect(way.lines).toEqual([]);
+    proposer.pending[0]!();
+    await proposer.clock.run(1000);
+    expect(proposer.lines).toEqual([]);
   });
 
   it('counts the time spent reopening towards `callTimeoutMs`', async () => {
-    const way = new Way('long ago');
-    const session = await way.open({ callTimeoutMs: 100 });
-    await way.log.append(way.log.close(session.number));
-    way.fates = ['answered', ...refusals(99)];
+    const proposer = new ScriptedProposer('long ago');
+    const session = await proposer.open({ callTimeoutMs: 100 });
+    await proposer.log.append(proposer.log.close(session.number));
+    proposer.fates = ['answered', ...refusals(99)];
     const proposal = failure(session.propose(bytes('x')));
-    await way.clock.run(100);
+    await proposer.clock.run(100);
     expect(await proposal).toMatchObject({ code: 'timeout', outcome: 'failed' });
   });
 });
 
 describe('opening a session beyond `maxSessions`', () => {
   it('rejects with `too-many-sessions`, naming the option', async () => {
-    const way = new Way();
-    await way.log.append(sessionLimits({ maxSessions: 1 }));
-    await way.open();
-    const error = await failure(openSession(way, { clock: way.timers }));
+    const proposer = new ScriptedProposer();
+    await proposer.log.append(sessionLimits({ maxSessions: 1 }));
+    await proposer.open();
+    const error = await failure(openSession(proposer, { clock: proposer.timers }));
     expect(error).toMatchObject({ code: 'too-many-sessions', outcome: 'failed' });
     expect(String(error)).toContain('maxSessions');
   });
 
   it('evicts another session under the version 1 rules, which then reopens itself', async () => {
-    const way = new Way('long ago');
-    await way.log.append(sessionLimits({ maxSessions: 1 }));
-    const sessions = [await way.open({ id: 'a' }), await way.open({ id: 'b' })];
+    const proposer = new ScriptedProposer('long ago');
+    await proposer.log.append(sessionLimits({ maxSessions: 1 }));
+    const sessions = [await proposer.open({ id: 'a' }), await proposer.open({ id: 'b' })];
     for (let i = 0; i < 6; i++) await sessions[i % 2]!.propose(bytes(`${i}`));
-    expect(way.lines).toEqual(['0', '1', '2', '3', '4', '5']);
+    expect(proposer.lines).toEqual(['0', '1', '2', '3', '4', '5']);
   });
 });
 
@@ -666,138 +669,138 @@ describe('keep-alive', () => {
   const HOUR = 3_600_000;
 
   it('is sent every twentieth of the session timeout while the session is idle', async () => {
-    const way = new Way();
-    await way.open({ keepAlive: true });
-    await way.clock.run(HOUR / 10);
-    expect(way.attempts).toMatchObject([1, 2].map((part) => ({ type: 'keepAlive', at: (part * HOUR) / 20 })));
+    const proposer = new ScriptedProposer();
+    await proposer.open({ keepAlive: true });
+    await proposer.clock.run(HOUR / 10);
+    expect(proposer.attempts).toMatchObject([1, 2].map((part) => ({ type: 'keepAlive', at: (part * HOUR) / 20 })));
   });
 
   it('is not sent early when a long-running process opens a session', async () => {
-    const way = new Way();
-    await way.clock.run(HOUR);
-    await way.open({ keepAlive: true });
-    await way.clock.run(HOUR / 20 - 1);
-    expect(way.attempts).toEqual([]);
+    const proposer = new ScriptedProposer();
+    await proposer.clock.run(HOUR);
+    await proposer.open({ keepAlive: true });
+    await proposer.clock.run(HOUR / 20 - 1);
+    expect(proposer.attempts).toEqual([]);
   });
 
   it.each(['now', 'long ago'] as const)('keeps the log time current in a log created %s', async (begins) => {
-    const way = new Way(begins);
-    await way.open({ keepAlive: true });
-    await way.clock.run(8 * HOUR);
-    expect(way.log.machine.status().logTimeMs).toBe(way.clock.wall());
+    const proposer = new ScriptedProposer(begins);
+    await proposer.open({ keepAlive: true });
+    await proposer.clock.run(8 * HOUR);
+    expect(proposer.log.machine.status().logTimeMs).toBe(proposer.clock.wall());
   });
 
   it('continues after the session is reopened', async () => {
-    const way = new Way('long ago');
-    const session = await way.open({ keepAlive: true });
-    await way.log.append(way.log.close(session.number));
+    const proposer = new ScriptedProposer('long ago');
+    const session = await proposer.open({ keepAlive: true });
+    await proposer.log.append(proposer.log.close(session.number));
     await session.propose(bytes('x'));
-    way.attempts.length = 0;
-    await way.clock.run(HOUR);
-    expect(way.attempts).toHaveLength(20);
+    proposer.attempts.length = 0;
+    await proposer.clock.run(HOUR);
+    expect(proposer.attempts).toHaveLength(20);
     expect(session.status().expired).toBe(false);
   });
 
   it('is postponed by a successful command', async () => {
-    const way = new Way();
-    const session = await way.open({ keepAlive: true });
-    await way.clock.run(HOUR / 40);
+    const proposer = new ScriptedProposer();
+    const session = await proposer.open({ keepAlive: true });
+    await proposer.clock.run(HOUR / 40);
     await session.propose(bytes('x'));
-    await way.clock.run(HOUR / 20 - 1);
-    expect(way.attempts).toHaveLength(1);
-    await way.clock.run(1);
-    expect(way.attempts).toMatchObject([{ type: 'command' }, { type: 'keepAlive', lowest: way.first + 1 }]);
+    await proposer.clock.run(HOUR / 20 - 1);
+    expect(proposer.attempts).toHaveLength(1);
+    await proposer.clock.run(1);
+    expect(proposer.attempts).toMatchObject([{ type: 'command' }, { type: 'keepAlive', lowest: proposer.first + 1 }]);
   });
 
   it('does not mark the id of a session without commands as used', async () => {
-    const way = new Way();
-    const first = await way.open({ id: 'me', keepAlive: true });
-    await way.clock.run(HOUR / 20);
-    expect(way.attempts).toMatchObject([{ type: 'keepAlive' }]);
-    expect(await way.open({ id: 'me' })).toMatchObject({ number: first.number });
+    const proposer = new ScriptedProposer();
+    const first = await proposer.open({ id: 'me', keepAlive: true });
+    await proposer.clock.run(HOUR / 20);
+    expect(proposer.attempts).toMatchObject([{ type: 'keepAlive' }]);
+    expect(await proposer.open({ id: 'me' })).toMatchObject({ number: first.number });
     await first.close();
   });
 
   it('continues on schedule after failed attempts', async () => {
-    const way = new Way();
-    const session = await way.open({ keepAlive: true });
-    way.fates = ['lost', 'not the leader'];
-    await way.clock.run(HOUR / 5);
-    expect(way.attempts).toHaveLength(4);
+    const proposer = new ScriptedProposer();
+    const session = await proposer.open({ keepAlive: true });
+    proposer.fates = ['lost', 'not the leader'];
+    await proposer.clock.run(HOUR / 5);
+    expect(proposer.attempts).toHaveLength(4);
     expect(session.status().expired).toBe(false);
   });
 
   it('detects that the session has expired, and stops', async () => {
-    const way = new Way();
-    const session = await way.open({ keepAlive: true });
-    await way.log.append(way.log.close(session.number));
-    await way.clock.run(HOUR);
+    const proposer = new ScriptedProposer();
+    const session = await proposer.open({ keepAlive: true });
+    await proposer.log.append(proposer.log.close(session.number));
+    await proposer.clock.run(HOUR);
     expect(session.status().expired).toBe(true);
-    expect(way.attempts).toHaveLength(1);
+    expect(proposer.attempts).toHaveLength(1);
   });
 
   it('is off by default', async () => {
-    const way = new Way();
-    await way.open();
-    expect(way.timers.total).toBe(0);
+    const proposer = new ScriptedProposer();
+    await proposer.open();
+    expect(proposer.timers.total).toBe(0);
   });
 });
 
 describe('closing a session', () => {
   it('sends one close command, even if called repeatedly', async () => {
-    const way = new Way();
-    const session = await way.open();
+    const proposer = new ScriptedProposer();
+    const session = await proposer.open();
     await Promise.all([session.close(), session.close()]);
     await session[Symbol.asyncDispose]();
-    expect(way.attempts).toMatchObject([{ type: 'close', session: 1 }]);
-    expect(way.log.machine.status().sessions).toBe(0);
+    expect(proposer.attempts).toMatchObject([{ type: 'close', session: 1 }]);
+    expect(proposer.log.machine.status().sessions).toBe(0);
   });
 
   it('rejects in-flight commands with an unknown outcome, and queued commands as failed', async () => {
-    const way = new Way();
-    const session = await way.open({ maxOutstanding: 1 });
-    way.fates = ['lost'];
+    const proposer = new ScriptedProposer();
+    const session = await proposer.open({ maxOutstanding: 1 });
+    proposer.fates = ['lost'];
     const proposals = ['a', 'b'].map((text) => failure(session.propose(bytes(text))));
-    await way.clock.run(1);
+    await proposer.clock.run(1);
     await session.close();
     const errors = await Promise.all(proposals);
     expect(errors).toMatchObject([
       { code: 'closed', outcome: 'unknown' },
       { code: 'closed', outcome: 'failed' },
     ]);
-    expect(way.attempts).toMatchObject([{ type: 'command' }, { type: 'close' }]);
-    expect(way.timers.armed).toBe(0);
+    expect(proposer.attempts).toMatchObject([{ type: 'command' }, { type: 'close' }]);
+    expect(proposer.timers.armed).toBe(0);
   });
 
   it('sends no close command if the session has expired', async () => {
-    const way = new Way();
-    const session = await way.open();
-    await way.log.append(way.log.close(session.number));
+    const proposer = new ScriptedProposer();
+    const session = await proposer.open();
+    await proposer.log.append(proposer.log.close(session.number));
     await failure(session.propose(bytes('x')));
     await session.close();
-    expect(way.attempts).toMatchObject([{ type: 'command' }]);
+    expect(proposer.attempts).toMatchObject([{ type: 'command' }]);
   });
 
   it('makes later commands reject with `closed`', async () => {
-    const session = await new Way().open();
+    const session = await new ScriptedProposer().open();
     await session.close();
     await expect(session.propose(bytes('x'))).rejects.toMatchObject({ code: 'closed', outcome: 'failed' });
   });
 
   it('resolves even if the proposer throws', async () => {
-    const way = new Way();
-    const session = await way.open();
-    way.propose = () => {
+    const proposer = new ScriptedProposer();
+    const session = await proposer.open();
+    proposer.propose = () => {
       throw new Error('no log');
     };
     await session.close();
   });
 
   it('stops the keep-alive', async () => {
-    const way = new Way();
-    const session = await way.open({ keepAlive: true });
+    const proposer = new ScriptedProposer();
+    const session = await proposer.open({ keepAlive: true });
     await session.close();
-    expect(way.timers.armed).toBe(0);
+    expect(proposer.timers.armed).toBe(0);
   });
 });
 
@@ -830,23 +833,23 @@ describe('a session that has outlived its log', () => {
    * command.
    */
   async function sharingANumber(ids: readonly [old: string, young: string]) {
-    const way = new Way();
-    const old = await way.open({ id: ids[0] });
+    const proposer = new ScriptedProposer();
+    const old = await proposer.open({ id: ids[0] });
     await old.propose(bytes('lost with its log'));
-    way.log = new Log();
-    const young = await way.open({ id: ids[1] });
+    proposer.log = new Log();
+    const young = await proposer.open({ id: ids[1] });
     await young.propose(bytes('first'));
     expect(young.number).toBe(old.number);
-    return { way, old, young };
+    return { way: proposer, old, young };
   }
 
   const bothOrders = [[['p', 'q']], [['q', 'p']]] as const;
 
   it.each(bothOrders)('never exchanges cached results with a new session that has the same number: %j', async (ids) => {
-    const { way, old, young } = await sharingANumber(ids);
+    const { way: proposer, old, young } = await sharingANumber(ids);
     const results = await Promise.allSettled([old.propose(bytes('old')), young.propose(bytes('young'))]);
     const answered = results.flatMap((result, i) => (result.status === 'fulfilled' ? [['old', 'young'][i]] : []));
-    expect(answered).toEqual(way.lines.slice(1));
+    expect(answered).toEqual(proposer.lines.slice(1));
   });
 
   it.each(bothOrders)('exactly one of two sessions with the same number expires: %j', async (ids) => {
@@ -857,11 +860,11 @@ describe('a session that has outlived its log', () => {
 });
 
 it('closing a session times out after a second, even if the proposer ignores the signal', async () => {
-  const way = new Way();
-  const session = await way.open();
-  way.fates = ['pending'];
+  const proposer = new ScriptedProposer();
+  const session = await proposer.open();
+  proposer.fates = ['pending'];
   const closed = session.close();
-  await way.clock.run(1000);
+  await proposer.clock.run(1000);
   await expect(closed).resolves.toBeUndefined();
 });
 
@@ -875,13 +878,13 @@ describe('a session with large commands', () => {
 
   /** Proposes large commands that stay pending, each with its own abort controller. */
   async function sending(count: number, options?: SessionOptions) {
-    const way = new Way();
-    const session = await way.open(options);
+    const proposer = new ScriptedProposer();
+    const session = await proposer.open(options);
     const propose = (payload: Uint8Array): AbortController => {
       const over = new AbortController();
-      way.fates = ['pending'];
+      proposer.fates = ['pending'];
       session.propose(payload, { signal: over.signal }).catch(() => {});
-      way.fates = [];
+      proposer.fates = [];
       return over;
     };
     return { session, propose, calls: Array.from({ length: count }, () => propose(LARGE)) };

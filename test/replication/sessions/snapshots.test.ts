@@ -4,10 +4,10 @@ import { messagePackCodec } from '../../../src/entries/codec.js';
 import { sessionLimits, withSessions } from '../../../src/entries/host/sessions.js';
 import { encodeSessionCommand, type SessionCommand } from '../../../src/replication/sessions/session-command.js';
 import { budget } from '../../support/budget.js';
-import { bytes, collect, cut, Ledger, Log, refused, result } from './ledger.js';
+import { bytes, collect, splitChunks, Ledger, Log, refused, result } from './ledger.js';
 
 /** Returns a log whose sessions have cached every kind of result. */
-async function used(): Promise<Log> {
+async function populatedLog(): Promise<Log> {
   const log = new Log();
   await log.append(sessionLimits({ maxSessions: 5, maxResultBytes: 300, sessionTimeoutMs: 5000, maxOutstanding: 9 }));
   const [a, b] = [await log.open('a'), await log.open('10.0.0.7:4100:1700000000000000:4242/1')];
@@ -19,16 +19,16 @@ async function used(): Promise<Log> {
 }
 
 /** Returns a log restored from a snapshot. */
-async function restored(from: Log, snapshot: Uint8Array, pieces = 1000): Promise<Log> {
+async function restored(from: Log, snapshot: Uint8Array, chunkBytes = 1000): Promise<Log> {
   const log = new Log();
-  await log.machine.restore(cut(snapshot, pieces));
+  await log.machine.restore(splitChunks(snapshot, chunkBytes));
   log.index = from.index;
   return log;
 }
 
 describe('a session snapshot', () => {
   it.each([1, 2, 3, 10, 1000])('restores the full state from chunks of %d bytes', async (pieces) => {
-    const log = await used();
+    const log = await populatedLog();
     const snapshot = await log.snapshot();
     const again = await restored(log, snapshot, pieces);
     expect(await again.snapshot()).toEqual(snapshot);
@@ -37,7 +37,7 @@ describe('a session snapshot', () => {
   });
 
   it('restores cached results', async () => {
-    const log = await used();
+    const log = await populatedLog();
     const again = await restored(log, await log.snapshot());
     const answers = await again.append(...[3, 4, 5, 6, 7].map((sequence) => again.command(2, sequence, 'again', 3)));
     expect(answers).toEqual([
@@ -71,8 +71,8 @@ describe('a session snapshot', () => {
     const again = await restored(log, await log.snapshot());
     await again.append(sessionLimits({ maxSessions: 2 }));
     await again.open('c');
-    expect(await again.one(again.keepAlive(b))).toEqual(refused('session-expired'));
-    expect(await again.one(again.keepAlive(a))).toEqual({ type: 'done' });
+    expect(await again.appendOne(again.keepAlive(b))).toEqual(refused('session-expired'));
+    expect(await again.appendOne(again.keepAlive(a))).toEqual({ type: 'done' });
   });
 
   it.each<[string, (log: Log) => (SessionCommand | Uint8Array)[]]>([
@@ -81,7 +81,7 @@ describe('a session snapshot', () => {
     ['close sessions and open others', (log) => [log.close(3), { type: 'open', stampMs: log.nowMs + 100, id: 'c' }]],
     ['lower the limits', () => [sessionLimits({ maxSessions: 1 })]],
   ])('captures the state at the call, even if commands %s while it is read', async (_, later) => {
-    const log = await used();
+    const log = await populatedLog();
     const expected = await log.snapshot();
     const taking = log.machine.snapshot();
     await log.append(...later(log));
@@ -90,10 +90,10 @@ describe('a session snapshot', () => {
   });
 
   it('replaces all existing sessions on restore', async () => {
-    const log = await used();
+    const log = await populatedLog();
     const snapshot = await log.snapshot();
     await log.open('c');
-    await log.machine.restore(cut(snapshot, 10));
+    await log.machine.restore(splitChunks(snapshot, 10));
     expect(await log.snapshot()).toEqual(snapshot);
   });
 
@@ -106,7 +106,7 @@ describe('a session snapshot', () => {
         for await (const chunk of chunks) pieces.push(chunk);
       },
     });
-    await machine.restore(cut(await collect(machine.snapshot()), 5));
+    await machine.restore(splitChunks(await collect(machine.snapshot()), 5));
     expect(pieces).toEqual([]);
   });
 });
@@ -114,18 +114,18 @@ describe('a session snapshot', () => {
 describe('restoring an invalid session snapshot', () => {
   it('rejects a snapshot taken without `withSessions`', async () => {
     const machine = withSessions(new Ledger());
-    await expect(machine.restore(cut(bytes('["a","b"]'), 10))).rejects.toMatchObject({ code: 'malformed' });
+    await expect(machine.restore(splitChunks(bytes('["a","b"]'), 10))).rejects.toMatchObject({ code: 'malformed' });
   });
 
   it('rejects an unknown format version', async () => {
-    const log = await used();
+    const log = await populatedLog();
     const snapshot = await log.snapshot();
     snapshot[4]!++;
     await expect(restored(log, snapshot)).rejects.toThrow('its version is 3');
   });
 
   it('rejects a session table truncated at any byte', async () => {
-    const log = await used();
+    const log = await populatedLog();
     const [snapshot, own] = [await log.snapshot(), await collect(log.ledger.snapshot())];
     for (let length = 0; length < snapshot.length - own.length; length++) {
       await expect(restored(log, snapshot.subarray(0, length)), `${length} bytes`).rejects.toMatchObject({
@@ -152,19 +152,21 @@ describe('restoring an invalid session snapshot', () => {
   });
 
   it('yields either a `malformed` error or a usable state after random corruption', async () => {
-    const log = await used();
+    const log = await populatedLog();
     const [snapshot, own] = [await log.snapshot(), await collect(log.ledger.snapshot())];
     const at = fc.nat(snapshot.length - own.length - 1);
     await fc.assert(
       fc.asyncProperty(fc.array(fc.tuple(at, fc.nat(255)), { maxLength: 4 }), async (changes) => {
         const changed = snapshot.slice();
-        for (const [place, byte] of changes) changed[place] = byte;
+        for (const [offset, byte] of changes) changed[offset] = byte;
         const machine = withSessions({
           apply: (commands) => commands,
           snapshot: () => [],
           restore: async (chunks) => void (await collect(chunks)),
         });
-        const error = await Promise.resolve(machine.restore(cut(changed, 50))).catch((reason: unknown) => reason);
+        const error = await Promise.resolve(machine.restore(splitChunks(changed, 50))).catch(
+          (reason: unknown) => reason,
+        );
         if (error !== undefined) expect(error).toMatchObject({ code: 'malformed' });
         else await machine.apply([{ index: 1, data: sessionLimits({ maxSessions: 1 }) }]);
       }),

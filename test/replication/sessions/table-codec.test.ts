@@ -3,7 +3,7 @@ import { joinBytes } from '../../../src/entries/core.js';
 import { SnapshotReader } from '../../../src/replication/sessions/snapshot-reader.js';
 import { encodeTable, readTable } from '../../../src/replication/sessions/table-codec.js';
 import { newSession, SessionTable } from '../../../src/replication/sessions/table.js';
-import { cut } from './ledger.js';
+import { splitChunks } from './ledger.js';
 
 it("a session table's rules, limits, time and sessions survive a snapshot round trip", async () => {
   const table = new SessionTable();
@@ -15,7 +15,7 @@ it("a session table's rules, limits, time and sessions survive a snapshot round 
   });
   const spare = { ...newSession(7, 'a', { usedAtMs: 4500, aheadMs: 30, furthestMs: 70 }), isEvictable: true };
   table.add(spare);
-  const read = await readTable(new SnapshotReader(cut(joinBytes([...encodeTable(table)]), 10)));
+  const read = await readTable(new SnapshotReader(splitChunks(joinBytes([...encodeTable(table)]), 10)));
   expect([read.rules, read.limits, { ...read.time }, ...read.sessions()]).toEqual([
     ...[table.rules, table.limits, { ...table.time }],
     spare,
@@ -23,6 +23,6 @@ it("a session table's rules, limits, time and sessions survive a snapshot round 
 });
 
 it("bytes read from a snapshot do not retain the whole chunk's buffer", async () => {
-  const reader = new SnapshotReader(cut(new Uint8Array(10_000), 10_000));
+  const reader = new SnapshotReader(splitChunks(new Uint8Array(10_000), 10_000));
   expect((await reader.bytes('a result', 2)).buffer.byteLength).toBe(2);
 });

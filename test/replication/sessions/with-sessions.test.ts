@@ -6,7 +6,7 @@ describe('a session command', () => {
   it('reaches the state machine as it was proposed, at its index', async () => {
     const log = new Log();
     const session = await log.open('a');
-    expect(await log.one(log.command(session, 1, 'x'))).toEqual(result('1: x'));
+    expect(await log.appendOne(log.command(session, 1, 'x'))).toEqual(result('1: x'));
     expect(log.ledger.batches).toEqual([[[2, 'x']]]);
   });
 
@@ -15,7 +15,7 @@ describe('a session command', () => {
     const session = await log.open('a');
     await log.append(log.command(session, 1, 'x'));
     await log.append(log.command(session, 2, 'y'));
-    expect(await log.one(log.command(session, 1, 'x'))).toEqual(result('1: x'));
+    expect(await log.appendOne(log.command(session, 1, 'x'))).toEqual(result('1: x'));
     expect(log.ledger.lines).toEqual(['x', 'y']);
   });
 
@@ -55,8 +55,8 @@ describe('a session command', () => {
     const log = new Log();
     log.ledger.answer = () => undefined;
     const session = await log.open('a');
-    expect(await log.one(log.command(session, 1))).toEqual(result(undefined));
-    expect(await log.one(log.command(session, 1))).toEqual(result(undefined));
+    expect(await log.appendOne(log.command(session, 1))).toEqual(result(undefined));
+    expect(await log.appendOne(log.command(session, 1))).toEqual(result(undefined));
     expect(log.ledger.lines).toHaveLength(1);
   });
 
@@ -65,9 +65,9 @@ describe('a session command', () => {
     log.ledger.answer = () => Uint8Array.of(1, 2, 3);
     const session = await log.open('a');
     await log.append(log.command(session, 1));
-    const again = (await log.one(log.command(session, 1))) as { result: Uint8Array };
+    const again = (await log.appendOne(log.command(session, 1))) as { result: Uint8Array };
     again.result.fill(9);
-    expect(await log.one(log.command(session, 1))).toEqual(result(Uint8Array.of(1, 2, 3)));
+    expect(await log.appendOne(log.command(session, 1))).toEqual(result(Uint8Array.of(1, 2, 3)));
   });
 
   it('is deduplicated with an async state machine too', async () => {
@@ -82,7 +82,7 @@ describe('a session command', () => {
     const session = await log.open('a');
     const command = log.command(session, 1, 'x');
     expect(await log.append(command, command)).toEqual([result('1: x'), result('1: x')]);
-    expect(await log.one(command)).toEqual(result('1: x'));
+    expect(await log.appendOne(command)).toEqual(result('1: x'));
   });
 });
 
@@ -100,7 +100,7 @@ describe('acknowledgements', () => {
     const log = new Log();
     const session = await log.open('a');
     await log.append(log.command(session, 1), log.command(session, 2));
-    expect(await log.one(log.keepAlive(session, 3))).toEqual({ type: 'done' });
+    expect(await log.appendOne(log.keepAlive(session, 3))).toEqual({ type: 'done' });
     expect(log.machine.status().results).toBe(0);
   });
 
@@ -110,7 +110,7 @@ describe('acknowledgements', () => {
     const first = log.command(session, 1, 'x');
     await log.append(first);
     await log.append(log.command(session, 2, 'y', 2));
-    expect(await log.one(first)).toEqual(refused('already-answered'));
+    expect(await log.appendOne(first)).toEqual(refused('already-answered'));
     expect(log.ledger.lines).toEqual(['x', 'y']);
   });
 
@@ -119,7 +119,7 @@ describe('acknowledgements', () => {
     const session = await log.open('a');
     const givenUp = log.command(session, 1, 'x');
     await log.append(log.command(session, 2, 'y', 2));
-    expect(await log.one(givenUp)).toEqual(refused('already-answered'));
+    expect(await log.appendOne(givenUp)).toEqual(refused('already-answered'));
     expect(log.ledger.lines).toEqual(['y']);
   });
 
@@ -128,7 +128,7 @@ describe('acknowledgements', () => {
     const session = await log.open('a');
     await log.append(log.command(session, 1));
     const far = 2 ** 52;
-    expect(await log.one(log.command(session, far, 'x', far))).toEqual(result('2: x'));
+    expect(await log.appendOne(log.command(session, far, 'x', far))).toEqual(result('2: x'));
     expect(log.machine.status().results).toBe(1);
   });
 
@@ -148,7 +148,7 @@ describe('acknowledgements', () => {
     const log = new Log();
     const session = await log.open('a');
     await log.append(log.command(session, 3, 'x', 3), log.command(session, 4, 'y', 1));
-    expect(await log.one(log.command(session, 2, 'z', 1))).toEqual(refused('already-answered'));
+    expect(await log.appendOne(log.command(session, 2, 'z', 1))).toEqual(refused('already-answered'));
   });
 });
 
@@ -157,10 +157,10 @@ describe('the window of a session', () => {
     const log = new Log();
     await log.append(sessionLimits({ maxOutstanding: 3 }));
     const session = await log.open('a');
-    expect(await log.one(log.command(session, 3, 'x'))).toEqual(result('1: x'));
-    expect(await log.one(log.command(session, 4, 'y'))).toEqual(refused('overloaded'));
+    expect(await log.appendOne(log.command(session, 3, 'x'))).toEqual(result('1: x'));
+    expect(await log.appendOne(log.command(session, 4, 'y'))).toEqual(refused('overloaded'));
     expect(log.ledger.lines).toEqual(['x']);
-    expect(await log.one(log.command(session, 4, 'y', 2))).toEqual(result('2: y'));
+    expect(await log.appendOne(log.command(session, 4, 'y', 2))).toEqual(result('2: y'));
   });
 });
 
@@ -177,7 +177,7 @@ describe('`result-not-kept`', () => {
     const session = await log.open('a');
     const command = log.command(session, 1);
     expect(await log.append(command, command)).toEqual([refused('result-not-kept'), refused('result-not-kept')]);
-    expect(await log.one(command)).toEqual(refused('result-not-kept'));
+    expect(await log.appendOne(command)).toEqual(refused('result-not-kept'));
     expect(log.ledger.lines).toHaveLength(1);
   });
 
@@ -186,8 +186,8 @@ describe('`result-not-kept`', () => {
     log.ledger.answer = () => 'four';
     const session = await log.open('a');
     await log.append(log.command(session, 1), sessionLimits({ maxResultBytes: 4 }), log.command(session, 2));
-    expect(await log.one(log.command(session, 1))).toEqual(result('four'));
-    expect(await log.one(log.command(session, 2))).toEqual(refused('result-not-kept'));
+    expect(await log.appendOne(log.command(session, 1))).toEqual(result('four'));
+    expect(await log.appendOne(log.command(session, 2))).toEqual(refused('result-not-kept'));
   });
 
   it('is returned if the cached result was written by another codec', async () => {
@@ -204,7 +204,7 @@ describe('`result-not-kept`', () => {
       })(),
     );
     Object.assign(log, { machine });
-    expect(await log.one(log.command(session, 1))).toEqual(refused('result-not-kept'));
+    expect(await log.appendOne(log.command(session, 1))).toEqual(refused('result-not-kept'));
   });
 });
 
@@ -213,7 +213,7 @@ describe('opening a session', () => {
     const log = new Log();
     await log.append(sessionLimits({ maxSessions: 5 }));
     const limits = { sessionTimeoutMs: 3_600_000, maxSessions: 5, maxOutstanding: 64, maxResultBytes: 16_384 };
-    const answer = await log.one({ type: 'open', stampMs: log.nowMs, id: 'a' });
+    const answer = await log.appendOne({ type: 'open', stampMs: log.nowMs, id: 'a' });
     expect(answer).toEqual({ type: 'opened', session: 2, used: false, limits, rules: 2 });
   });
 
@@ -230,9 +230,9 @@ describe('opening a session', () => {
     const session = await log.open('a');
     await log.append(log.command(session, 1));
     const open = { type: 'open', stampMs: log.nowMs, id: 'a' } as const;
-    expect(await log.one(open)).toMatchObject({ used: true });
+    expect(await log.appendOne(open)).toMatchObject({ used: true });
     await log.append(log.keepAlive(session, 2));
-    expect(await log.one(open)).toMatchObject({ used: true });
+    expect(await log.appendOne(open)).toMatchObject({ used: true });
   });
 
   it('creates a new session after a close, and refuses commands of the old session', async () => {
@@ -241,7 +241,7 @@ describe('opening a session', () => {
     const copy = log.command(old, 1, 'x');
     await log.append(copy, log.close(old));
     expect(await log.open('a')).not.toBe(old);
-    expect(await log.one(copy)).toEqual(refused('session-expired'));
+    expect(await log.appendOne(copy)).toEqual(refused('session-expired'));
     expect(log.ledger.lines).toEqual(['x']);
   });
 });
@@ -279,7 +279,7 @@ describe('plain commands', () => {
 
   it('are refused if not wrapped with `plainCommand`', async () => {
     const log = new Log();
-    expect(await log.one(bytes('x'))).toEqual(refused('malformed'));
+    expect(await log.appendOne(bytes('x'))).toEqual(refused('malformed'));
     expect(log.ledger.batches).toEqual([]);
   });
 
@@ -290,16 +290,16 @@ describe('plain commands', () => {
 
 describe('resultOf', () => {
   it("returns the state machine's result", async () => {
-    expect(resultOf(await new Log().one(plainCommand(bytes('x'))))).toBe('1: x');
+    expect(resultOf(await new Log().appendOne(plainCommand(bytes('x'))))).toBe('1: x');
   });
 
   it('throws `malformed` with a `failed` outcome if the command had no envelope', async () => {
-    const answer = await new Log().one(bytes('x'));
+    const answer = await new Log().appendOne(bytes('x'));
     expect(() => resultOf(answer)).toThrow(expect.objectContaining({ code: 'malformed', outcome: 'failed' }));
   });
 
   it('returns `undefined` for a command without a result, such as `sessionLimits`', async () => {
-    expect(resultOf(await new Log().one(sessionLimits({ maxSessions: 2 })))).toBeUndefined();
+    expect(resultOf(await new Log().appendOne(sessionLimits({ maxSessions: 2 })))).toBeUndefined();
   });
 
   it.each([undefined, null, 'x', {}])('throws and suggests `withSessions` for the raw result %j', (answer) => {
@@ -336,7 +336,7 @@ describe('sessionLimits', () => {
     const log = new Log();
     const sessions = [await log.open('a'), await log.open('b')];
     await log.append(sessionLimits({ maxSessions: 1 }), ...sessions.map((session) => log.keepAlive(session)));
-    expect(await log.one({ type: 'open', stampMs: log.nowMs, id: 'c' })).toMatchObject({ type: 'refused' });
+    expect(await log.appendOne({ type: 'open', stampMs: log.nowMs, id: 'c' })).toMatchObject({ type: 'refused' });
   });
 
   it('setting the same `maxSessions` again makes no session evictable', async () => {
@@ -344,14 +344,14 @@ describe('sessionLimits', () => {
     await log.append(sessionLimits({ maxSessions: 1 }));
     await log.open('a');
     await log.append(sessionLimits({ maxSessions: 1 }));
-    expect(await log.one({ type: 'open', stampMs: log.nowMs, id: 'b' })).toMatchObject({ type: 'refused' });
+    expect(await log.appendOne({ type: 'open', stampMs: log.nowMs, id: 'b' })).toMatchObject({ type: 'refused' });
   });
 });
 
 it('a wrapped state machine that returns too few results fails with a `state-machine` error', async () => {
   const log = new Log();
   log.ledger.apply = () => [];
-  await expect(log.one(plainCommand(bytes('x')))).rejects.toMatchObject({
+  await expect(log.appendOne(plainCommand(bytes('x')))).rejects.toMatchObject({
     code: 'state-machine',
     message: 'apply must return a list with one result for each command; it returned 0 results for 1 commands',
   });

@@ -43,8 +43,8 @@ describe('client.backUp', () => {
 
   it('transfers chunks that fit a small `maxFrameBytes`', async () => {
     const listen = { host: '127.0.0.1', port: 0 };
-    const place = { members: { a: '127.0.0.1:1' }, listen, directory: join(folder, 'small') };
-    await using small = await openMember({ id: 'a', ...place, state, maxFrameBytes: 99_000 });
+    const location = { members: { a: '127.0.0.1:1' }, listen, directory: join(folder, 'small') };
+    await using small = await openMember({ id: 'a', ...location, state, maxFrameBytes: 99_000 });
     await using operator = await connect({ members: { a: small.transport.address! }, state });
     for (const key of 'abc') await operator.state.put(key, 'x'.repeat(50_000));
     expect((await operator.backUp(join(folder, 'pieces'))).groups).toHaveLength(1);
@@ -73,7 +73,7 @@ describe('client.backUp', () => {
 });
 
 describe('BackupServer', () => {
-  function opened() {
+  function openServer() {
     const clock = new VirtualClock();
     const server = new BackupServer(member.journal, clock);
     onTestFinished(() => server.close());
@@ -83,18 +83,18 @@ describe('BackupServer', () => {
   }
 
   it('rejects a backup beyond `MAX_BACKUPS` with `overloaded`', async () => {
-    const { begin } = opened();
+    const { begin } = openServer();
     for (let i = 0; i < MAX_BACKUPS; i++) await begin();
     await expect(begin()).rejects.toMatchObject({ code: 'overloaded' });
   });
 
   it('rejects a backup that begins while the server is closing', async () => {
-    const { server, begin } = opened();
+    const { server, begin } = openServer();
     await expect(Promise.all([begin(), server.close()])).rejects.toMatchObject({ code: 'not-served' });
   });
 
   it('keeps a backup open as long as its client keeps reading', async () => {
-    const { clock, ask, begin } = opened();
+    const { clock, ask, begin } = openServer();
     const { id, files } = await begin();
     for (let offset = 0; offset < 3; offset++) {
       clock.advance(BACKUP_IDLE_MS - 1);
@@ -103,7 +103,7 @@ describe('BackupServer', () => {
   });
 
   it('expires a backup after `BACKUP_IDLE_MS` without a read', async () => {
-    const { clock, ask, begin } = opened();
+    const { clock, ask, begin } = openServer();
     const { id, files } = await begin();
     clock.advance(BACKUP_IDLE_MS);
     await expect(ask({ type: 'read', id, name: files[0]!.name, offset: 0 })).rejects.toMatchObject({
@@ -114,7 +114,7 @@ describe('BackupServer', () => {
   it.each([{ name: 'journal.json' }, { offset: -1 }, { offset: 0.5 }, { type: 'other' }, { offset: 2 ** 40 }])(
     'rejects a read request with %j as malformed',
     async (wrong) => {
-      const { ask, begin } = opened();
+      const { ask, begin } = openServer();
       const { id, files } = await begin();
       const step = { type: 'read', id, name: files[0]!.name, offset: 0, ...wrong };
       await expect(ask(step)).rejects.toMatchObject({ code: 'malformed' });

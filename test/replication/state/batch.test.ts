@@ -21,14 +21,14 @@ const state = defineState(
 );
 
 /** Returns a log whose members have all announced support for batches. */
-function ready(): StateLog {
+function logSupportingBatches(): StateLog {
   const log = new StateLog(state);
   log.announce('a', ['note', BATCHES]);
   return log;
 }
 
-function begun(): StateLog {
-  const log = ready();
+function logWithBatches(): StateLog {
+  const log = logSupportingBatches();
   log.call(BATCHES);
   return log;
 }
@@ -50,7 +50,7 @@ function textsOf(log: StateLog): string[] {
 
 describe('a batch of commands', () => {
   it("is applied in order, and returns each command's result or error", () => {
-    const log = begun();
+    const log = logWithBatches();
     const answers = log.machine.apply([batchOf(log, 'x', '', 'y')]) as unknown as SessionAnswer<CallResult>[][];
     expect(answers).toEqual([
       [
@@ -63,14 +63,14 @@ describe('a batch of commands', () => {
   });
 
   it('gets only its own answers when it is applied together with other entries', () => {
-    const log = begun();
+    const log = logWithBatches();
     const entries = [batchOf(log, 'a', 'b'), log.callOf('note', 'c'), batchOf(log, 'd', 'e')];
     const answer = (value: string): unknown => ({ type: 'result', result: { value } });
     expect(log.machine.apply(entries)).toEqual([['a', 'b'].map(answer), answer('c'), ['d', 'e'].map(answer)]);
   });
 
   it('gives each command an increasing index and its own time', () => {
-    const log = begun();
+    const log = logWithBatches();
     const [first, second] = [batchOf(log, 'a', 'b', 'c'), batchOf(log, 'd', 'e')];
     void log.machine.apply([first, second, log.callOf('note', 'f')]);
     const notes = log.query('all') as [number, [string, number]][];
@@ -80,11 +80,11 @@ describe('a batch of commands', () => {
   });
 
   it('produces the same state wherever a snapshot and restore splits the log', async () => {
-    const log = ready();
+    const log = logSupportingBatches();
     const entries = [log.callOf(BATCHES), batchOf(log, 'a', 'b'), log.callOf('note', 'c'), batchOf(log, 'd', 'e')];
     void log.machine.apply(entries);
     for (let cut = 0; cut <= entries.length; cut++) {
-      const before = ready();
+      const before = logSupportingBatches();
       void before.machine.apply(entries.slice(0, cut));
       const after = await before.restored();
       void after.machine.apply(entries.slice(cut));
@@ -93,7 +93,7 @@ describe('a batch of commands', () => {
   });
 
   it('is refused as malformed before batching is enabled in the log', () => {
-    const log = ready();
+    const log = logSupportingBatches();
     const [early, begin, late] = [batchOf(log, 'early'), log.callOf(BATCHES), batchOf(log, 'late')];
     const [answer] = log.machine.apply([early, begin, late]) as SessionAnswer[];
     expect(answer).toEqual({ type: 'refused', code: 'malformed' });
@@ -101,7 +101,7 @@ describe('a batch of commands', () => {
   });
 
   it('is rejected by `checkCommand` if it contains an unknown command', () => {
-    const log = begun();
+    const log = logWithBatches();
     const unknown = log.callOf('unknown');
     const refusal = expect.objectContaining({ code: 'unknown-function' });
     expect(() => log.machine.checkCommand(encodeBatch([log.callOf('note', 'x').data, unknown.data]))).toThrow(refusal);
@@ -111,7 +111,7 @@ describe('a batch of commands', () => {
     ['it is truncated', [2, 0, 0, 0, 9, 1]],
     ['it contains a nested batch', [2, 0, 0, 0, 5, 2, 0, 0, 0, 0]],
   ])('changes nothing when %s', (_, bytes) => {
-    const log = begun();
+    const log = logWithBatches();
     void log.machine.apply([{ index: ++log.index, data: Uint8Array.from(bytes) }]);
     expect(textsOf(log)).toEqual([]);
   });
@@ -124,7 +124,7 @@ describe('a batch of commands', () => {
 
 describe('enabling batches in a log', () => {
   it('becomes possible only once all members have announced support', () => {
-    const log = ready();
+    const log = logSupportingBatches();
     expect(log.machine.programs.areReadyForBatches(['a', 'b'])).toBe(false);
     log.announce('b', ['note', BATCHES]);
     expect(log.machine.programs.areReadyForBatches(['a', 'b'])).toBe(true);
@@ -133,7 +133,7 @@ describe('enabling batches in a log', () => {
   });
 
   it('is never automatic if a member once ran a release without batches', async () => {
-    const log = ready();
+    const log = logSupportingBatches();
     log.announce('b', ['note']);
     log.announce('b', ['note', BATCHES]);
     expect(log.machine.programs.areReadyForBatches(['a', 'b'])).toBe(false);
@@ -141,7 +141,7 @@ describe('enabling batches in a log', () => {
   });
 
   it('is rejected while a member lacks support for batches', () => {
-    const log = ready();
+    const log = logSupportingBatches();
     log.announce('b', ['note']);
     expect(() => log.call(BATCHES)).toThrow(expect.objectContaining({ code: 'command-unavailable' }));
     expect(log.machine.programs.batches).toBeUndefined();

@@ -3,7 +3,7 @@ import { VirtualClock } from '../../../src/entries/testing.js';
 import { ClockCheck } from '../../../src/replication/state/clock-check.js';
 
 /** Sets up a `ClockCheck` with the given peer clock offsets. Responses take 100 ms; a `null` peer never responds. */
-function checking(ahead: Record<string, number | null>) {
+function setup(ahead: Record<string, number | null>) {
   const clock = new VirtualClock();
   const time = { localTime: () => clock.now(), agree: vi.fn(), aheadMs: 0, disagrees: false };
   const askedAt = new Set<number>();
@@ -28,7 +28,7 @@ function checking(ahead: Record<string, number | null>) {
 
 it('reports clock offsets above one second plus the round trip, until they are corrected', async () => {
   const ahead = { b: 1100, c: 3100, d: -2000 };
-  const { clock, check } = checking(ahead);
+  const { clock, check } = setup(ahead);
   await clock.run(2200);
   expect(check.problems.map(({ member, message }) => `${member}: ${message}`)).toEqual([
     'c: its clock is 3.0 s ahead of that of a',
@@ -51,13 +51,13 @@ it.each<[Record<string, number | null>, number[][]]>([
     ],
   ],
 ])('agrees on a time only with a majority: %j', async (ahead, agreed) => {
-  const { clock, time } = checking(ahead);
+  const { clock, time } = setup(ahead);
   await clock.run(2200);
   expect(time.agree.mock.calls.map(([aheadMs]) => aheadMs as number[])).toEqual(agreed);
 });
 
 it('compares clocks promptly after a clock jump, then every 5 s until closed', async () => {
-  const { clock, time, askedAt, check } = checking({ b: 0 });
+  const { clock, time, askedAt, check } = setup({ b: 0 });
   await clock.run(3500);
   time.disagrees = true;
   await clock.run(6000);
@@ -72,7 +72,7 @@ it.each([
   [-1001, -5000, 250],
   [-1001, null, 2000],
 ])('with the log time %i ms ahead and a peer %s ms ahead, `confirm()` takes %i ms', async (aheadMs, b, expected) => {
-  const { clock, time, check } = checking({ b, c: null });
+  const { clock, time, check } = setup({ b, c: null });
   time.aheadMs = aheadMs;
   const confirmedAt = Promise.resolve(check.confirm()).then(() => clock.now());
   await clock.run(2500);
@@ -81,14 +81,14 @@ it.each([
 });
 
 it('reports `clock-differs` if the log time is over a second ahead of the clocks', () => {
-  const { time, check } = checking({});
+  const { time, check } = setup({});
   time.aheadMs = 1001;
   expect(check.problems).toMatchObject([{ member: 'a', reason: 'clock-differs' }]);
 });
 
 it('a partitioned member cannot confirm a clock jump, and retries after reconnecting', async () => {
   const ahead: Record<string, number | null> = { b: null, c: null };
-  const { clock, time, check, reachQuorum } = checking(ahead);
+  const { clock, time, check, reachQuorum } = setup(ahead);
   time.aheadMs = -86_400_000;
   reachQuorum.mockRejectedValueOnce(new Error('cut off'));
   await Promise.all([expect(check.confirm()).rejects.toThrow('cut off'), clock.run(250)]);

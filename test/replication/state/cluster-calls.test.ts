@@ -13,7 +13,7 @@ import { VirtualTime } from '../../support/virtual-time.js';
 const removal = { type: 'remove', member: 'c' } as const;
 
 /** Sets up cluster admin calls that are routed to the leader `a`. */
-function operate() {
+function setup() {
   const time = new VirtualTime();
   const node = { status: () => ({ id: 'a', leader: 'a' }), changeMembers: vi.fn(), transferLeadership: vi.fn() };
   const ask = vi.fn((request: object) => answerOperator({ node } as never, request as never, undefined));
@@ -28,7 +28,7 @@ function operate() {
 
 describe('clusterCalls', () => {
   it('forces a membership change only with `force: true`', async () => {
-    const { node, calls } = operate();
+    const { node, calls } = setup();
     for (const options of [undefined, { force: true }, {}]) await calls.changeMembers(removal, options);
     expect(node.changeMembers.mock.calls).toEqual([false, true, false].map((force) => [removal, { force }]));
   });
@@ -38,7 +38,7 @@ describe('clusterCalls', () => {
     ['failed', 'not-leader', 'timeout'],
     ['unknown', 'no-live-majority', 'no-live-majority'],
   ] as const)("keeps the first attempt's %s outcome when retries fail with %s", async (outcome, later, code) => {
-    const { time, ask, calls } = operate();
+    const { time, ask, calls } = setup();
     ask.mockRejectedValue(new QuorateError(later, 'later'));
     ask.mockRejectedValueOnce(new QuorateError('not-leader', 'first', { outcome }));
     expect(await time.rejection(calls.changeMembers(removal))).toMatchObject({ code, outcome });
@@ -52,7 +52,7 @@ describe('clusterCalls', () => {
   ])(
     'a leadership transfer from %s to %s makes the current leader, a, hand over to %j',
     async (leader, to, expected) => {
-      const { node, ask, calls } = operate();
+      const { node, ask, calls } = setup();
       ask.mockResolvedValueOnce({ leader });
       await calls.transferLeadership(to);
       expect(node.transferLeadership.mock.calls.map(([id]): unknown => id)).toEqual(expected);
@@ -70,7 +70,7 @@ describe('clusterCalls', () => {
 });
 
 /** Fakes a cluster with voters a and c, in which `b` has the given role. A `stranger` is not a member. */
-function listing(role: string) {
+function clusterWithRole(role: string) {
   const members = [...'abc'].map((id) => ({ id, address: 'old', voter: id !== 'b' || role === 'voter' }));
   const clusterStatus = async () => ({ members: members.filter(({ id }) => id !== 'b' || role !== 'stranger') });
   return { clusterStatus, changeMembers: vi.fn(), close() {} };
@@ -85,7 +85,7 @@ it.each([
   ['voter', false, []],
 ])('a %s that starts with rejoin (empty journal: %s) is added as %j', async (role, isNew, roles) => {
   const { clock } = new VirtualTime();
-  const cluster = listing(role);
+  const cluster = clusterWithRole(role);
   const attempts = regainVote({ id: 'b', address: 'new', cluster, clock } as never, isNew, () => {});
   await clock.run(10);
   await attempts.close();
@@ -98,7 +98,7 @@ it.each([
   ['stranger', []],
 ])('a %s whose address changed is re-added with the roles %j', async (role, roles) => {
   const { clock } = new VirtualTime();
-  const member = { ...listing(role), node: { status: () => ({}) }, transport: { id: 'b' } };
+  const member = { ...clusterWithRole(role), node: { status: () => ({}) }, transport: { id: 'b' } };
   const attempts = moveTo(new Map([['b', 'new']]), member as never, { clock, report() {} });
   await clock.run(10);
   await attempts.close();

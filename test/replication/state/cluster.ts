@@ -61,10 +61,10 @@ export class StateCluster<State extends AnyState> extends VirtualTime {
     this.#journals.set(id, journal);
     const { clock } = this;
     const random = this.#random;
-    const founding = { members: Object.fromEntries(ids.map((member) => [member, null])) };
+    const bootstrap = { members: Object.fromEntries(ids.map((member) => [member, null])) };
     const seed = id.charCodeAt(0);
-    const given = { transport, journal, clock, random, state, seed, ...founding, ...options };
-    const replica = await this.settled(openReplica<State>(given));
+    const allOptions = { transport, journal, clock, random, state, seed, ...bootstrap, ...options };
+    const replica = await this.settled(openReplica<State>(allOptions));
     this.replicas.set(id, replica);
     return replica;
   }

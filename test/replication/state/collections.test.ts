@@ -41,7 +41,7 @@ const everything = defineState(
 );
 
 /** A reference model built on native JavaScript collections. */
-class Twin {
+class ReferenceModel {
   map = new Map<string, number>();
   ordered = new Map<string, number>();
   queue: number[] = [];
@@ -80,18 +80,18 @@ describe('collections', () => {
   it('match native collections through random commands, rollbacks and snapshot restores', async () => {
     await fc.assert(
       fc.asyncProperty(fc.array(command, { maxLength: 20 }), fc.nat(19), async (commands, at) => {
-        const [log, twin] = [new StateLog(everything), new Twin()];
+        const [log, model] = [new StateLog(everything), new ReferenceModel()];
         const restored: Promise<StateLog>[] = [];
         let then: unknown;
         for (const [i, { steps, fails }] of commands.entries()) {
           if (i === at) restored.push(log.restored()); // the snapshot is read while commands continue
-          if (i === at) then = structuredClone(twin.all());
+          if (i === at) then = structuredClone(model.all());
           if (fails) expect(() => log.call('change', steps, true)).toThrow('given up');
-          else expect(log.call('change', steps, false)).toEqual(twin.change(steps));
-          expect(log.query('all')).toEqual(twin.all());
+          else expect(log.call('change', steps, false)).toEqual(model.change(steps));
+          expect(log.query('all')).toEqual(model.all());
         }
         for (const other of await Promise.all(restored)) expect(other.query('all')).toEqual(then);
-        expect((await log.restored()).query('all')).toEqual(twin.all());
+        expect((await log.restored()).query('all')).toEqual(model.all());
       }),
       { numRuns: budget(50, 300) },
     );

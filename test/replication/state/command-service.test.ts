@@ -3,7 +3,7 @@ import { QuorateError } from '../../../src/entries/core.js';
 import { encodeBatch } from '../../../src/replication/state/batch.js';
 import { CommandService } from '../../../src/replication/state/command-service.js';
 
-function serving() {
+function setup() {
   const log = { read: vi.fn(), propose: vi.fn() };
   const kind = { isChangeoverDue: true, announced: [...'bcd'] };
   const ask = vi.fn(async () => {});
@@ -12,7 +12,7 @@ function serving() {
 
 describe('the switch from replicating calls to updates', () => {
   it('waits for every announced member, and is then proposed once for all callers', async () => {
-    const { service, ask, log } = serving();
+    const { service, ask, log } = setup();
     ask.mockResolvedValueOnce().mockRejectedValueOnce(new Error('away'));
     await service.changeOver();
     expect(log.propose).not.toHaveBeenCalled();
@@ -21,14 +21,14 @@ describe('the switch from replicating calls to updates', () => {
   });
 
   it('is not proposed if a read of the latest log shows that it is no longer due', async () => {
-    const { service, kind, log } = serving();
+    const { service, kind, log } = setup();
     log.read.mockImplementation(() => (kind.isChangeoverDue = false));
     await service.changeOver();
     expect(log.propose).not.toHaveBeenCalled();
   });
 
   it('does not pass its unknown outcome on to a command that waited for it', async () => {
-    const { service, kind, log } = serving();
+    const { service, kind, log } = setup();
     kind.announced = [];
     log.propose.mockRejectedValue(new QuorateError('timeout', 'late', { outcome: 'unknown' }));
     await expect(service.propose(Uint8Array.of(0))).rejects.toMatchObject({ outcome: 'failed' });
@@ -36,19 +36,19 @@ describe('the switch from replicating calls to updates', () => {
 });
 
 describe("a member whose state version differs from the data's, replicating calls without batches", () => {
-  const upkeep = Uint8Array.of(0xf9);
+  const maintenance = Uint8Array.of(0xf9);
   const call = Uint8Array.of(0xfa);
 
   it.each([
-    ['accepts a command that calls no user function', upkeep, { value: 'taken' }],
+    ['accepts a command that calls no user function', maintenance, { value: 'taken' }],
     [
       'rejects a batch that contains a call with `version-differs`',
-      encodeBatch([upkeep, call]),
+      encodeBatch([maintenance, call]),
       { reason: { code: 'version-differs' } },
     ],
     [
       'rejects a batch without calls with `no-batches`',
-      encodeBatch([upkeep, upkeep]),
+      encodeBatch([maintenance, maintenance]),
       { reason: { code: 'no-batches' } },
     ],
   ])('%s', async (_, command, end) => {

@@ -12,7 +12,7 @@ import { Versions } from '../../../src/replication/state/versions.js';
 /**
  * Returns which members serve and which migrate, given the announcements of members 0, 1, ... and data at version 2.
  */
-function announced(programs: readonly Partial<ProgramFacts>[], voters = programs.length) {
+function planFor(programs: readonly Partial<ProgramFacts>[], voters = programs.length) {
   const definition = defineState({}, {});
   const machine = new CollectionMachine(definition, {});
   machine.contents.chain = { epoch: 1, sequence: 0, version: 2, origin: null };
@@ -45,27 +45,27 @@ describe('data at version 2', () => {
     ['31121', '---1-'],
     ['123', '---'],
   ])('migrates only with a majority: members at versions %s migrate to %s', (versions, migrations) => {
-    expect(announced(running(versions)).migrations).toBe(migrations);
+    expect(planFor(running(versions)).migrations).toBe(migrations);
   });
 
   it('does not count learners towards the majority for a migration', () => {
-    expect(announced(running('22333'), 3).migrations).toBe('-----');
+    expect(planFor(running('22333'), 3).migrations).toBe('-----');
   });
 
   it("is migrated by another member if one member's migration failed", () => {
-    expect(announced([...running('23'), { version: 3, failure: 'threw' }]).migrations).toBe('-3-');
+    expect(planFor([...running('23'), { version: 3, failure: 'threw' }]).migrations).toBe('-3-');
   });
 
   it('is not reverted for a member whose revert has failed', () => {
-    expect(announced([...running('12'), { wanted: 1, failure: 'threw' }]).migrations).toBe('---');
+    expect(planFor([...running('12'), { wanted: 1, failure: 'threw' }]).migrations).toBe('---');
   });
 
   it('is not reverted by a release that has no `revert`', () => {
-    expect(announced([...running('11'), { reverts: false }]).migrations).toBe('---');
+    expect(planFor([...running('11'), { reverts: false }]).migrations).toBe('---');
   });
 
   it('is migrated to version 9 before version 10', () => {
-    expect(announced([{ version: 10 }, ...running('29')]).migrations).toBe('--9');
+    expect(planFor([{ version: 10 }, ...running('29')]).migrations).toBe('--9');
   });
 
   it.each([
@@ -74,7 +74,7 @@ describe('data at version 2', () => {
     [['5 x', '9 y', '5 x'], '012'],
     [['5 x', null, null], '012'],
   ])('with changeover checksums %j, is served by members %s', (origins, serving) => {
-    expect(announced(origins.map((origin) => ({ origin }))).serving).toBe(serving);
+    expect(planFor(origins.map((origin) => ({ origin }))).serving).toBe(serving);
   });
 });
 

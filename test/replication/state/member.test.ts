@@ -49,9 +49,9 @@ async function isFree(port: number): Promise<boolean> {
   const free = new Promise<boolean>((resolve) => {
     server.on('error', () => resolve(false)).listen(port, '127.0.0.1', () => resolve(true));
   });
-  const isSo = await free;
+  const result = await free;
   server.close();
-  return isSo;
+  return result;
 }
 
 describe('openMemberOn', () => {

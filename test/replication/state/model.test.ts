@@ -6,7 +6,7 @@ import { defineState, map, orderedMap, queue, schedule } from '../../../src/entr
 import { openTestCluster, type TestCluster, type TestClusterOptions } from '../../../src/entries/state/testing.js';
 import { budget, seedsFor } from '../../support/budget.js';
 import { logs } from './cluster.js';
-import { Model, play, randomScript, summary, type Data, type Step } from './model.js';
+import { Model, runScript, randomScript, summary, type ScriptTarget, type Step } from './model.js';
 
 /** A committed run of a script. */
 interface Run {
@@ -19,14 +19,14 @@ const state = defineState(
   { plain: map(), sorted: orderedMap(), line: queue(), timers: schedule(), runs: queue<Run>() },
   {
     run(data, id: string, script: unknown, throws = false) {
-      const run = { id, time: data.context.time, seen: play(data as Data, script as Step[]) };
+      const run = { id, time: data.context.time, seen: runScript(data as ScriptTarget, script as Step[]) };
       data.runs.push(run);
       if (throws) throw new Error('taken back');
       return run;
     },
   },
   {
-    look: (data) => ({ runs: data.runs.size, summary: summary(data as unknown as Data) }),
+    look: (data) => ({ runs: data.runs.size, summary: summary(data as unknown as ScriptTarget) }),
     runs: ({ runs }) => [...runs],
   },
 );
@@ -36,7 +36,7 @@ interface History {
   readonly looks: { readonly runs: number; readonly summary: string }[];
 }
 
-async function work(cluster: TestCluster<typeof state>, name: string, random: () => number, history: History) {
+async function runClient(cluster: TestCluster<typeof state>, name: string, random: () => number, history: History) {
   const client = cluster.client().state;
   for (let round = 0; round < budget(8, 40); round++) {
     const id = `${name}${round}`;
@@ -51,14 +51,14 @@ async function work(cluster: TestCluster<typeof state>, name: string, random: ()
 }
 
 /** Replays the committed runs on the model, and checks everything that commands, queries and watches observed. */
-function explain(runs: readonly Run[], { acknowledged, looks }: History): void {
+function checkAgainstModel(runs: readonly Run[], { acknowledged, looks }: History): void {
   const model = new Model();
   for (const [at, run] of [...runs, undefined].entries()) {
     const possible = [summary(model)];
     const due = model.advance(run?.time ?? Number.MAX_VALUE, () => possible.push(summary(model)));
     for (const look of looks) if (look.runs === at) expect(possible).toContain(look.summary);
     expect(run?.id === 'timer').toBe(due !== undefined);
-    if (run !== undefined) expect(run.seen).toBe(play(model, due ?? acknowledged.get(run.id)!.script));
+    if (run !== undefined) expect(run.seen).toBe(runScript(model, due ?? acknowledged.get(run.id)!.script));
   }
   expect(looks.at(-1)).toEqual({ runs: runs.length, summary: summary(model) });
   for (const [id, { run }] of acknowledged) expect(runs.filter((one) => one.id === id)).toEqual([run]);
@@ -79,11 +79,11 @@ describe.each([...Object.keys(logs), 'primary-backup'].slice(0, budget(1, 4)))('
       for await (const look of watch) watched.push(look);
     })();
     const random = seededRandom(seed);
-    await cluster.withFaults(() => Promise.all([...'xyz'].map((name) => work(cluster, name, random, history))));
+    await cluster.withFaults(() => Promise.all([...'xyz'].map((name) => runClient(cluster, name, random, history))));
     await cluster.advance(12_000);
     await watch.return().then(() => watching);
     history.looks.push(...watched);
     for (const id of cluster.ids) expect(cluster.member(id).local.look()).toEqual(watched.at(-1));
-    explain(await cluster.state.runs(), history);
+    checkAgainstModel(await cluster.state.runs(), history);
   });
 });

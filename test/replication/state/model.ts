@@ -9,7 +9,7 @@ interface ScriptMap extends Iterable<[StateKey, unknown]> {
 }
 
 /** The target of a script: the collections of a state, or a {@link Model}. */
-export interface Data {
+export interface ScriptTarget {
   readonly plain: ScriptMap;
   readonly sorted: ScriptMap;
   readonly line: Iterable<unknown> & { push(value: unknown): unknown; shift(): unknown };
@@ -28,7 +28,7 @@ export interface Step {
   readonly later: readonly Step[];
 }
 
-type Action = (map: ScriptMap, step: Omit<Step, 'action'>, data: Data) => unknown;
+type Action = (map: ScriptMap, step: Omit<Step, 'action'>, data: ScriptTarget) => unknown;
 
 const actions: Record<
   'set' | 'lease' | 'get' | 'delete' | 'alias' | 'renew' | 'flood' | 'shift' | 'later' | 'cancel',
@@ -77,11 +77,11 @@ export function randomScript(random: () => number, depth = 0): Step[] {
 }
 
 /** Runs a script, and returns the results of its steps as JSON. */
-export function play(data: Data, script: readonly Step[]): string {
+export function runScript(data: ScriptTarget, script: readonly Step[]): string {
   return JSON.stringify(script.map((step) => actions[step.action](data[step.map], step, data)));
 }
 
-export function summary({ plain, sorted, line }: Data): string {
+export function summary({ plain, sorted, line }: ScriptTarget): string {
   return JSON.stringify([plain.size, sorted.size, [...plain].slice(-12), [...sorted].slice(-12), [...line]]);
 }
 
@@ -93,7 +93,7 @@ interface Entry {
 }
 
 /** A reference model of a state, built on plain `Map`s. */
-export class Model implements Data {
+export class Model implements ScriptTarget {
   readonly #maps = [0, 1, 2].map(() => new Map<string, Entry>());
   readonly #calls = this.#map(0);
   readonly plain = this.#map(1);
@@ -101,7 +101,7 @@ export class Model implements Data {
     typeof key === 'number' ? key : 1e6 + OTHER_KEYS.findIndex((other) => idOf(other) === idOf(key)),
   );
   readonly line: unknown[] = [];
-  readonly timers: Data['timers'] = {
+  readonly timers: ScriptTarget['timers'] = {
     add: (_, [, script], { id, delayMs }) => this.#calls.set(id, script, { ttlMs: delayMs }),
     delete: (id) => this.#calls.delete(id),
   };

@@ -8,7 +8,7 @@ import { ids, StateCluster } from './cluster.js';
 const state = defineState({ values: map<string, number>() }, {});
 const d = { id: 'd', address: null };
 
-async function started() {
+async function setup() {
   const cluster = await StateCluster.start(state);
   const leader = cluster.leader!.transport.id;
   const [follower, other] = ids.filter((id) => id !== leader) as [string, string];
@@ -23,25 +23,25 @@ async function started() {
 
 describe('cluster administration from a client', () => {
   it('gets the status from the leader, though it knows only a follower', async () => {
-    const { cluster, client, leader } = await started();
+    const { cluster, client, leader } = await setup();
     expect(await cluster.settled(client.clusterStatus())).toMatchObject({ leader, problems: [] });
   });
 
   it('adds a voter', async () => {
-    const { cluster, client, voters } = await started();
+    const { cluster, client, voters } = await setup();
     await cluster.open('d', state, { members: undefined });
     await cluster.settled(client.changeMembers({ type: 'add', member: d }));
     expect(await voters()).toEqual(['a', 'b', 'c', 'd']);
   });
 
   it('removes the leader itself', async () => {
-    const { cluster, client, leader, follower, other, voters } = await started();
+    const { cluster, client, leader, follower, other, voters } = await setup();
     await cluster.settled(client.changeMembers({ type: 'remove', member: leader }));
     expect(await voters()).toEqual([follower, other]);
   });
 
   it('removes a leader that has just died', async () => {
-    const { cluster, client, leader, follower, other, voters } = await started();
+    const { cluster, client, leader, follower, other, voters } = await setup();
     await voters();
     await cluster.crash(leader);
     await cluster.settled(client.changeMembers({ type: 'remove', member: leader }));
@@ -49,51 +49,51 @@ describe('cluster administration from a client', () => {
   });
 
   it('rejects a removal that would leave no live majority', async () => {
-    const { cluster, client, follower, other, refusal } = await started();
+    const { cluster, client, follower, other, refusal } = await setup();
     await cluster.crash(other);
     const error = await refusal(client.changeMembers({ type: 'remove', member: follower }));
     expect(error).toMatchObject({ code: 'no-live-majority', outcome: 'failed' });
   });
 
   it('skips the live majority check with `force`', async () => {
-    const { cluster, client, follower, other, refusal } = await started();
+    const { cluster, client, follower, other, refusal } = await setup();
     await cluster.crash(other);
     const error = await refusal(client.changeMembers({ type: 'remove', member: follower }, { force: true }));
     expect(error).toMatchObject({ outcome: 'unknown' });
   });
 
   it("reports the leader's timeout, without retrying, if a new voter does not respond", async () => {
-    const { client, refusal } = await started();
+    const { client, refusal } = await setup();
     const error = await refusal(client.changeMembers({ type: 'add', member: d }));
     expect(error).toMatchObject({ code: 'timeout', message: expect.stringContaining('it stays a learner') });
   });
 
   it('transfers leadership to the given member', async () => {
-    const { cluster, client, other } = await started();
+    const { cluster, client, other } = await setup();
     expect(await cluster.settled(client.transferLeadership(other))).toBe(other);
     expect(cluster.leader!.transport.id).toBe(other);
   });
 
   it('transfers leadership to another member if no target is given', async () => {
-    const { cluster, client, follower, other } = await started();
+    const { cluster, client, follower, other } = await setup();
     expect([follower, other]).toContain(await cluster.settled(client.transferLeadership()));
   });
 
   it('does not transfer leadership twice if the request is retried at the new leader', async () => {
-    const { cluster, leader, follower } = await started();
+    const { cluster, leader, follower } = await setup();
     const again = cluster.leader!.ask({ $cluster: 'transfer', from: follower, to: null });
     expect(await cluster.settled(again)).toBe(leader);
   });
 
   it('times out with a `failed` outcome if there is no majority', async () => {
-    const { cluster, client, leader, other, refusal } = await started();
+    const { cluster, client, leader, other, refusal } = await setup();
     for (const id of [leader, other]) await cluster.crash(id);
     const error = await refusal(client.changeMembers({ type: 'remove', member: other }));
     expect(error).toMatchObject({ code: 'timeout', outcome: 'failed', message: expect.stringContaining('no leader') });
   });
 
   it('is denied on a client-only transport', async () => {
-    const { cluster, leader, refusal } = await started();
+    const { cluster, leader, refusal } = await setup();
     const network = new MemoryNetwork({ clock: cluster.clock });
     cluster.leader!.serve(network.transport(leader));
     const page = openClient({ transport: network.transport('page'), members: [leader], state, clock: cluster.clock });
@@ -108,14 +108,14 @@ describe('cluster administration from a client', () => {
     [{ $cluster: 'backup', step: { type: 'begin' } }, 'not-supported'],
     [{ $cluster: 'melt' }, 'malformed'],
   ])('rejects the request %j', async (request, code) => {
-    const { client, refusal } = await started();
+    const { client, refusal } = await setup();
     expect(await refusal(client.ask(request))).toMatchObject({ code });
   });
 });
 
 describe('cluster administration from a member', () => {
   it.each(['leader', 'follower'] as const)('removes another member when called on a %s', async (role) => {
-    const scene = await started();
+    const scene = await setup();
     const member = scene.cluster.replicas.get(scene[role])!;
     await scene.cluster.settled(member.changeMembers({ type: 'remove', member: scene.other }));
     expect(await scene.voters()).not.toContain(scene.other);

@@ -5,7 +5,7 @@ import { Outbox } from '../../../src/replication/state/updates/outbox.js';
 import { decodePart, type UpdatePart } from '../../../src/replication/state/updates/update.js';
 
 /** Sends an update in parts of 1000 bytes, of which three fit into the window. */
-function sending(bytes: number) {
+function sendUpdate(bytes: number) {
   const sent: (UpdatePart & { resolve(answer: Answer): void; reject(reason: unknown): void })[] = [];
   const sizes = { partBytes: 1000, windowBytes: 3000 };
   const failed = vi.fn();
@@ -22,12 +22,12 @@ it.each([
   [2000, '1000 1000!'],
   [2001, '1000 1000 1!'],
 ])('marks only the final part of a %i-byte update as last', (length, parts) => {
-  const { sent } = sending(length);
+  const { sent } = sendUpdate(length);
   expect(sent.map(({ bytes, isLast }) => `${bytes.length}${isLast ? '!' : ''}`).join(' ')).toBe(parts);
 });
 
 it('sends exactly one more part for each committed part', async () => {
-  const { outbox, sent } = sending(100_000);
+  const { outbox, sent } = sendUpdate(100_000);
   for (let done = 0; done < 100; done++) {
     expect([sent.length, outbox.hasCapacity]).toEqual([Math.min(done + 3, 100), done >= 97]);
     sent[done]!.resolve({ type: 'done' });
@@ -36,7 +36,7 @@ it('sends exactly one more part for each committed part', async () => {
 });
 
 it('fails with an unknown outcome and stops sending if the state refuses a part', async () => {
-  const { sent, failed } = sending(9000);
+  const { sent, failed } = sendUpdate(9000);
   sent[1]!.resolve({ type: 'refused', code: 'overloaded' });
   sent[0]!.resolve({ type: 'done' });
   await Promise.resolve();
@@ -48,20 +48,20 @@ it.each([
   ['too-large', { partBytes: 501 }, 'replaced'],
   ['overloaded', { windowBytes: 1504 }, 'overloaded'],
 ])('shrinks its limits after a part is rejected as %s: %j', async (refusal, learned, code) => {
-  const { sent, sizes, failed } = sending(3000);
+  const { sent, sizes, failed } = sendUpdate(3000);
   sent[2]!.reject(new QuorateError(refusal, 'refused'));
   await Promise.resolve();
   expect([sizes, failed.mock.calls]).toMatchObject([learned, [[{ code }, 3]]]);
 });
 
 it('has no capacity while its window is full, even if no part is queued', () => {
-  const { outbox, sizes } = sending(3000);
+  const { outbox, sizes } = sendUpdate(3000);
   sizes.windowBytes = 3009;
   expect(outbox.hasCapacity).toBe(false);
 });
 
 it('keeps its part size, and passes the error on, when even a tiny part is too large', async () => {
-  const { sent, sizes, failed } = sending(252);
+  const { sent, sizes, failed } = sendUpdate(252);
   sent[0]!.reject(new QuorateError('too-large', 'refused'));
   await Promise.resolve();
   expect([sizes.partBytes, failed.mock.calls]).toMatchObject([1000, [[{ code: 'too-large' }, 1]]]);

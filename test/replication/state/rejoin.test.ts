@@ -7,7 +7,7 @@ import { checkClusterName, removeOldIncarnation, readyAsVoter } from '../../../s
 import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
 
 /** Sets up member b with a journal in which another group has entries at `indexes`, next to an unrelated user file. */
-async function returning(problem: object, indexes = [1]) {
+async function rejoiningMember(problem: object, indexes = [1]) {
   const directory = await mkdtemp(join(tmpdir(), 'quorate-rejoin-'));
   const journal = await openFileJournal({ directory, cluster: 'one', node: 'b' });
   onTestFinished(async () => {
@@ -27,7 +27,7 @@ async function returning(problem: object, indexes = [1]) {
 const gone = { member: 'b', reason: 'unreachable' };
 
 it('removes the old member and its journal, but no other files', async () => {
-  const { member, cluster, journal, directory } = await returning(gone);
+  const { member, cluster, journal, directory } = await rejoiningMember(gone);
   await removeOldIncarnation(member, journal);
   expect(cluster.changeMembers).toHaveBeenCalledExactlyOnceWith({ type: 'remove', member: 'b' });
   expect(await readdir(directory)).toEqual(['notes.txt']);
@@ -37,20 +37,20 @@ it.each([
   ['still running', { member: 'b', reason: 'clock-differs' }, [1]],
   ['another group', gone, [1, 2]],
 ])('refuses to remove the old member, with an error that mentions "%s"', async (message, problem, indexes) => {
-  const { member, cluster, journal } = await returning(problem, indexes);
+  const { member, cluster, journal } = await rejoiningMember(problem, indexes);
   await expect(removeOldIncarnation(member, journal)).rejects.toThrow(message);
   expect(cluster.changeMembers).not.toHaveBeenCalled();
 });
 
 it('a rejoining member needs the cluster at startup only if it has no journal', async () => {
-  const { member, cluster, directory } = await returning(gone);
+  const { member, cluster, directory } = await rejoiningMember(gone);
   cluster.clusterStatus.mockRejectedValue(new Error('down'));
   await checkClusterName(member, directory);
   await expect(checkClusterName(member, join(directory, 'new'))).rejects.toThrow('down');
 });
 
 it('deletes the journal without a membership change if the member was already removed', async () => {
-  const { member, cluster, journal, directory } = await returning(gone);
+  const { member, cluster, journal, directory } = await rejoiningMember(gone);
   cluster.clusterStatus.mockResolvedValue({ members: [{ id: 'a' }, { id: 'c' }], problems: [] });
   await removeOldIncarnation(member, journal);
   expect(cluster.changeMembers).not.toHaveBeenCalled();

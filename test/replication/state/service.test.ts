@@ -7,7 +7,7 @@ const bytes = Uint8Array.of(1);
 const { signal } = new AbortController();
 
 /** Sets up member a, whose release is too old for the data, and which has not yet learned that d is a member. */
-function outdated() {
+function outdatedMember() {
   const refusal = () => new QuorateError('not-served', 'outdated');
   const peers = {
     id: 'a',
@@ -35,7 +35,7 @@ function outdated() {
 }
 
 it("returns its time and effects, but reveals addresses only on the members' transport", () => {
-  const { answer } = outdated();
+  const { answer } = outdatedMember();
   expect([TIME_OF_DAY, EFFECTS, 'effects', 'members'].map((body) => answer(body))).toEqual([
     7,
     ['effect'],
@@ -46,7 +46,7 @@ it("returns its time and effects, but reveals addresses only on the members' tra
 });
 
 it("accepts updates only from members, including new ones, on the members' transport", () => {
-  const { answer, onRequest } = outdated();
+  const { answer, onRequest } = outdatedMember();
   const body = { $propose: bytes };
   expect([answer(body, 'd'), answer(body, 'b', false)]).toEqual(['dispatched', 'other']);
   expect(onRequest).toHaveBeenCalledWith(body, signal);
@@ -54,14 +54,14 @@ it("accepts updates only from members, including new ones, on the members' trans
 });
 
 it('an outdated member forwards queries round-robin, but never re-forwards one', async () => {
-  const { answer } = outdated();
+  const { answer } = outdatedMember();
   const body = { query: bytes };
   expect(await Promise.all([answer(body), answer(body), answer(body, 'b', false)])).toEqual([...'bcb']);
   await expect(answer(body, 'b')).rejects.toThrow('outdated');
 });
 
 it('forwards a watch with its digest, a reset round and a 40 s timeout', async () => {
-  const { answer, peers, log } = outdated();
+  const { answer, peers, log } = outdatedMember();
   const body = { $watch: bytes, digest: 'seen', round: 7 };
   await answer(body);
   expect(log.read).toHaveBeenCalledWith({ signal });
@@ -69,7 +69,7 @@ it('forwards a watch with its digest, a reset round and a 40 s timeout', async (
 });
 
 it('passes the abort signal to membership changes, leadership transfers and backups', async () => {
-  const { answer, node, serveBackup } = outdated();
+  const { answer, node, serveBackup } = outdatedMember();
   for (const $cluster of ['change', 'transfer', 'backup']) await answer({ $cluster, to: 'b', change: 1, step: 2 });
   expect(node.changeMembers).toHaveBeenCalledWith(1, { signal });
   expect(node.transferLeadership).toHaveBeenCalledWith('b', { signal });
@@ -77,7 +77,7 @@ it('passes the abort signal to membership changes, leadership transfers and back
 });
 
 it('redirects an admin request to the leader', async () => {
-  const { answer, node } = outdated();
+  const { answer, node } = outdatedMember();
   node.status.mockReturnValue({ id: 'a', leader: 'c' });
   await expect(answer({ $cluster: 'backup' })).rejects.toMatchObject({ code: 'not-leader', leader: 'c' });
 });

@@ -19,13 +19,13 @@ function release(number: number, version: number) {
     count: counter(),
     timers: schedule(),
   };
-  const turned = (draw: Draw): Draw => (version === 1 ? draw : (draw.toReversed() as never));
-  const turnAll = ({
+  const toStoredOrder = (draw: Draw): Draw => (version === 1 ? draw : (draw.toReversed() as never));
+  const reverseAll = ({
     draws,
   }: {
     draws: { entries(): Iterable<[string, Draw]>; set(id: string, draw: Draw): void };
   }) => {
-    for (const [id, draw] of draws.entries()) draws.set(id, turned(draw));
+    for (const [id, draw] of draws.entries()) draws.set(id, toStoredOrder(draw));
   };
   return defineState(
     collections,
@@ -33,7 +33,7 @@ function release(number: number, version: number) {
       draw({ draws, recent, count, timers }, id: string) {
         if (draws.has(id)) throw new Error(`${id} ran twice`);
         const draw: Draw = [crypto.randomUUID(), number, count.add()];
-        draws.set(id, turned(draw));
+        draws.set(id, toStoredOrder(draw));
         for (let i = 0; i <= number; i++) recent.set([i, id], Math.random(), { ttlMs: 500 * (1 + number) });
         timers.add('remind', [id], { delayMs: 300 * number });
         if (draw[2] % 7 === number && id.endsWith('0'))
@@ -45,12 +45,12 @@ function release(number: number, version: number) {
     {
       count: ({ count }) => count.value,
       all: ({ draws, recent, due }) => ({
-        draws: Array.from(draws, ([id, draw]) => [id, turned(draw)] as const),
+        draws: Array.from(draws, ([id, draw]) => [id, toStoredOrder(draw)] as const),
         recent: [...recent],
         due: [...due],
       }),
     },
-    version === 1 ? {} : { version, migrate: turnAll, revert: turnAll },
+    version === 1 ? {} : { version, migrate: reverseAll, revert: reverseAll },
   );
 }
 
@@ -64,12 +64,12 @@ interface History {
   readonly stale: string[];
 }
 
-async function work(cluster: TestCluster<State>, name: string, { drawn, failed, stale }: History): Promise<void> {
+async function runClient(cluster: TestCluster<State>, name: string, { drawn, failed, stale }: History): Promise<void> {
   const { state } = cluster.client();
   for (let round = 0; round < budget(6, 25); round++) {
     const draw = (id: string) =>
       state.draw(id).then(
-        (made) => drawn.set(id, made),
+        (result) => drawn.set(id, result),
         ({ outcome, message }: { outcome: string; message: string }) => {
           if (message.includes('twice')) stale.push(message);
           if (outcome === 'failed') failed.push(id);
@@ -103,7 +103,7 @@ async function simulate(seed: number, options: object, versions: number): Promis
   await cluster.crash('a').then(() => cluster.restart('a', newer));
   const definitionFor = (id: string, random: () => number): State =>
     id === 'a' && versions > 1 ? newer : releases[Math.floor(random() * releases.length)]!;
-  await cluster.withFaults(() => Promise.all(['x', 'y', 'z'].map((name) => work(cluster, name, history))), {
+  await cluster.withFaults(() => Promise.all(['x', 'y', 'z'].map((name) => runClient(cluster, name, history))), {
     definitionFor,
   });
   for (const id of cluster.ids) await cluster.crash(id).then(() => cluster.restart(id, newer));
@@ -147,7 +147,7 @@ it.each(seeds)(
     // An old member is never ready, so the faults continue until they have replaced each one.
     const replaced = new Set<string>();
     const workUntilReplaced = async () => {
-      for (let turn = 0; replaced.size < cluster.ids.length; turn++) await work(cluster, `x${turn}`, history);
+      for (let turn = 0; replaced.size < cluster.ids.length; turn++) await runClient(cluster, `x${turn}`, history);
     };
     await cluster.withFaults(workUntilReplaced, {
       definitionFor(id) {

@@ -23,7 +23,7 @@ function into(named: NamedCollection) {
   return { collections: [named], collection: () => named.collection, declared: () => named.collection };
 }
 
-const rest = async (): Promise<void> => {};
+const noYield = async (): Promise<void> => {};
 
 describe('a snapshot of a state', () => {
   it('is split into chunks of about 64 KiB, or one entry each if entries are larger', async () => {
@@ -45,7 +45,7 @@ describe('a snapshot of a state', () => {
         yield chunk;
       }
     };
-    expect(await readSnapshot(changing(), into(read), rest)).toEqual(head);
+    expect(await readSnapshot(changing(), into(read), noYield)).toEqual(head);
     expect([...read.collection]).toEqual([...valuesWith(1000, 1000).collection]);
   });
 
@@ -53,10 +53,10 @@ describe('a snapshot of a state', () => {
     const all = Buffer.concat([...encodeSnapshot(head, [valuesWith(200, 1000)])]);
     for (const size of [...budget([13], [1, 3]), 1000, 70_000, all.length]) {
       const read = valuesWith(0, 0);
-      const pieces = Array.from({ length: Math.ceil(all.length / size) }, (_, i) =>
+      const chunksOfSize = Array.from({ length: Math.ceil(all.length / size) }, (_, i) =>
         all.subarray(i * size, (i + 1) * size),
       );
-      expect(await readSnapshot(from(pieces), into(read), rest)).toEqual(head);
+      expect(await readSnapshot(from(chunksOfSize), into(read), noYield)).toEqual(head);
       expect(read.collection.size).toBe(200);
     }
   });
@@ -65,12 +65,12 @@ describe('a snapshot of a state', () => {
     const [source, { collection, ...read }] = [valuesWith(3000, 1), valuesWith(0, 0)];
     const keys = [...source.collection.keys()];
     const [loaded, found] = [[0], [0]];
-    const look = async (): Promise<void> => {
+    const recordProgress = async (): Promise<void> => {
       loaded.push(collection.size);
       found.push(keys.filter((key) => collection.has(key)).length);
     };
-    await readSnapshot(from(encodeSnapshot(head, [source])), into({ ...read, collection }), look);
-    await look();
+    await readSnapshot(from(encodeSnapshot(head, [source])), into({ ...read, collection }), recordProgress);
+    await recordProgress();
     expect(found.at(-1)).toBe(3000);
     const longest = (sizes: number[]): number => Math.max(...sizes.map((size, i) => size - (sizes[i - 1] ?? 0)));
     expect(Math.max(longest(loaded), longest(found))).toBeLessThan(200);
@@ -87,7 +87,7 @@ describe('a snapshot of a state', () => {
     ['a newer format', ([first]) => [first!.with(4, 4)], 'has format 4, and this version of quorate reads up to 3'],
   ])('is rejected as malformed if it contains %s', async (_, damage, message) => {
     const chunks = damage([...encodeSnapshot(head, [valuesWith(10, 10)])]);
-    await expect(readSnapshot(from(chunks), into(valuesWith(0, 0)), rest)).rejects.toThrow(
+    await expect(readSnapshot(from(chunks), into(valuesWith(0, 0)), noYield)).rejects.toThrow(
       expect.objectContaining({ code: 'malformed', message: expect.stringContaining(message) }),
     );
   });
@@ -96,7 +96,7 @@ describe('a snapshot of a state', () => {
 it('a snapshot is rejected if a collection of the same name has a different kind', async () => {
   const chunks = encodeSnapshot(head, [{ ...valuesWith(1, 1), kind: 'queue' }]);
   const store = new Store(defineState({ values: map() }, {}), null);
-  await expect(readSnapshot(from([...chunks]), store, rest)).rejects.toMatchObject({
+  await expect(readSnapshot(from([...chunks]), store, noYield)).rejects.toMatchObject({
     code: 'unknown-collection',
   });
 });

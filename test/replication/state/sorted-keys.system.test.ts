@@ -9,7 +9,7 @@ const unit = fc.constantFrom('\0', 'a', '\xfe', '\xff', '\u0100', '\uffff');
 const text = fc.string({ unit, maxLength: 9 });
 
 const ascending = (keys: Iterable<Key>): Key[] => [...new Set(keys)].sort((a, b) => (isBefore(a, b) ? -1 : 1));
-const placeAmong = (keys: readonly Key[], key: Key): number => keys.filter((one) => isBefore(one, key)).length;
+const indexAmong = (keys: readonly Key[], key: Key): number => keys.filter((one) => isBefore(one, key)).length;
 
 describe('SortedKeys', () => {
   it.each<[string, fc.Arbitrary<Key>]>([
@@ -18,13 +18,13 @@ describe('SortedKeys', () => {
     ['strings that differ late', fc.tuple(unit, text).map(([first, rest]) => `${first}aaaaaaa${rest}`)],
     ['strings and numbers', fc.oneof(text, fc.integer({ min: -50, max: 50 }))],
   ])('finds the same index as a linear scan among %s, under inserts and removals', (_, key) => {
-    const given = fc.uniqueArray(key, { minLength: 40, maxLength: 80 });
+    const initialKeys = fc.uniqueArray(key, { minLength: 40, maxLength: 80 });
     const steps = fc.array(fc.tuple(fc.oneof(key, key, key, text, fc.nat(9)), fc.boolean()), { minLength: 60 });
-    const property = fc.property(given, steps, (first, steps) => {
+    const property = fc.property(initialKeys, steps, (first, steps) => {
       const keys = new SortedKeys(ascending(first));
       for (const [one, changes] of steps) {
         const at = keys.lowerBound(one);
-        expect(at).toBe(placeAmong(keys.keys, one));
+        expect(at).toBe(indexAmong(keys.keys, one));
         if (changes && keys.keys[at] !== one) keys.insertKey(at, one);
         else if (at % 2 === 0 && at < keys.keys.length) keys.removeKey(at);
       }
@@ -35,6 +35,6 @@ describe('SortedKeys', () => {
   it('finds present and absent keys with shared prefixes, looked up in order and in reverse', () => {
     const all = ascending(Array.from({ length: 200 }, (_, i) => `${i % 4}aaaaaaa${i}`));
     const keys = new SortedKeys(all.filter((_, at) => at % 3 > 0));
-    for (const one of [...all, ...all.toReversed()]) expect(keys.lowerBound(one)).toBe(placeAmong(keys.keys, one));
+    for (const one of [...all, ...all.toReversed()]) expect(keys.lowerBound(one)).toBe(indexAmong(keys.keys, one));
   });
 });

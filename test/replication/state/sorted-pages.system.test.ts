@@ -6,7 +6,7 @@ import { entriesOf, SortedPages } from '../../../src/replication/state/collectio
 import { budget } from '../../support/budget.js';
 
 /** A reference model: a plain map that is sorted on each read. */
-class Twin {
+class SortedMapModel {
   readonly map = new Map<number, number>();
 
   entries({ from = -Infinity, to = Infinity, reverse = false }: Range<number> = {}): [number, number][] {
@@ -26,26 +26,26 @@ const change = fc.oneof(
 );
 
 function keysOf({
-  do: what,
+  do: action,
   keys: given,
 }: {
   readonly do: string;
   readonly keys: readonly number[];
 }): readonly number[] {
-  return what === 'set' || what === 'delete' ? given : Array.from({ length: 600 }, (_, i) => given[0]! + i);
+  return action === 'set' || action === 'delete' ? given : Array.from({ length: 600 }, (_, i) => given[0]! + i);
 }
 
 describe('SortedPages', () => {
   it('gives each iterator a stable view despite interleaved changes and other iterators', () => {
     const step = fc.tuple(fc.constantFrom('set', 'delete', 'begin', 'begin', 'end', 'end'), fc.nat(5));
     const property = fc.property(fc.array(step, { maxLength: 40, size: 'max' }), (steps) => {
-      const [pages, twin] = [new SortedPages<number, number>(), new Twin()];
+      const [pages, model] = [new SortedPages<number, number>(), new SortedMapModel()];
       const loops: [Iterable<unknown>, unknown[]][] = [];
       const end = (ended: typeof loops): void => ended.forEach(([loop, was]) => expect([...loop]).toEqual(was));
-      for (const [value, [what, number]] of steps.entries()) {
-        if (what === 'begin') loops.push([pages.entries(), twin.entries()]);
-        else if (what === 'end') end(loops.splice(number % loops.length, 1));
-        else for (const map of [pages, twin.map]) map[what](number, value);
+      for (const [value, [action, number]] of steps.entries()) {
+        if (action === 'begin') loops.push([pages.entries(), model.entries()]);
+        else if (action === 'end') end(loops.splice(number % loops.length, 1));
+        else for (const map of [pages, model.map]) map[action](number, value);
       }
       end(loops);
     });
@@ -68,26 +68,26 @@ describe('SortedPages', () => {
   it('matches a sorted-map model after random changes, as do its snapshots', () => {
     const range = fc.record({ from: key, to: key, reverse: fc.boolean() }, { requiredKeys: [] });
     fc.assert(
-      fc.property(fc.array(change, { maxLength: 20 }), range, (changes, wished) => {
-        const [pages, twin] = [new SortedPages<number, number>(), new Twin()];
+      fc.property(fc.array(change, { maxLength: 20 }), range, (changes, bounds) => {
+        const [pages, model] = [new SortedPages<number, number>(), new SortedMapModel()];
         const snapshots: (readonly [ReturnType<typeof pages.snapshot>, [number, number][]])[] = [];
         changes.forEach((given, value) => {
           const isSet = given.do === 'set' || given.do === 'fill';
           for (const one of keysOf(given)) {
-            strictEqual(isSet ? pages.set(one, value) : pages.delete(one), twin.map.get(one));
-            if (isSet) twin.map.set(one, value);
-            else twin.map.delete(one);
+            strictEqual(isSet ? pages.set(one, value) : pages.delete(one), model.map.get(one));
+            if (isSet) model.map.set(one, value);
+            else model.map.delete(one);
           }
           expect([pages.size, pages.firstKey, pages.lastKey]).toEqual([
-            twin.map.size,
-            twin.entries()[0]?.[0],
-            twin.entries().at(-1)?.[0],
+            model.map.size,
+            model.entries()[0]?.[0],
+            model.entries().at(-1)?.[0],
           ]);
-          snapshots.push([pages.snapshot(), twin.entries()]);
+          snapshots.push([pages.snapshot(), model.entries()]);
         });
-        for (const one of twin.map.keys()) strictEqual(pages.get(one), twin.map.get(one));
+        for (const one of model.map.keys()) strictEqual(pages.get(one), model.map.get(one));
         for (const [snapshot, entries] of snapshots) deepStrictEqual([...entriesOf(snapshot)], entries);
-        expect([...entriesOf(pages.snapshot(), wished)]).toEqual(twin.entries(wished));
+        expect([...entriesOf(pages.snapshot(), bounds)]).toEqual(model.entries(bounds));
       }),
       { numRuns: budget(10, 300) },
     );
@@ -99,19 +99,19 @@ describe('SortedPages', () => {
   ])('finds strings that %s, as pages split, merge and empty', (_, keyOf) => {
     const all = Array.from({ length: 2600 }, (_, n) => keyOf(n)).sort((a, b) => (isBefore(a, b) ? -1 : 1));
     const property = fc.property(fc.array(change, { minLength: 8, maxLength: 20 }), (changes) => {
-      const [pages, twin] = [new SortedPages<number | string, number>(), new Map<number | string, number>()];
+      const [pages, model] = [new SortedPages<number | string, number>(), new Map<number | string, number>()];
       const wrong: unknown[] = [];
       for (const [value, given] of changes.entries()) {
         const isSet = given.do === 'set' || given.do === 'fill';
         for (const one of keysOf(given).map((n) => all[n]!)) {
-          if ((isSet ? pages.set(one, value) : pages.delete(one)) !== twin.get(one)) wrong.push(one);
-          twin[isSet ? 'set' : 'delete'](one, value);
+          if ((isSet ? pages.set(one, value) : pages.delete(one)) !== model.get(one)) wrong.push(one);
+          model[isSet ? 'set' : 'delete'](one, value);
         }
-        wrong.push(...all.filter((one) => pages.get(one) !== twin.get(one)));
+        wrong.push(...all.filter((one) => pages.get(one) !== model.get(one)));
         if (value % 2 === 0) pages.snapshot();
       }
       expect(wrong).toEqual([]);
-      expect(Array.from(pages.entries(), ([one]) => one)).toEqual(all.filter((one) => twin.has(one)));
+      expect(Array.from(pages.entries(), ([one]) => one)).toEqual(all.filter((one) => model.has(one)));
     });
     fc.assert(property, { numRuns: budget(4, 300) });
   });

@@ -65,7 +65,7 @@ export class StateLog {
   /** Returns a new member restored from a snapshot. */
   async restored(chunks = this.machine.snapshot(), state = this.#state): Promise<StateLog> {
     const log = new StateLog(state, this.#options);
-    await log.machine.restore(cut(chunks));
+    await log.machine.restore(rechunk(chunks));
     log.index = this.index;
     return log;
   }
@@ -77,7 +77,7 @@ export async function restoredFrom(journal: Journal, state: AnyState): Promise<S
 }
 
 /** Splits the bytes into chunks of varying sizes. */
-async function* cut(chunks: Iterable<Uint8Array> | AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+async function* rechunk(chunks: Iterable<Uint8Array> | AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
   let size = 1;
   for await (const chunk of chunks) {
     for (let at = 0; at < chunk.length; at += size, size = (size * 7) % 1009) yield chunk.subarray(at, at + size);

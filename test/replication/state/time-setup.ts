@@ -10,7 +10,7 @@ export const state = defineState(
 );
 
 /** Returns how far a command's `context.time` is from the true time, in whole seconds. */
-export async function errorOf(cluster: TestCluster<typeof state>): Promise<number> {
+export async function timeErrorOf(cluster: TestCluster<typeof state>): Promise<number> {
   return Math.round(((await cluster.state.time()) - cluster.clock.wall()) / 1000) + 0;
 }
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { openTestCluster } from '../../../src/entries/state/testing.js';
 import { ids } from './cluster.js';
-import { errorOf, restartAll, state, YEAR_MS } from './time-setup.js';
+import { timeErrorOf, restartAll, state, YEAR_MS } from './time-setup.js';
 
 describe.each([YEAR_MS, -YEAR_MS])('a clock that is off by %i ms', (ms) => {
   it.each(ids)('does not affect `context.time` if %s starts with it after a day-long outage', async (id) => {
@@ -9,13 +9,13 @@ describe.each([YEAR_MS, -YEAR_MS])('a clock that is off by %i ms', (ms) => {
     await cluster.state.time();
     cluster.setClockOffset(id, ms);
     await restartAll(cluster, 86_400_000);
-    expect(await errorOf(cluster)).toBe(0);
+    expect(await timeErrorOf(cluster)).toBe(0);
   });
 
   it('does not affect `context.time` if only the leader has it, however long it lasts', async () => {
     await using cluster = await openTestCluster(state);
     cluster.setClockOffset(await cluster.leader(), ms);
-    for (let i = 0; i < 40; i++) expect(await cluster.advance(500).then(() => errorOf(cluster))).toBe(0);
+    for (let i = 0; i < 40; i++) expect(await cluster.advance(500).then(() => timeErrorOf(cluster))).toBe(0);
   });
 });
 
@@ -39,5 +39,5 @@ it.each(ids)("under `replicate: 'calls'`, `context.time` ignores a wrong clock o
   await cluster.state.time();
   cluster.setClockOffset(id, YEAR_MS);
   await restartAll(cluster);
-  expect(await errorOf(cluster)).toBe(0);
+  expect(await timeErrorOf(cluster)).toBe(0);
 });

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { openTestCluster, type TestCluster } from '../../../src/entries/state/testing.js';
 import { budget } from '../../support/budget.js';
 import { FEW_HEARTBEATS, ids } from './cluster.js';
-import { YEAR_MS, state, errorOf } from './time-setup.js';
+import { YEAR_MS, state, timeErrorOf } from './time-setup.js';
 import { restartAll } from './time-setup.js';
 
 describe.each([YEAR_MS, -YEAR_MS])('a sudden jump of all clocks by %i ms', (ms) => {
@@ -10,7 +10,7 @@ describe.each([YEAR_MS, -YEAR_MS])('a sudden jump of all clocks by %i ms', (ms) 
     await using cluster = await openTestCluster(state, { members });
     await cluster.state.hold(60_000);
     for (const id of cluster.ids) cluster.setClockOffset(id, ms);
-    expect([await errorOf(cluster), await cluster.state.isHeld()]).toEqual([0, true]);
+    expect([await timeErrorOf(cluster), await cluster.state.isHeld()]).toEqual([0, true]);
   });
 });
 
@@ -18,13 +18,13 @@ it.each([1, 3])('context.time follows when the clocks of all %i members are set 
   await using cluster = await openTestCluster(state, { members });
   for (const id of cluster.ids) cluster.setClockOffset(id, 3_600_000);
   await cluster.advance(15_000);
-  expect(await errorOf(cluster)).toBe(3600);
+  expect(await timeErrorOf(cluster)).toBe(3600);
 });
 
 describe.each((['updates', 'calls'] as const).slice(0, budget(1, 2)))(
   'after all clocks ran ahead and were corrected, replicating %s',
   (replicate) => {
-    async function setRight(ms: number): Promise<TestCluster<typeof state>> {
+    async function afterClockCorrection(ms: number): Promise<TestCluster<typeof state>> {
       const cluster = await openTestCluster(state, { ...FEW_HEARTBEATS, replicate });
       for (const id of ids) cluster.setClockOffset(id, ms);
       await cluster.advance(15_000);
@@ -35,7 +35,7 @@ describe.each((['updates', 'calls'] as const).slice(0, budget(1, 2)))(
     }
 
     it('`context.time` keeps advancing for commands and queries, and never goes back', async () => {
-      await using cluster = await setRight(YEAR_MS);
+      await using cluster = await afterClockCorrection(YEAR_MS);
       const before = await cluster.state.time();
       await cluster.advance(10_000);
       expect(before).toBeGreaterThan(cluster.clock.wall() + YEAR_MS / 2);
@@ -44,13 +44,13 @@ describe.each((['updates', 'calls'] as const).slice(0, budget(1, 2)))(
     });
 
     it('members report that `context.time` is ahead until the clocks catch up', async () => {
-      await using cluster = await setRight(18_000); // more than the restart takes
+      await using cluster = await afterClockCorrection(18_000); // more than the restart takes
       const problems = () => cluster.member('a').replica.status().problems;
       expect(problems()).toMatchObject([
         { reason: 'clock-differs', message: expect.stringContaining('context.time is') },
       ]);
       await cluster.advance(1_500_000);
-      expect([await errorOf(cluster), problems()]).toEqual([0, []]);
+      expect([await timeErrorOf(cluster), problems()]).toEqual([0, []]);
     });
   },
 );

@@ -22,7 +22,7 @@ import {
 } from '../../../src/entries/state.js';
 
 /** The compiler checks the body, which never runs. */
-function compiles(name: string, body: (...given: never[]) => unknown): void {
+function compiles(name: string, body: (...args: never[]) => unknown): void {
   it(name, () => {
     expectTypeOf(body).toBeFunction();
   });
@@ -38,7 +38,7 @@ type Any = any;
 type Json = null | boolean | number | string | Json[] | { [key: string]: Json };
 type Chain<V> = readonly [V, Chain<V> | null];
 type Id = string & { readonly [brand]: 'id' };
-type Takes<V> = [V] extends [Plain<V>] ? true : false;
+type IsPlain<V> = [V] extends [Plain<V>] ? true : false;
 
 interface Seat {
   readonly owner: string;
@@ -63,22 +63,22 @@ describe('the `Plain` type', () => {
     expectTypeOf<Plain<Seat | Id | null | undefined>>().toEqualTypeOf<Seat | Id | null | undefined>();
     expectTypeOf<Plain<Any>>().toBeAny();
     expectTypeOf<Plain<unknown>>().toBeUnknown();
-    expectTypeOf<Takes<Json | Tree<Json> | Chain<number>>>().toEqualTypeOf<true>();
-    expectTypeOf<Takes<Buffer | Uint8Array | Readonly<Uint8Array> | Readonly<Buffer>>>().toEqualTypeOf<true>();
+    expectTypeOf<IsPlain<Json | Tree<Json> | Chain<number>>>().toEqualTypeOf<true>();
+    expectTypeOf<IsPlain<Buffer | Uint8Array | Readonly<Uint8Array> | Readonly<Buffer>>>().toEqualTypeOf<true>();
     expectTypeOf<
-      Takes<{ a: Any; b: unknown; c: object; d?: never; e: Record<string, unknown> }>
+      IsPlain<{ a: Any; b: unknown; c: object; d?: never; e: Record<string, unknown> }>
     >().toEqualTypeOf<true>();
-    expectTypeOf<Takes<Seat & { [brand]: () => void; readonly kind: typeof brand }>>().toEqualTypeOf<true>();
+    expectTypeOf<IsPlain<Seat & { [brand]: () => void; readonly kind: typeof brand }>>().toEqualTypeOf<true>();
     // eslint-disable-next-line @typescript-eslint/no-wrapper-object-types -- programs use it
-    expectTypeOf<Takes<Object>>().toEqualTypeOf<true>();
+    expectTypeOf<IsPlain<Object>>().toEqualTypeOf<true>();
   });
 
   compiles('accepts the readonly and branded types that collections return', () => {
     type Cents = number & { readonly unit: 'cents' };
     type Path = string[] & { readonly [brand]: 'path' };
-    expectTypeOf<Takes<Readonly<Id>>>().toEqualTypeOf<true>();
-    expectTypeOf<Takes<Readonly<Cents>>>().toEqualTypeOf<true>();
-    expectTypeOf<Takes<Readonly<Path> | Path | Readonly<Json> | Readonly<Any>>>().toEqualTypeOf<true>();
+    expectTypeOf<IsPlain<Readonly<Id>>>().toEqualTypeOf<true>();
+    expectTypeOf<IsPlain<Readonly<Cents>>>().toEqualTypeOf<true>();
+    expectTypeOf<IsPlain<Readonly<Path> | Path | Readonly<Json> | Readonly<Any>>>().toEqualTypeOf<true>();
     defineState(
       { ids: map<string, Id>(), documents: map<string, Json>() },
       { copy: ({ documents }, to: string, value: Json) => documents.set(to, value) },
@@ -88,27 +88,27 @@ describe('the `Plain` type', () => {
 
   compiles('rejects the types that are rejected at run time', () => {
     type Refused = [
-      Takes<Date>,
-      Takes<Readonly<Date>>,
-      Takes<Map<string, number>>,
-      Takes<ReadonlySet<string>>,
-      Takes<Money>,
-      Takes<() => void>,
-      Takes<bigint>,
-      Takes<symbol>,
-      Takes<Iterable<string>>,
-      Takes<Iterator<string>>,
-      Takes<Generator<string>>,
-      Takes<Promise<string>>,
-      Takes<Float64Array>,
-      Takes<Uint8ClampedArray>,
-      Takes<ArrayBuffer>,
-      Takes<{ a: { b?: readonly [string, Date][] } }>,
-      Takes<{ a: Any; b: unknown; c: Date }>,
-      Takes<Record<string, bigint>>,
-      Takes<Tree<Date>>,
-      Takes<Chain<Date>>,
-      Takes<typeof Map>,
+      IsPlain<Date>,
+      IsPlain<Readonly<Date>>,
+      IsPlain<Map<string, number>>,
+      IsPlain<ReadonlySet<string>>,
+      IsPlain<Money>,
+      IsPlain<() => void>,
+      IsPlain<bigint>,
+      IsPlain<symbol>,
+      IsPlain<Iterable<string>>,
+      IsPlain<Iterator<string>>,
+      IsPlain<Generator<string>>,
+      IsPlain<Promise<string>>,
+      IsPlain<Float64Array>,
+      IsPlain<Uint8ClampedArray>,
+      IsPlain<ArrayBuffer>,
+      IsPlain<{ a: { b?: readonly [string, Date][] } }>,
+      IsPlain<{ a: Any; b: unknown; c: Date }>,
+      IsPlain<Record<string, bigint>>,
+      IsPlain<Tree<Date>>,
+      IsPlain<Chain<Date>>,
+      IsPlain<typeof Map>,
     ];
     expectTypeOf<Refused[number]>().toEqualTypeOf<false>();
   });

@@ -54,7 +54,7 @@ it('a lone member serves commands even if its clock never advances', async () =>
 
 describe("a leader's uncommitted changes", () => {
   /** Partitions the leader after a few commands, and has it run two more. */
-  async function ahead() {
+  async function withUncommittedChanges() {
     const cluster = await openTestCluster(store);
     for (const key of ['x', 'y', 'z']) await cluster.state.shuffle(key);
     const id = await cluster.leader();
@@ -71,19 +71,19 @@ describe("a leader's uncommitted changes", () => {
   }
 
   it('are hidden from queries', async () => {
-    const { leader, committed } = await ahead();
+    const { leader, committed } = await withUncommittedChanges();
     expect(leader.local.all()).toEqual(committed);
   });
 
   it('are left out of snapshots', async () => {
-    const { cluster, leader, committed } = await ahead();
+    const { cluster, leader, committed } = await withUncommittedChanges();
     await leader.snapshot();
     await cluster.crash(leader.id);
     expect((await cluster.restart(leader.id)).local.all()).toEqual(committed);
   });
 
   it.each([true, false])('are visible to later commands, and commit unchanged (query in between: %s)', async (asks) => {
-    const { cluster, leader, open } = await ahead();
+    const { cluster, leader, open } = await withUncommittedChanges();
     if (asks) leader.local.all();
     const next = leader.replica.state.add();
     await cluster.advance(10);
@@ -95,7 +95,7 @@ describe("a leader's uncommitted changes", () => {
   });
 
   it('are rolled back after a leader change, and their commands rerun on the new leader', async () => {
-    const { cluster, leader, open } = await ahead();
+    const { cluster, leader, open } = await withUncommittedChanges();
     await cluster.advance(5000);
     await cluster.state.shuffle('z');
     cluster.heal();
@@ -110,7 +110,7 @@ describe('a log of updates', () => {
   /**
    * Opens a lone member and adds 1 three times. Returns the member, one of its log entries, and helpers to forge more.
    */
-  async function added() {
+  async function captureEntry() {
     const one = await openTestState(store);
     await one.state.add();
     const { node } = one.replica;
@@ -126,33 +126,33 @@ describe('a log of updates', () => {
   }
 
   it('ignores a duplicated entry', async () => {
-    const { one, entry, propose } = await added();
+    const { one, entry, propose } = await captureEntry();
     await propose(entry);
     expect(one.local.sum()).toBe(3);
   });
 
   it('ignores an entry whose predecessor is missing', async () => {
-    const { one, next, sequence, propose } = await added();
+    const { one, next, sequence, propose } = await captureEntry();
     await propose(next({ sequence: sequence + 3 }));
     expect(one.local.sum()).toBe(3);
   });
 
   it("ignores an entry from a previous primary's epoch", async () => {
-    const { one, next, propose } = await added();
+    const { one, next, propose } = await captureEntry();
     await propose(EPOCH_START);
     await propose(next({ sequence: 1 }));
     expect(await one.state.add()).toBe(4);
   });
 
   it('ignores a truncated entry', async () => {
-    const { one, entry, next, propose } = await added();
+    const { one, entry, next, propose } = await captureEntry();
     for (let length = 0; length < 12; length++) await propose(next({ bytes: entry.subarray(3, 3 + length) }));
     await propose(next({ bytes: entry.subarray(3, -1) }));
     expect(await one.state.add()).toBe(4);
   });
 
   it('refuses a call entry proposed before the leader knew of the switch to updates', async () => {
-    const { one, propose } = await added();
+    const { one, propose } = await captureEntry();
     const answer = await propose(stamped(plainCommand(encodeCall({ name: 'add', args: [] })), 1));
     expect([answer, one.local.sum()]).toEqual([{ type: 'refused', code: 'overloaded' }, 3]);
   });
@@ -169,10 +169,10 @@ it.each(['$propose', '$run', '$slow'])('a client cannot send the member-only req
 it.each([
   ['a small message limit', { maxMessageBytes: 20_000 }, { maxAppendBytes: 10_000, snapshotChunkBytes: 10_000 }],
   ['a small `maxUncommittedBytes`', {}, { maxUncommittedBytes: 300_000 }],
-])('large changes replicate through a log with %s', async (_, ofTransport, ofNode) => {
+])('large changes replicate through a log with %s', async (_, transportOptions, nodeOptions) => {
   const cluster = new StateCluster<typeof store>();
   cluster.network = new MemoryNetwork({ clock: cluster.clock, codec: messagePackCodec() });
-  for (const id of ids) await cluster.open(id, store, ofNode, cluster.network.transport(id, ofTransport));
+  for (const id of ids) await cluster.open(id, store, nodeOptions, cluster.network.transport(id, transportOptions));
   await cluster.settled(cluster.client(store).state.fill(100, 10_000));
   await cluster.until(() => ids.every((id) => cluster.replicas.get(id)!.local.filled() === 100));
 });

@@ -10,7 +10,7 @@ import {
 import type { TestCluster } from '../../../src/entries/state/testing.js';
 import { ids } from './cluster.js';
 
-export const first = defineState(
+export const stateV1 = defineState(
   { seats: map<string, string>(), migrations: counter() },
   { book: ({ seats }, seat: string, user: string, ttlMs?: number) => seats.set(seat, user, { ttlMs }) },
   { ownerOf: ({ seats }, seat: string) => seats.get(seat), migrations: ({ migrations }) => migrations.value },
@@ -35,7 +35,7 @@ export const migrations: VersionOptions<typeof collections> = {
   },
 };
 
-export const secondWith = (options: VersionOptions<typeof collections>) =>
+export const stateV2With = (options: VersionOptions<typeof collections>) =>
   defineState(
     collections,
     { book: ({ seats }, seat: string, user: string) => seats.set(seat, { user }) },
@@ -43,9 +43,9 @@ export const secondWith = (options: VersionOptions<typeof collections>) =>
     { version: 2, ...options },
   );
 
-export const second = secondWith(migrations);
+export const stateV2 = stateV2With(migrations);
 
-export type Cluster = TestCluster<typeof first>;
+export type Cluster = TestCluster<typeof stateV1>;
 
 export async function deploy(cluster: Cluster, id: string, definition: AnyState): Promise<void> {
   await cluster.crash(id);

@@ -4,14 +4,14 @@ import { defineState, schedule, type AnyState } from '../../../src/entries/state
 import { openTestCluster } from '../../../src/entries/state/testing.js';
 import { seedsFor } from '../../support/budget.js';
 import { ids, StateCluster } from './cluster.js';
-import { dataVersions, deploy, first, second, type Cluster } from './versions-setup.js';
+import { dataVersions, deploy, stateV1, stateV2, type Cluster } from './versions-setup.js';
 
 describe("a leader whose state version differs from the data's", () => {
-  const timed = defineState(first.collections, first.commands, first.queries, { version: 2 });
+  const timed = defineState(stateV1.collections, stateV1.commands, stateV1.queries, { version: 2 });
 
   async function ledByNewer() {
-    const cluster = await StateCluster.start(first);
-    await cluster.settled(cluster.client(first).state.book('1A', 'ann', 20_000));
+    const cluster = await StateCluster.start(stateV1);
+    await cluster.settled(cluster.client(stateV1).state.book('1A', 'ann', 20_000));
     await cluster.crash('a');
     const leader = await cluster.open('a', timed);
     await cluster.settled(leader.ready());
@@ -43,11 +43,11 @@ describe('revert', () => {
   it.each([[[ids]], [[['a'], ['b'], ['c']]]])(
     'does not run when an old image on all members is replaced: %j',
     async (steps) => {
-      await using cluster = await openTestCluster(second, { onError() {} });
+      await using cluster = await openTestCluster(stateV2, { onError() {} });
       await cluster.state.book('1A', 'ann');
       for (const [at, some] of [ids, ...steps].entries()) {
         for (const id of some) await cluster.crash(id);
-        await Promise.allSettled(some.map((id) => cluster.restart<AnyState>(id, at === 0 ? first : second)));
+        await Promise.allSettled(some.map((id) => cluster.restart<AnyState>(id, at === 0 ? stateV1 : stateV2)));
         await cluster.advance(3000);
       }
       expect([await cluster.state.migrations(), await cluster.state.ownerOf('1A')]).toEqual([0, 'ann']);
@@ -56,14 +56,14 @@ describe('revert', () => {
 
   it('waits for an old member that is down, and is logged once', async () => {
     const log = vi.fn();
-    await using cluster = (await openTestCluster<AnyState>(second, { log })) as Cluster;
+    await using cluster = (await openTestCluster<AnyState>(stateV2, { log })) as Cluster;
     await cluster.state.book('1A', 'ann');
-    await deploy(cluster, 'a', first);
+    await deploy(cluster, 'a', stateV1);
     await cluster.crash('a');
-    await deploy(cluster, 'b', first).catch(() => {});
+    await deploy(cluster, 'b', stateV1).catch(() => {});
     await cluster.advance(3000);
     expect(cluster.member('c').replica.status().state.dataVersion).toBe(2);
-    await cluster.restart('a', first);
+    await cluster.restart('a', stateV1);
     await cluster.advance(3000);
     expect(dataVersions(cluster)).toBe('1,1,1');
     expect(log.mock.calls.filter(([, event]) => event === 'the state was reverted')).toMatchObject([
@@ -95,9 +95,9 @@ it.each(seedsFor(1, 10))(
 );
 
 it('a migration slow enough to drop connections is abandoned, and the old member keeps serving', async () => {
-  const [cluster, onError, migrate] = [await StateCluster.start<AnyState>(first), vi.fn(), vi.fn()];
+  const [cluster, onError, migrate] = [await StateCluster.start<AnyState>(stateV1), vi.fn(), vi.fn()];
   const { clock: time, network } = cluster;
-  await cluster.settled(cluster.client(first).state['book']!('1A', 'ann'));
+  await cluster.settled(cluster.client(stateV1).state['book']!('1A', 'ann'));
   for (const id of ['a', 'b']) {
     let lateMs = 0;
     const clock = { now: () => time.now() + lateMs, wall: () => time.wall(), after: time.after.bind(time) };
@@ -111,12 +111,12 @@ it('a migration slow enough to drop connections is abandoned, and the old member
     await cluster.crash(id);
     await cluster.open(
       id,
-      defineState(first.collections, first.commands, first.queries, { version: 2, migrate: slowly }),
+      defineState(stateV1.collections, stateV1.commands, stateV1.queries, { version: 2, migrate: slowly }),
       { clock, onError },
     );
   }
   await time.run(60_000);
   expect(migrate.mock.calls.length).toBeLessThanOrEqual(2);
   expect(onError).toHaveBeenCalledWith(expect.objectContaining({ code: 'migration-failed' }));
-  expect(await cluster.settled(cluster.client(first).state['ownerOf']!('1A'))).toBe('ann');
+  expect(await cluster.settled(cluster.client(stateV1).state['ownerOf']!('1A'))).toBe('ann');
 });

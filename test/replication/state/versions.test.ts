@@ -6,12 +6,12 @@ import { Outbox } from '../../../src/replication/state/updates/outbox.js';
 import { Versions } from '../../../src/replication/state/versions.js';
 import { budget, seedsFor } from '../../support/budget.js';
 import { ids, logs, StateCluster } from './cluster.js';
-import { first, type collections } from './versions-setup.js';
-import { dataVersions, deploy, migrations, second, secondWith, type Cluster } from './versions-setup.js';
+import { stateV1, type collections } from './versions-setup.js';
+import { dataVersions, deploy, migrations, stateV2, stateV2With, type Cluster } from './versions-setup.js';
 
 const { send } = Outbox.prototype;
 
-const broken = secondWith({
+const broken = stateV2With({
   migrate(...given) {
     migrations.migrate!(...given);
     throw new Error(`a slip:${'\u{1f600}'.repeat(300)}`); // truncation splits a surrogate pair
@@ -28,7 +28,7 @@ async function expectService(cluster: Cluster): Promise<void> {
 }
 
 async function booked(options = {}): Promise<Cluster> {
-  const cluster = await openTestCluster(first, options);
+  const cluster = await openTestCluster(stateV1, options);
   await cluster.state.book('1A', 'ann');
   return cluster;
 }
@@ -38,7 +38,7 @@ describe.each(Object.entries(logs).slice(0, budget(1, 3)))('a release with a new
     const onError = vi.fn();
     await using cluster = await booked({ ...options, seed, onError });
     const seen: string[] = [];
-    for (const definition of [second, first]) {
+    for (const definition of [stateV2, stateV1]) {
       for (const id of ids) {
         await deploy(cluster, id, definition);
         await expectService(cluster);
@@ -51,8 +51,8 @@ describe.each(Object.entries(logs).slice(0, budget(1, 3)))('a release with a new
 });
 
 it('queries do not see an uncommitted revert', async () => {
-  const cluster = await StateCluster.start<AnyState>(second);
-  await cluster.settled(cluster.client(second).state['book']!('1A', 'ann'));
+  const cluster = await StateCluster.start<AnyState>(stateV2);
+  await cluster.settled(cluster.client(stateV2).state['book']!('1A', 'ann'));
   const last = cluster.replicas.get('c')!;
   const seen = new Set<unknown>();
   const revert = vi.spyOn(Outbox.prototype, 'send').mockImplementation(function (this: Outbox) {
@@ -61,7 +61,7 @@ it('queries do not see an uncommitted revert', async () => {
   });
   for (const id of ['a', 'b']) {
     await cluster.crash(id);
-    await cluster.open(id, first);
+    await cluster.open(id, stateV1);
     await cluster.clock.run(5000);
   }
   revert.mockRestore();
@@ -87,7 +87,7 @@ describe('a failing migration', () => {
     await deploy(cluster, 'a', broken);
     for (let start = 0; start < 3; start++)
       await expect(deploy(cluster, 'b', broken)).rejects.toMatchObject({ code: 'migration-failed' });
-    await deploy(cluster, 'b', second);
+    await deploy(cluster, 'b', stateV2);
     await expectService(cluster);
     expect(dataVersions(cluster)).toBe('2,2,2');
   });
@@ -97,7 +97,7 @@ describe('a failing migration', () => {
     lack.mockImplementation((feature) => feature === 'migration-turns');
     const migrate = vi.fn(broken.migrate);
     await using cluster = await booked({ onError() {} });
-    for (const id of ['a', 'b']) await deploy(cluster, id, secondWith({ migrate })).catch(() => {});
+    for (const id of ['a', 'b']) await deploy(cluster, id, stateV2With({ migrate })).catch(() => {});
     await expectService(cluster);
     expect(migrate).toHaveBeenCalledOnce();
   });
@@ -108,7 +108,7 @@ describe('a failing migration', () => {
       if (cluster.replicas.has('a')) await cluster.crash('a');
       return cluster.open('a', state, { members: { a: null }, onError() {} });
     };
-    await cluster.settled((await open(first)).state['book']!('1A', 'ann'));
+    await cluster.settled((await open(stateV1)).state['book']!('1A', 'ann'));
     const member = await open(broken);
     for (const call of [
       () => member.ready(),
@@ -118,7 +118,7 @@ describe('a failing migration', () => {
       expect(await cluster.rejection(call())).toMatchObject({ code: 'migration-failed', outcome: 'failed' });
     }
     expect(member.status().problems).toMatchObject([{ reason: 'version-differs' }]);
-    const corrected = await open(second);
+    const corrected = await open(stateV2);
     await cluster.settled(corrected.ready());
     expect(corrected.local['ownerOf']!('1A')).toBe('ann');
   });
@@ -128,30 +128,30 @@ describe('a failing migration', () => {
     ['is async', { migrate: (async () => {}) as never }, 'migrate is async'],
   ])('is reported to `onError` if it %s', async (_, options, message) => {
     const onError = vi.fn();
-    await using one = await openTestState(first, { onError });
+    await using one = await openTestState(stateV1, { onError });
     await one.state.book('1A', 'ann');
-    await one.restart(secondWith(options)).catch(() => {});
+    await one.restart(stateV2With(options)).catch(() => {});
     expect(onError).toHaveBeenCalledWith(expect.objectContaining({ message: expect.stringContaining(message) }));
   });
 });
 
 it('an older release rejects `ready()` and leaves the data intact if no member can revert it', async () => {
-  const [cluster, onError] = [await StateCluster.start<AnyState>(secondWith({})), vi.fn()];
-  await cluster.settled(cluster.client(second).state['book']!('1A', 'ann'));
+  const [cluster, onError] = [await StateCluster.start<AnyState>(stateV2With({})), vi.fn()];
+  await cluster.settled(cluster.client(stateV2).state['book']!('1A', 'ann'));
   const refusal = {
     code: 'version-differs',
     message: expect.stringContaining('the data has version 2, and the program of'),
   };
   for (const id of ids) {
     await cluster.crash(id);
-    expect(await cluster.rejection((await cluster.open(id, first, { onError })).ready())).toMatchObject(refusal);
+    expect(await cluster.rejection((await cluster.open(id, stateV1, { onError })).ready())).toMatchObject(refusal);
   }
   await cluster.clock.run(2000);
   expect(onError.mock.calls).toMatchObject(ids.map(() => [refusal]));
-  expect(await cluster.rejection(cluster.client(first).state['book']!('1A', 'bob'))).toMatchObject(refusal);
+  expect(await cluster.rejection(cluster.client(stateV1).state['book']!('1A', 'bob'))).toMatchObject(refusal);
   await cluster.crash('a');
-  await cluster.settled((await cluster.open('a', second, { revertTo: 1 })).ready());
-  expect(await cluster.settled(cluster.client(first).state['ownerOf']!('1A'))).toBe('ann');
+  await cluster.settled((await cluster.open('a', stateV2, { revertTo: 1 })).ready());
+  expect(await cluster.settled(cluster.client(stateV1).state['ownerOf']!('1A'))).toBe('ann');
 });
 
 it.each([['a'], ['a', 'b']])(
@@ -168,15 +168,15 @@ it.each([['a'], ['a', 'b']])(
       await cluster.clock.run(2000);
       return cluster.replicas.get('a')!;
     };
-    await cluster.settled((await deployAll(second)).state['book']!('1A', 'ann'));
-    expect((await deployAll(second, { revertTo: 1 })).status().state.dataVersion).toBe(1);
-    expect((await deployAll(first)).local['ownerOf']!('1A')).toBe('ann');
+    await cluster.settled((await deployAll(stateV2)).state['book']!('1A', 'ann'));
+    expect((await deployAll(stateV2, { revertTo: 1 })).status().state.dataVersion).toBe(1);
+    expect((await deployAll(stateV1)).local['ownerOf']!('1A')).toBe('ann');
   },
 );
 
 it.each([
-  [second, 2],
-  [secondWith({}), 1],
+  [stateV2, 2],
+  [stateV2With({}), 1],
 ])('`revertTo` is rejected unless it is older and the state defines `revert` (%#)', async (state, revertTo) => {
   await expect(new StateCluster<AnyState>().open('a', state, { revertTo })).rejects.toMatchObject({
     option: 'revertTo',
@@ -184,7 +184,7 @@ it.each([
 });
 
 it("a new cluster starts at its state's version without migrating", async () => {
-  await using one = await openTestState(second);
+  await using one = await openTestState(stateV2);
   expect([await one.state.migrations(), one.replica.status().state.dataVersion]).toEqual([0, 2]);
 });
 
@@ -196,10 +196,10 @@ it("`migrate` receives the data's version when releases were skipped", async () 
 });
 
 it('a migration that overwrites an entry preserves its expiry', async () => {
-  await using one = await openTestState(first);
+  await using one = await openTestState(stateV1);
   await one.state.book('1A', 'ann', 60_000);
   const next = await one.restart(
-    defineState(first.collections, first.commands, first.queries, {
+    defineState(stateV1.collections, stateV1.commands, stateV1.queries, {
       version: 2,
       migrate: ({ seats }) => seats.set('1A', 'ANN'),
     }),
@@ -245,6 +245,6 @@ it('a migration that moves a map waits until its expired entries are deleted', a
   await Promise.all(Array.from({ length: 400 }, (_, at) => cluster.state.book(`${at}`, 'bob', 5000)));
   await cluster.crash('a');
   await cluster.advance(5000);
-  const { state } = await cluster.restart('a', second);
+  const { state } = await cluster.restart('a', stateV2);
   expect([await state.migrations(), await state.ownerOf('399')]).toEqual([1, undefined]);
 });

@@ -5,11 +5,11 @@ import { VirtualClock } from '../../../src/entries/testing.js';
 import { WatchForwarder } from '../../../src/replication/state/watches/forwarder.js';
 import { READ } from '../../../src/replication/state/watches/protocol.js';
 import { HeldRounds, SentRounds } from '../../../src/replication/state/watches/rounds.js';
-import { follow, state } from './watch-setup.js';
+import { collectResults, state } from './watch-setup.js';
 
 it('a watch recovers a lost response within two probe intervals', async () => {
   await using cluster = await openTestCluster(state, { members: 1 });
-  const seen = await follow(cluster, cluster.client().watch('sum'));
+  const seen = await collectResults(cluster, cluster.client().watch('sum'));
   cluster.disturb({ loss: 1 });
   await cluster.member('a').state.add();
   await cluster.advance(20);

@@ -10,8 +10,8 @@ import {
 } from '../../../src/entries/state.js';
 import type { TestTime } from '../../../src/entries/state/testing.js';
 
-export const ran = vi.fn();
-const noted = <Value>(value: Value): Value => (ran(), value);
+export const querySpy = vi.fn();
+const tracked = <Value>(value: Value): Value => (querySpy(), value);
 
 export const collections = {
   values: map<string, number>(),
@@ -29,13 +29,13 @@ export const state = defineState(
     add: ({ sum }) => sum.add(),
   },
   {
-    get: ({ values }, key: string) => noted(values.get(key)),
+    get: ({ values }, key: string) => tracked(values.get(key)),
     has: ({ values }, key: string) => values.has(key),
     expires: ({ values }, key: string) => expiresAt(values, key) !== undefined,
     size: ({ values }) => values.size,
     keys: ({ values }) => [...values.keys()],
     users: ({ byUser }) => [...byUser.keys()].length,
-    seatsOf: ({ byUser }, user: string) => noted([...byUser.keys({ prefix: [user] })]),
+    seatsOf: ({ byUser }, user: string) => tracked([...byUser.keys({ prefix: [user] })]),
     first: ({ line }) => line.peek(),
     waiting: ({ line }) => line.size,
     line: ({ line }) => [...line],
@@ -52,7 +52,7 @@ export const state = defineState(
 );
 
 /** Consumes a watch in the background. Returns a live list of its results, followed by any error. */
-export async function follow(time: TestTime, watch: QueryWatch<unknown>): Promise<unknown[]> {
+export async function collectResults(time: TestTime, watch: QueryWatch<unknown>): Promise<unknown[]> {
   const seen: unknown[] = [];
   const read = async () => {
     for await (const answer of watch) seen.push(answer);

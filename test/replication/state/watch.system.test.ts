@@ -3,12 +3,12 @@ import { defineState } from '../../../src/entries/state.js';
 import { openTestCluster, openTestState } from '../../../src/entries/state/testing.js';
 import { intercept } from '../../io/requests/intercept.js';
 import { ids, StateCluster } from './cluster.js';
-import { collections, follow, ran, state } from './watch-setup.js';
+import { collections, collectResults, querySpy, state } from './watch-setup.js';
 
 describe("a client's watch", () => {
   it.each(ids)('continues when %s crashes', async (id) => {
     await using cluster = await openTestCluster(state);
-    const seen = await follow(cluster, cluster.client().watch('sum'));
+    const seen = await collectResults(cluster, cluster.client().watch('sum'));
     await cluster.crash(id);
     await cluster.state.add().then(() => cluster.advance(5000));
     expect(seen).toEqual([0, 1]);
@@ -16,7 +16,7 @@ describe("a client's watch", () => {
 
   it('moves to another member when its member is partitioned', async () => {
     await using cluster = await openTestCluster(state);
-    const seen = await follow(cluster, cluster.client().watch('sum'));
+    const seen = await collectResults(cluster, cluster.client().watch('sum'));
     cluster.partition(['a'], ['b', 'c']);
     await cluster
       .member('b')
@@ -46,7 +46,7 @@ describe("a client's watch", () => {
   it('reports a long outage of all members, and then resumes', async () => {
     const onError = vi.fn();
     await using cluster = await openTestCluster(state, { onError });
-    const seen = await follow(cluster, cluster.watch('sum'));
+    const seen = await collectResults(cluster, cluster.watch('sum'));
     for (const id of ids) await cluster.crash(id);
     await cluster.advance(40_000);
     expect(onError).toHaveBeenCalledTimes(1);
@@ -63,7 +63,9 @@ describe("a client's watch", () => {
     });
     await using cluster = await openTestCluster(state);
     await cluster.state.add();
-    const seen = await Promise.all([cluster, cluster.member('c')].map(({ watch }) => follow(cluster, watch('sum'))));
+    const seen = await Promise.all(
+      [cluster, cluster.member('c')].map(({ watch }) => collectResults(cluster, watch('sum'))),
+    );
     for (const id of ['a', 'b']) {
       await cluster.crash(id).then(() => cluster.restart(id, cents));
       await cluster.advance(3000);
@@ -75,7 +77,7 @@ describe("a client's watch", () => {
   it('reports no outage for restarts that are far apart', async () => {
     const onError = vi.fn();
     await using cluster = await openTestCluster(state, { heartbeatIntervalMs: 400, onError });
-    await follow(cluster, cluster.watch('sum'));
+    await collectResults(cluster, cluster.watch('sum'));
     for (const id of [...ids, ...ids]) {
       await cluster.stop(id).then(() => cluster.restart(id));
       await cluster.advance(15_000);
@@ -89,14 +91,14 @@ describe('a watched query', () => {
     await using one = await openTestState(state);
     await Promise.all(
       Array.from({ length: 100 }, (_, at) => [
-        follow(one, one.watch('get', [`${at}`])),
-        follow(one, one.watch('seatsOf', [`${at}`])),
+        collectResults(one, one.watch('get', [`${at}`])),
+        collectResults(one, one.watch('seatsOf', [`${at}`])),
       ]).flat(),
     );
-    ran.mockClear();
+    querySpy.mockClear();
     await Promise.all([one.state.put('other', 1), one.state.book('10x', 1), one.state.add()]).then(() =>
       one.advance(10),
     );
-    expect(ran).not.toHaveBeenCalled();
+    expect(querySpy).not.toHaveBeenCalled();
   });
 });

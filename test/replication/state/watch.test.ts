@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { openTestCluster, openTestState } from '../../../src/entries/state/testing.js';
 import { ids, StateCluster } from './cluster.js';
-import { ran, state, follow } from './watch-setup.js';
+import { querySpy, state, collectResults } from './watch-setup.js';
 import { pauseInBackground } from '../../../src/base/waiting/index.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { READ } from '../../../src/replication/state/watches/protocol.js';
@@ -27,7 +27,9 @@ describe('a watch', () => {
     await using cluster = await openTestCluster(state);
     await cluster.state.put('old', 0);
     const watchers = [cluster, ...ids.map((id) => cluster.member(id))];
-    const seen = await Promise.all(watchers.map(({ watch }) => follow(cluster, watch(query as 'sum', args as []))));
+    const seen = await Promise.all(
+      watchers.map(({ watch }) => collectResults(cluster, watch(query as 'sum', args as []))),
+    );
     await cluster.state[command as 'add'](...(given as []));
     await cluster.advance(10);
     expect(seen).toEqual(watchers.map(() => expected));
@@ -35,14 +37,14 @@ describe('a watch', () => {
 
   it("yields changes under `replicate: 'calls'`", async () => {
     await using one = await openTestState(state, { replicate: 'calls' });
-    const seen = await follow(one, one.watch('get', ['k']));
+    const seen = await collectResults(one, one.watch('get', ['k']));
     await one.state.put('k', 1).then(() => one.advance(10));
     expect(seen).toEqual([undefined, 1]);
   });
 
   it('tracks a new dependency even if the change that added it left the result unchanged', async () => {
     await using one = await openTestState(state);
-    const seen = await follow(one, one.watch('pointed'));
+    const seen = await collectResults(one, one.watch('pointed'));
     await one.state.put('pointer', 7).then(() => one.advance(10));
     await one.state.put('7', 1).then(() => one.advance(10));
     expect(seen).toEqual([undefined, 1]);
@@ -50,7 +52,7 @@ describe('a watch', () => {
 
   it('yields a new result as time passes if its query reads `context.time`', async () => {
     await using one = await openTestState(state);
-    const seen = await follow(one, one.watch('isAfter', [one.clock.wall() + 2500]));
+    const seen = await collectResults(one, one.watch('isAfter', [one.clock.wall() + 2500]));
     await one.advance(3600);
     expect(seen).toEqual([false, true]);
   });
@@ -58,7 +60,7 @@ describe('a watch', () => {
   it('yields a new result when an entry expires', async () => {
     await using one = await openTestState(state);
     await one.state.put('k', 1, 100_000);
-    const seen = await follow(one, one.watch('get', ['k']));
+    const seen = await collectResults(one, one.watch('get', ['k']));
     await one.advance(100_010);
     expect(seen).toEqual([1, undefined]);
   });
@@ -71,7 +73,7 @@ describe('a watch', () => {
     });
     const leader = await cluster.leader();
     const late = cluster.member(ids.find((id) => id !== leader)!);
-    const seen = await follow(cluster, late.watch('sum'));
+    const seen = await collectResults(cluster, late.watch('sum'));
     cluster.isolate(late.id);
     await cluster.member(leader).state.add();
     await cluster.member(leader).snapshot();
@@ -84,16 +86,16 @@ describe('a watch', () => {
 describe('a watched query', () => {
   it('is shared by identical watches instead of rerunning for each', async () => {
     await using one = await openTestState(state);
-    const seen = await Promise.all(Array.from({ length: 100 }, () => follow(one, one.watch('get', ['k']))));
-    ran.mockClear();
+    const seen = await Promise.all(Array.from({ length: 100 }, () => collectResults(one, one.watch('get', ['k']))));
+    querySpy.mockClear();
     await one.state.put('k', 1).then(() => one.advance(10));
-    expect([ran.mock.calls.length, seen[99]]).toEqual([2, [undefined, 1]]);
+    expect([querySpy.mock.calls.length, seen[99]]).toEqual([2, [undefined, 1]]);
   });
 });
 
 it('a watch yields nothing for a write that leaves its result unchanged', async () => {
   await using one = await openTestState(state);
-  const seen = await follow(one, one.watch('has', ['k']));
+  const seen = await collectResults(one, one.watch('has', ['k']));
   for (const value of [1, 2, 3]) await one.state.put('k', value).then(() => one.advance(40_000));
   expect(seen).toEqual([false, true]);
 });
@@ -111,7 +113,7 @@ it("a watch never yields a leader's uncommitted changes", async () => {
   await using cluster = await openTestCluster(state);
   const leader = cluster.member(await cluster.leader());
   await leader.state.add();
-  const seen = await follow(cluster, leader.watch('sum'));
+  const seen = await collectResults(cluster, leader.watch('sum'));
   cluster.isolate(leader.id);
   leader.replica.state.add().catch(() => {});
   await cluster.advance(500);
@@ -121,7 +123,7 @@ it("a watch never yields a leader's uncommitted changes", async () => {
 describe('the end of a watch', () => {
   it('a watch throws the error that its query throws', async () => {
     await using one = await openTestState(state);
-    const seen = await follow(one, one.watch('positive'));
+    const seen = await collectResults(one, one.watch('positive'));
     await one.state.add().then(() => one.advance(10));
     expect(seen).toMatchObject([0, { code: 'refused' }]);
   });
@@ -129,7 +131,7 @@ describe('the end of a watch', () => {
   it('an aborted watch throws the abort reason, and is removed from the member', async () => {
     await using cluster = await openTestCluster(state);
     const controller = new AbortController();
-    const seen = await follow(cluster, cluster.watch('sum', [], { signal: controller.signal }));
+    const seen = await collectResults(cluster, cluster.watch('sum', [], { signal: controller.signal }));
     const waiting = () => ids.reduce((sum, id) => sum + cluster.member(id).replica.status().state.watches, 0);
     expect(waiting()).toBe(1);
     controller.abort('enough');
@@ -169,7 +171,7 @@ describe('opening a watch', () => {
   it("fails beyond the member's `maxWatches`, without affecting other watches", async () => {
     await using cluster = await openTestCluster(state, { members: 1, maxWatches: 2 });
     const seen = [];
-    for (let i = 0; i < 3; i++) seen.push(await follow(cluster, cluster.client().watch('sum')));
+    for (let i = 0; i < 3; i++) seen.push(await collectResults(cluster, cluster.client().watch('sum')));
     await cluster.state.add().then(() => cluster.advance(10));
     expect(seen).toMatchObject([[0, 1], [0, 1], [limit]]);
   });

@@ -3,13 +3,13 @@ import { seededRandom } from '../../../src/entries/core.js';
 import { create, parseMessage, type ElectionMessage, type ZabState } from '../../../src/entries/zab.js';
 import { seedsFor } from '../../support/budget.js';
 import { hasDefaultSeeds, namingSeed } from '../seeds.js';
-import { NARROW, RandomInputs, type ElectionMessages } from '../raft/random-inputs.js';
+import { SMALL_LIMITS, RandomInputs, type ElectionMessages } from '../raft/random-inputs.js';
 import { Server } from './script.js';
 
 type Messages = ElectionMessages<ElectionMessage, ZabState>;
 
 /** Generates plausible election messages, biased towards letting this server advance. */
-const likely: Messages = ({ election, log, currentTerm }, term, below) => {
+const likelyMessages: Messages = ({ election, log, currentTerm }, term, below) => {
   const zxid = { epoch: below(term + 1), index: below(log.lastIndex + 2) };
   const round = Math.max(0, election.round + below(3) - 1);
   const state = (['looking', 'following', 'leading'] as const)[below(3)]!;
@@ -25,8 +25,8 @@ const likely: Messages = ({ election, log, currentTerm }, term, below) => {
 };
 
 /** The plausible messages, with extreme numbers and unknown servers in some fields. */
-const forged: Messages = (state, term, below) =>
-  likely(state, term, below).map((message) => {
+const forgedMessages: Messages = (state, term, below) =>
+  likelyMessages(state, term, below).map((message) => {
     const fields = Object.entries(message).map(([name, value]: [string, unknown]) => {
       if (below(6) > 0) return [name, value];
       if (name === 'leader') return [name, `stranger${below(1e6)}`];
@@ -40,7 +40,7 @@ function run(
   messages: Messages,
   look: (state: ZabState) => void,
 ): ReturnType<RandomInputs<ElectionMessage, ZabState>['drive']> {
-  const { machine, options } = new Server('a', { ...NARROW, seed, log: [1, 1, 1, 1], committed: 4 });
+  const { machine, options } = new Server('a', { ...SMALL_LIMITS, seed, log: [1, 1, 1, 1], committed: 4 });
   const inputs = new RandomInputs(seededRandom(seed), () => machine.state(), messages);
   return inputs.drive(machine, { copy: (state) => create(options, state), look });
 }
@@ -48,14 +48,14 @@ function run(
 describe('a Zab machine', () => {
   it('behaves identically when resumed from a copy of its state, at any step and in any role', () => {
     const roles = new Set<string>();
-    for (const seed of seedsFor(12, 30)) namingSeed(run)(seed, likely, ({ role }) => roles.add(role));
+    for (const seed of seedsFor(12, 30)) namingSeed(run)(seed, likelyMessages, ({ role }) => roles.add(role));
     if (!hasDefaultSeeds) return;
     expect([...roles].sort()).toEqual(['elected', 'follower', 'joining', 'leader', 'looking', 'prospective']);
   });
 
   it('keeps its state bounded and sends only parseable messages under forged input', () => {
     for (const seed of seedsFor(6, 30)) {
-      const done = namingSeed(run)(seed, forged, ({ votes, election }) => {
+      const done = namingSeed(run)(seed, forgedMessages, ({ votes, election }) => {
         expect(['a', 'b', 'c']).toEqual(expect.arrayContaining(Object.keys(votes)));
         expect(JSON.stringify(election).length).toBeLessThan(300);
       });

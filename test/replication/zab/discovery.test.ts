@@ -230,7 +230,7 @@ describe('a prospective leader', () => {
   });
 
   it('refuses proposals', () => {
-    expect(prospective().propose(1).said('refused')).toMatchObject([{ reason: 'notLeader' }]);
+    expect(prospective().propose(1).outputsOf('refused')).toMatchObject([{ reason: 'notLeader' }]);
   });
 
   it('starts its epoch only once, despite later replies', () => {

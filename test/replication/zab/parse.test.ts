@@ -13,8 +13,8 @@ const examples: readonly ZabMessage[] = [
   { type: 'observerInfo' },
 ];
 
-const NEVER: readonly unknown[] = [undefined, null, {}, [], -1, 1.5, NaN, Infinity, 2 ** 53, 1n, ''];
-const WRONG: Readonly<Record<string, readonly unknown[]>> = {
+const ALWAYS_INVALID: readonly unknown[] = [undefined, null, {}, [], -1, 1.5, NaN, Infinity, 2 ** 53, 1n, ''];
+const INVALID_BY_TYPE: Readonly<Record<string, readonly unknown[]>> = {
   number: ['1', true],
   boolean: [0, 'true'],
   string: [1, true, 'x'.repeat(10_000)],
@@ -27,7 +27,7 @@ describe.each(examples)('parsing the message $type', (example) => {
 
   it('drops the message if any field is missing or invalid', () => {
     for (const [field, value] of Object.entries(example)) {
-      for (const wrong of [...NEVER, ...WRONG[typeof value]!]) {
+      for (const wrong of [...ALWAYS_INVALID, ...INVALID_BY_TYPE[typeof value]!]) {
         expect(parseMessage({ ...example, [field]: wrong }), field).toBeUndefined();
       }
     }

@@ -10,10 +10,10 @@ import {
 } from '../../../src/entries/zab.js';
 import { voterIdsIn } from '../../../src/replication/consensus/leader-log/configuration.js';
 import { lastTerm } from '../../../src/replication/consensus/leader-log/log.js';
-import { ScriptedGroup, ScriptedServer, type Beginning, type Taken } from '../raft/script.js';
+import { ScriptedGroup, ScriptedServer, type InitialServerState, type StepResult } from '../raft/script.js';
 
 /** The effects of one step of a Zab server. */
-export type Done = Taken<ElectionMessage>;
+export type ZabStepResult = StepResult<ElectionMessage>;
 
 /** The voters of a larger ensemble. */
 export const FIVE: readonly NodeId[] = ['a', 'b', 'c', 'd', 'e'];
@@ -23,7 +23,7 @@ export const FIVE: readonly NodeId[] = ['a', 'b', 'c', 'd', 'e'];
  * vote.
  */
 export class Server extends ScriptedServer<ElectionMessage, ZabState, ZabOptions> {
-  constructor(id: NodeId, options: Beginning & Partial<ZabOptions> = {}) {
+  constructor(id: NodeId, options: InitialServerState & Partial<ZabOptions> = {}) {
     super({ initialState, create }, id, options);
   }
 
@@ -38,53 +38,53 @@ export class Server extends ScriptedServer<ElectionMessage, ZabState, ZabOptions
   }
 
   /** Lets its election timeout pass. */
-  timeOut(): Done {
+  timeOut(): ZabStepResult {
     return this.pass(Math.max(0, this.state.timers.election - this.now));
   }
 
   /** Delivers a notification. By default the sender is `looking` in the same round, with the same history. */
-  vote(from: NodeId, leader: NodeId, rest: Partial<Notification> = {}): Done {
+  vote(from: NodeId, leader: NodeId, rest: Partial<Notification> = {}): ZabStepResult {
     const { round } = this.state.election;
     return this.receive(from, { type: 'notification', round, state: 'looking', leader, ...this.zxid, ...rest });
   }
 
-  followerInfo(from: NodeId, acceptedEpoch: number): Done {
+  followerInfo(from: NodeId, acceptedEpoch: number): ZabStepResult {
     return this.receive(from, { type: 'followerInfo', acceptedEpoch });
   }
 
   /** Delivers `leaderInfo`, by default from a server with the same history. */
-  leaderInfo(from: NodeId, newEpoch: number, rest: Partial<Zxid & { isHandover: boolean }> = {}): Done {
+  leaderInfo(from: NodeId, newEpoch: number, rest: Partial<Zxid & { isHandover: boolean }> = {}): ZabStepResult {
     return this.receive(from, { type: 'leaderInfo', newEpoch, isHandover: false, ...this.zxid, ...rest });
   }
 
   /** Delivers `ackEpoch`, by default for the proposed epoch and from a server with the same history. */
-  ackEpoch(from: NodeId, rest: Partial<Zxid & { newEpoch: number }> = {}): Done {
+  ackEpoch(from: NodeId, rest: Partial<Zxid & { newEpoch: number }> = {}): ZabStepResult {
     return this.receive(from, { type: 'ackEpoch', newEpoch: this.state.currentTerm, ...this.zxid, ...rest });
   }
 
   /** Begins a round in which all vote for one server. */
-  settleOn(leader: NodeId): Done {
+  settleOn(leader: NodeId): ZabStepResult {
     this.timeOut();
-    return this.#hearAll('looking', (id) => this.vote(id, leader));
+    return this.#receiveFromVoters('looking', (id) => this.vote(id, leader));
   }
 
   /** Wins an election, and proposes the next epoch. */
-  prospect(): Done {
+  prospect(): ZabStepResult {
     this.settleOn(this.id);
-    return this.#hearAll('elected', (id) => this.followerInfo(id, this.state.currentTerm));
+    return this.#receiveFromVoters('elected', (id) => this.followerInfo(id, this.state.currentTerm));
   }
 
-  elect(): Done {
+  elect(): ZabStepResult {
     this.prospect();
     this.stored();
-    return this.#hearAll('prospective', (id) => this.ackEpoch(id));
+    return this.#receiveFromVoters('prospective', (id) => this.ackEpoch(id));
   }
 
   /** Delivers a message from each voter in turn, until this server leaves `role`. */
-  #hearAll(role: ZabState['role'], hear: (id: NodeId) => Done): Done {
+  #receiveFromVoters(role: ZabState['role'], deliver: (id: NodeId) => ZabStepResult): ZabStepResult {
     for (const id of voterIdsIn(this.configuration).filter((other) => other !== this.id)) {
-      const done = hear(id);
-      if (this.state.role !== role) return done;
+      const result = deliver(id);
+      if (this.state.role !== role) return result;
     }
     throw new Error(`${this.id} is still ${role}`);
   }
@@ -108,6 +108,6 @@ export class Ensemble extends ScriptedGroup<ElectionMessage, Server> {
 }
 
 /** The recipients of a step's messages. */
-export function receivers({ messages }: Done): NodeId[] {
+export function receivers({ messages }: ZabStepResult): NodeId[] {
   return messages.map(({ to }) => to);
 }

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { initialState, replay } from '../../../src/entries/zab.js';
 import { configurationOf, entries, type Message } from '../raft/script.js';
-import { Ensemble, Server, type Done } from './script.js';
+import { Ensemble, Server, type ZabStepResult } from './script.js';
 
 /**
  * Elects `a` for epoch 3, with the history 1:1 1:2 2:1 2:2, while `b` is partitioned. Then reconnects `b` and returns
@@ -10,7 +10,7 @@ import { Ensemble, Server, type Done } from './script.js';
 function synchronise(b: Server, options: { logMemoryBytes?: number } = {}): string[] {
   const log = [1, 1, 2, 2];
   const ensemble = new Ensemble(new Server('a', { log, ...options }), b, new Server('c', { log: [1] }));
-  ensemble.cut('b');
+  ensemble.isolate('b');
   ensemble.pass(300);
   expect(ensemble.leaders).toEqual(['a']);
   ensemble.heal();
@@ -21,7 +21,7 @@ function synchronise(b: Server, options: { logMemoryBytes?: number } = {}): stri
   return taken;
 }
 
-function piece(b: Server, offset: number, done: boolean): Done {
+function deliverChunk(b: Server, offset: number, done: boolean): ZabStepResult {
   const snapshot = { lastIncludedIndex: 9, lastIncludedTerm: 2, configuration: configurationOf(['a', 'b', 'c']) };
   return b.receive('a', { type: 'installSnapshot', term: 3, ...snapshot, offset, data: Uint8Array.of(1), done });
 }
@@ -85,7 +85,7 @@ describe('a follower', () => {
   it('acknowledges a snapshot that its log covers only when that log is durable', () => {
     const b = new Server('b', { log: [1, 1, 1, 1, 1, 1, 1, 1] });
     b.append('a', { term: 3, entries: entries(8, 2) });
-    expect(piece(b, 0, false).after('installSnapshotReply')).toEqual([b.written]);
+    expect(deliverChunk(b, 0, false).after('installSnapshotReply')).toEqual([b.written]);
   });
 
   it("commits only entries known to match the leader's when a commit overtakes its proposal", () => {
@@ -115,12 +115,12 @@ describe('a follower', () => {
     const b = new Server('b', { log: [1, 1, 1, 1], committed: 2 });
     b.timeOut();
     expect(b.state.applying).toBe(2);
-    expect(b.append('a', { ...TRUNC, leaderCommit: 4 }).said('apply')).toMatchObject([{ entries: TRUNC.entries }]);
+    expect(b.append('a', { ...TRUNC, leaderCommit: 4 }).outputsOf('apply')).toMatchObject([{ entries: TRUNC.entries }]);
   });
 
   it('reports a snapshot as installed only once it is durable', () => {
     const b = new Server('b', { log: [1] });
-    piece(b, 0, true);
+    deliverChunk(b, 0, true);
     const received = b.command({ type: 'snapshotReceived', index: 9, offset: 1 });
     expect(received.sent('installSnapshotReply')).toMatchObject([{ installed: false }]);
     expect(b.command({ type: 'installed', index: 9 }).sent('installSnapshotReply')).toMatchObject([
@@ -129,14 +129,14 @@ describe('a follower', () => {
   });
 
   it('restarts a snapshot from offset 0 if it lacks the earlier chunks', () => {
-    const done = piece(new Server('b', { log: [1] }), 5, true);
-    expect(done.said('receiveSnapshot')).toEqual([]);
+    const done = deliverChunk(new Server('b', { log: [1] }), 5, true);
+    expect(done.outputsOf('receiveSnapshot')).toEqual([]);
     expect(done.sent('installSnapshotReply')).toMatchObject([{ offset: 0, installed: false }]);
   });
 
   it('accepts no entries while a snapshot is about to replace its log', () => {
     const b = new Server('b', { log: [1] });
-    piece(b, 0, true);
+    deliverChunk(b, 0, true);
     expect(b.append('a', { entries: entries(1, 1) }).writes).toEqual([]);
   });
 });

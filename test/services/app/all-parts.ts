@@ -43,4 +43,4 @@ export async function expectSharedSagas(one: App, other: App): Promise<void> {
 }
 
 /** Options for an app that runs the `doubling` saga and polls often. */
-export const RUNNING = { sagas: [doubling], coordinator: { pollMs: 20 }, pollMs: 20 };
+export const SAGA_OPTIONS = { sagas: [doubling], coordinator: { pollMs: 20 }, pollMs: 20 };

@@ -12,16 +12,16 @@ import { isInstalled } from '../../support/servers/installed.js';
 import { startMariadb } from '../../support/servers/mariadb.js';
 import { administer, startPostgres, type PostgresServer } from '../../support/servers/postgres.js';
 import { doubling, RULE } from './all-parts.js';
-import { expectOwnTransactions } from './own-transactions.js';
+import { expectJoinsUserTransactions } from './user-transactions.js';
 
 const log = vi.fn();
 const warnings = (): string => JSON.stringify(log.mock.calls);
-const open = (place: string | Database) => openApp(place as string, { log });
+const open = (target: string | Database) => openApp(target as string, { log });
 beforeEach(() => void log.mockClear());
 
 /** Writes one item to each of the five parts, and returns how many of the items already existed. */
-async function visit(place: string | Database): Promise<number> {
-  await using app = await open(place);
+async function touchAllParts(target: string | Database): Promise<number> {
+  await using app = await open(target);
   const found = [
     await app.store.get('key'),
     await app.jobs.queue('mails').get('job'),
@@ -47,10 +47,10 @@ describe.runIf(isInstalled('postgres'))('an app on PostgreSQL', () => {
   afterAll(() => server.stop());
   beforeEach(async () => void (await administer(server.port, `CREATE DATABASE d${++count} OWNER shop`)));
 
-  const at = (role: string, query = ''): string => `postgres://${role}@127.0.0.1:${server.port}/d${count}?${query}`;
+  const urlFor = (role: string, query = ''): string => `postgres://${role}@127.0.0.1:${server.port}/d${count}?${query}`;
   const path = (schemas: string): string => `options=${encodeURIComponent(`-c search_path=${schemas}`)}`;
   function poolOf(role: string, max = 10): pg.Pool {
-    const pool = new pg.Pool({ connectionString: at(role), max });
+    const pool = new pg.Pool({ connectionString: urlFor(role), max });
     onTestFinished(() => pool.end());
     return pool;
   }
@@ -69,9 +69,9 @@ describe.runIf(isInstalled('postgres'))('an app on PostgreSQL', () => {
     ['it may not create schemas', '', 'REVOKE CREATE ON DATABASE $db FROM shop', 'GRANT ALL ON DATABASE $db TO shop'],
   ])('finds its data again if %s', async (_, query, before, between) => {
     await run(before);
-    await visit(at('shop', query));
+    await touchAllParts(urlFor('shop', query));
     await run(between);
-    expect([await visit(at('shop', query)), warnings()]).toEqual([5, '[]']);
+    expect([await touchAllParts(urlFor('shop', query)), warnings()]).toEqual([5, '[]']);
   });
 
   it.each(['', 'CREATE SCHEMA AUTHORIZATION web'])(
@@ -79,25 +79,29 @@ describe.runIf(isInstalled('postgres'))('an app on PostgreSQL', () => {
     async (more) => {
       await (await open(postgresDatabase(poolOf('shop')))).close();
       await run(`${GRANT}; ${more}`);
-      await visit(at('web'));
-      expect([await visit(at('shop')), warnings()]).toEqual([5, '[]']);
+      await touchAllParts(urlFor('web'));
+      expect([await touchAllParts(urlFor('shop')), warnings()]).toEqual([5, '[]']);
     },
   );
 
   it.each([path('staging'), 'schema=staging'])('shares nothing with an app at %s', async (query) => {
     await run(schema('staging'));
-    await visit(at('shop'));
-    expect([await visit(at('shop', query)), await visit(at('shop', query)), warnings()]).toEqual([0, 5, '[]']);
+    await touchAllParts(urlFor('shop'));
+    expect([
+      await touchAllParts(urlFor('shop', query)),
+      await touchAllParts(urlFor('shop', query)),
+      warnings(),
+    ]).toEqual([0, 5, '[]']);
   });
 
   it("does not shadow the user's tables", async () => {
     await run('CREATE TABLE sessions AS SELECT 1 AS own', 'shop');
-    await visit(at('shop', 'prefix=shop'));
+    await touchAllParts(urlFor('shop', 'prefix=shop'));
     expect((await run('SELECT * FROM sessions', 'shop')).rows).toEqual([{ own: 1 }]);
   });
 
   it('creates a single store when first opened concurrently by URL and by pool', async () => {
-    const apps = await Promise.all([at('shop'), postgresDatabase(poolOf('shop')), at('shop')].map(open));
+    const apps = await Promise.all([urlFor('shop'), postgresDatabase(poolOf('shop')), urlFor('shop')].map(open));
     const locks = await Promise.all(apps.map(({ store }) => new Mutex(store, 'books').tryLock()));
     await Promise.all(apps.map((app) => app.close()));
     expect(locks.filter(Boolean).length).toBeLessThanOrEqual(1);
@@ -111,7 +115,7 @@ describe.runIf(isInstalled('postgres'))('an app on PostgreSQL', () => {
       for (const round of [1, 2, 3]) {
         await using app = await (round === 2
           ? openApp(pool, { prefix: 'staging.quorate' })
-          : open(at('shop', 'schema=staging')));
+          : open(urlFor('shop', 'schema=staging')));
         const [sales, database] = [app.streams.stream('sales'), round === 1 && !isOwn ? pool : app.database!];
         await sales.append({ data: round });
         sales.consume('revenue', handle, { database });
@@ -123,7 +127,7 @@ describe.runIf(isInstalled('postgres'))('an app on PostgreSQL', () => {
 
   it("keeps an outbox in the URL's schema whatever the search path is", async () => {
     await run(schema('My-Shop'));
-    await using app = await open(at('shop', 'schema=My-Shop'));
+    await using app = await open(urlFor('shop', 'schema=My-Shop'));
     const [outbox, send] = [new Outbox(app.database!), vi.fn()];
     await outbox.createTable();
     await app.database!.transaction((query) =>
@@ -134,20 +138,20 @@ describe.runIf(isInstalled('postgres'))('an app on PostgreSQL', () => {
   });
 
   it('reports the name of a schema that does not exist', async () => {
-    await expect(open(at('shop', 'schema=typo'))).rejects.toThrow('the schema typo does not exist');
+    await expect(open(urlFor('shop', 'schema=typo'))).rejects.toThrow('the schema typo does not exist');
   });
 
   it('joins user transactions on a single-connection pool, and leaves the pool open', async () => {
     const pool = poolOf('shop', 1);
     const app = await open(postgresDatabase(pool));
-    await expectOwnTransactions(app);
+    await expectJoinsUserTransactions(app);
     await app.close();
     expect((await pool.query('SELECT FROM orders')).rowCount).toBe(3);
   });
 
   it('exposes its pool as app.database, which binds array and JSON parameters correctly', async () => {
-    await using app = await open(at('shop'));
-    await expectOwnTransactions(app);
+    await using app = await open(urlFor('shop'));
+    await expectJoinsUserTransactions(app);
     const [row] = await app.database!.connection((query) =>
       query('SELECT $1::int[] AS ids, $2::jsonb AS json', [[1, 2], '[3]']),
     );
@@ -155,7 +159,7 @@ describe.runIf(isInstalled('postgres'))('an app on PostgreSQL', () => {
   });
 
   it("renews a lock while the user's queries occupy the whole pool", async () => {
-    await using app = await openApp(at('shop'), { poolSize: 4 });
+    await using app = await openApp(urlFor('shop'), { poolSize: 4 });
     const lock = await new Mutex(app.store, 'kept', { ttlMs: 2000 }).lock();
     await Promise.all([1, 2, 3, 4].map(() => app.database!.connection((query) => query('SELECT pg_sleep(2.2)'))));
     expect(lock.signal.aborted).toBe(false);
@@ -163,22 +167,25 @@ describe.runIf(isInstalled('postgres'))('an app on PostgreSQL', () => {
 
   describe('with the store in a schema named after the role', () => {
     beforeEach(async () => {
-      await (await connectPostgres({ url: at('shop'), schema: 'shop' })).close();
-      await visit(at('shop', `prefix=shop&${path('public')}`));
+      await (await connectPostgres({ url: urlFor('shop'), schema: 'shop' })).close();
+      await touchAllParts(urlFor('shop', `prefix=shop&${path('public')}`));
     });
 
     it.each(['', path('shop,public')])(
       'keeps using its existing tables, which are later on the search path: %s',
       async (query) => {
-        expect([await visit(at('shop', `prefix=shop&${query}`)), warnings()]).toEqual([5, '[]']);
+        expect([await touchAllParts(urlFor('shop', `prefix=shop&${query}`)), warnings()]).toEqual([5, '[]']);
       },
     );
 
     it("warns of tables split across two schemas, and recovers with the guide's procedure", async () => {
-      const [oldUrl, newUrl] = [at('shop', `prefix=shop&${path('public')}`), at('shop', 'prefix=shop&schema=shop')];
+      const [oldUrl, newUrl] = [
+        urlFor('shop', `prefix=shop&${path('public')}`),
+        urlFor('shop', 'prefix=shop&schema=shop'),
+      ];
       await (await open(newUrl)).close();
       await run('DROP TABLE shop.shop_store_head');
-      await using split = await open(at('shop', 'prefix=shop'));
+      await using split = await open(urlFor('shop', 'prefix=shop'));
       expect(warnings()).toMatch(/uses those in shop, and does not see .* in public/);
       await split.jobs.queue('mails').add(2);
       log.mockClear();
@@ -195,7 +202,7 @@ describe.runIf(isInstalled('postgres'))('an app on PostgreSQL', () => {
       await old.close();
       await run('DROP TABLE public.shop_transactions, public.shop_transactions_steps');
 
-      await using app = await open(at('shop', 'prefix=shop'));
+      await using app = await open(urlFor('shop', 'prefix=shop'));
       const { waiting } = await app.jobs.queue('mails').counts();
       expect([waiting, handle.mock.calls.length, (await app.store.get('key'))?.text, warnings()]).toEqual([
         2,
@@ -215,8 +222,8 @@ it.runIf(isInstalled('mariadb'))(
     const url = `mysql://root@127.0.0.1:${server.port}/test`;
     const pool = createPool(url);
     onTestFinished(() => pool.end());
-    expect([await visit(url), await visit(mysqlDatabase(pool))]).toEqual([0, 5]);
+    expect([await touchAllParts(url), await touchAllParts(mysqlDatabase(pool))]).toEqual([0, 5]);
     await using app = await open(mysqlDatabase(pool));
-    await expectOwnTransactions(app);
+    await expectJoinsUserTransactions(app);
   },
 );

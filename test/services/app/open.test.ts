@@ -7,9 +7,9 @@ import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
 import { partsOf } from '../../../src/services/app/create-app.js';
 import { requireProtection } from '../../../src/services/app/node/cluster.js';
 import { readAppUrl } from '../../../src/services/app/node/location.js';
-import { temporaryDirectory } from '../../io/storage/temporary-place.js';
+import { temporaryDirectory } from '../../io/storage/temporary-journal.js';
 import { freePorts } from '../../e2e/process/free-ports.js';
-import { doubling, expectSharedParts, expectSharedSagas, RULE, RUNNING } from './all-parts.js';
+import { doubling, expectSharedParts, expectSharedSagas, RULE, SAGA_OPTIONS } from './all-parts.js';
 
 const state = defineState({ stock: counter() }, { restock: ({ stock }, count: number) => stock.add(count) });
 const SECRET = 'sixteen-bytes-or-more';
@@ -26,8 +26,8 @@ describe('readAppUrl', () => {
       'quorate://a=one:1,b=[::1]:2,c=one:3/?cluster=shop&secret=s',
       { members: { a: 'one:1', b: '[::1]:2', c: 'one:3' }, cluster: 'shop', secret: 's' },
     ],
-  ])('parses %j', async (url, place) => {
-    expect(await readAppUrl(url)).toMatchObject(place);
+  ])('parses %j', async (url, expected) => {
+    expect(await readAppUrl(url)).toMatchObject(expected);
   });
 
   it.each([
@@ -48,16 +48,16 @@ describe('readAppUrl', () => {
     ['quorate://:hidden@a=one:1', 'secret-file'],
     ['quorate://a=one:1/shop', '?cluster='],
     ['quorate://a=one:1?secert=hidden', 'found secert'],
-  ])('rejects %j without revealing a secret', async (url, said) => {
+  ])('rejects %j without revealing a secret', async (url, message) => {
     const reading = readAppUrl(url);
-    await expect(reading).rejects.toMatchObject({ code: 'invalid-option', message: expect.stringContaining(said) });
+    await expect(reading).rejects.toMatchObject({ code: 'invalid-option', message: expect.stringContaining(message) });
     await expect(reading).rejects.not.toThrow('hidden');
   });
 });
 
 describe('the parts of an app', () => {
   it.each([undefined, state])('all parts work together in memory (%#)', async (state) => {
-    await using app = await openApp('memory:', { ...RUNNING, state } as AppOptions);
+    await using app = await openApp('memory:', { ...SAGA_OPTIONS, state } as AppOptions);
     await expectSharedParts(app, app);
     await expectSharedSagas(app, app);
     expect(Object.keys(app.state ?? {})).toEqual(state ? ['restock'] : []);
@@ -65,7 +65,7 @@ describe('the parts of an app', () => {
 
   it('apps on the same SQLite file share all parts, unless their prefixes differ', async () => {
     const url = `sqlite:${await temporaryDirectory()}/app.db`;
-    await using one = await openApp(url, RUNNING);
+    await using one = await openApp(url, SAGA_OPTIONS);
     await using other = await openApp(url);
     await expectSharedParts(one, other);
     await expectSharedSagas(one, other);
@@ -81,7 +81,7 @@ describe('the parts of an app', () => {
     const directory = await temporaryDirectory();
     await writeFile(join(directory, 'secret'), `${SECRET}\n`);
     const url = `quorate://a=127.0.0.1:${(await freePorts(1))[0]}`;
-    const options = { ...RUNNING, id: 'a', directory: join(directory, 'a'), secret: SECRET, cluster: 'shop' };
+    const options = { ...SAGA_OPTIONS, id: 'a', directory: join(directory, 'a'), secret: SECRET, cluster: 'shop' };
     await using member = await openApp(url, options);
     await using client = await openApp(`${url}?cluster=shop&secret-file=${directory}/secret`);
     await expectSharedParts(member, client);
@@ -125,7 +125,7 @@ describe('the parts of an app', () => {
 
   it('the saga coordinator is created eagerly only if sagas are configured', async () => {
     await using without = await openApp('memory:');
-    await using running = await openApp('memory:', RUNNING);
+    await using running = await openApp('memory:', SAGA_OPTIONS);
     expect(partsOf(running)!.coordinator).toBeDefined();
     expect([{ ...without }.sagas, { ...running }.sagas]).toEqual([undefined, running.sagas]);
   });
@@ -156,10 +156,10 @@ it.each<[string, object, string]>([
   ['quorate://a=HOST', { id: 'a', directory: undefined }, 'directory is undefined'],
   ['quorate://a=HOST?tls=true', { id: 'a' }, 'add ca-file'],
   ['quorate://a=HOST', { statefulSet: { pod: 'no ordinal' } }, 'not a loopback address'],
-])('openApp refuses %s with options %#, and creates nothing', async (form, options, said) => {
+])('openApp refuses %s with options %#, and creates nothing', async (form, options, message) => {
   const directory = await temporaryDirectory();
   const url = form.replace('HOST', `127.0.0.1:${(await freePorts(1))[0]}`).replace('DIR', directory);
-  await expect(openApp(url, { directory, ...options })).rejects.toThrow(said);
+  await expect(openApp(url, { directory, ...options })).rejects.toThrow(message);
   expect(await readdir(directory)).toEqual([]);
 });
 

@@ -4,14 +4,14 @@ import Sqlite from 'libsql';
 import { describe, expect, it, vi } from 'vitest';
 import { openApp } from '../../../src/entries/app.js';
 import { sqliteDatabase } from '../../../src/entries/sql.js';
-import { temporaryDirectory } from '../../io/storage/temporary-place.js';
-import { expectOwnTransactions } from './own-transactions.js';
+import { temporaryDirectory } from '../../io/storage/temporary-journal.js';
+import { expectJoinsUserTransactions } from './user-transactions.js';
 
 describe("an app on the user's SQLite handle", () => {
   it("joins the user's transactions, and leaves the handle open", async () => {
     const handle = new Sqlite(':memory:');
     const app = await openApp(sqliteDatabase(handle));
-    await expectOwnTransactions(app);
+    await expectJoinsUserTransactions(app);
     await app.close();
     expect(handle.prepare('SELECT * FROM orders').all()).toHaveLength(3);
   });
@@ -55,7 +55,7 @@ describe("an app on the user's SQLite handle", () => {
 describe('an app on a sqlite: URL', () => {
   it("exposes app.database for the user's transactions", async () => {
     await using app = await openApp('sqlite::memory:');
-    await expectOwnTransactions(app);
+    await expectJoinsUserTransactions(app);
   });
 
   it('keeps its commits on disk after another driver has deleted the write-ahead log', async () => {

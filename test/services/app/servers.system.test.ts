@@ -13,12 +13,15 @@ import { isInstalled } from '../../support/servers/installed.js';
 import { startMariadb } from '../../support/servers/mariadb.js';
 import { administer, postgresUrl, startPostgres, type PostgresServer } from '../../support/servers/postgres.js';
 import { startRedis, startRedisCluster } from '../../support/servers/redis.js';
-import { expectSharedParts, expectSharedSagas, RUNNING } from './all-parts.js';
+import { expectSharedParts, expectSharedSagas, SAGA_OPTIONS } from './all-parts.js';
 
 /** Opens two apps concurrently, so that they race to create the tables, and checks that they share all parts. */
 async function expectAllParts(url: string): Promise<void> {
   const onError = vi.fn();
-  const opened = await Promise.all([openApp(url, { ...RUNNING, onError }), openApp(url, { poolSize: 4, onError })]);
+  const opened = await Promise.all([
+    openApp(url, { ...SAGA_OPTIONS, onError }),
+    openApp(url, { poolSize: 4, onError }),
+  ]);
   await using one = opened[0];
   await using other = opened[1];
   await expectSharedParts(one, other);

@@ -6,9 +6,11 @@ import { allStoreCases } from './store-cases.js';
 /** Matches cases that wait in real time or make many requests. Only the system tests run them. */
 const SLOW = /an owner that|the engine has ended|no increment|seen everywhere/;
 
-export function runQuickCases(place: () => StorePlace | Promise<StorePlace>): void {
+export function runQuickCases(createFixture: () => StorePlace | Promise<StorePlace>): void {
   runCases(
-    allStoreCases({ place, ttlMs: 30_000, maxExpiryDelayMs: 1000 }).filter(({ name }) => !SLOW.test(name)),
+    allStoreCases({ place: createFixture, ttlMs: 30_000, maxExpiryDelayMs: 1000 }).filter(
+      ({ name }) => !SLOW.test(name),
+    ),
     it.concurrent,
   );
 }

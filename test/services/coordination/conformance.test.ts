@@ -7,7 +7,7 @@ import { sqliteDatabase } from '../../../src/entries/sql.js';
 import { MemoryEngine } from '../../../src/services/coordination/memory-engine.js';
 import { FakeNatsBuckets } from '../../support/servers/fake-nats-buckets.js';
 import { FakeZooKeeper } from '../../support/servers/fake-zookeeper.js';
-import { embeddedPlace } from './embedded/place.js';
+import { embeddedFixture } from './embedded/store-fixture.js';
 import { onFakeNats, onFakeZooKeeper } from './on-mocks.js';
 import { clientOf } from './owners.js';
 import { runQuickCases } from './conformance-fixtures.js';
@@ -19,7 +19,7 @@ describe('the memory store', () => {
   });
 });
 
-describe('the embedded store', () => runQuickCases(() => embeddedPlace(['a'])));
+describe('the embedded store', () => runQuickCases(() => embeddedFixture(['a'])));
 
 describe('the ZooKeeper engine, on a mock', () => {
   runQuickCases(() => {

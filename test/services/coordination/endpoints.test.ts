@@ -4,15 +4,15 @@ import { QuorateError } from '../../../src/entries/core.js';
 import { Endpoints } from '../../../src/services/coordination/requests/endpoints.js';
 
 const { signal } = new AbortController();
-const away = new QuorateError('unavailable', 'no route', { outcome: 'unknown' });
+const unavailable = new QuorateError('unavailable', 'no route', { outcome: 'unknown' });
 
 it('a late failure of an old endpoint does not switch away from the working endpoint', async () => {
   const endpoints = new Endpoints(['a', 'b', 'c']);
   const late = deferred();
   const asking = endpoints.ask(false, signal, () => late.promise);
-  await endpoints.ask(true, signal, async (url) => url === 'c' || Promise.reject(away));
-  late.reject(away);
-  await expect(asking).rejects.toBe(away);
+  await endpoints.ask(true, signal, async (url) => url === 'c' || Promise.reject(unavailable));
+  late.reject(unavailable);
+  await expect(asking).rejects.toBe(unavailable);
   expect(await endpoints.ask(true, signal, async (url) => url)).toBe('c');
 });
 
@@ -23,8 +23,8 @@ it.each([
 ])('a request aborted with %s is not retried (endpoints %j, watches aborted: %j)', async (code, urls, ended) => {
   const endpoints = new Endpoints(urls);
   const watches = urls.map((url) => endpoints.unresponsiveSignal(url));
-  const attempt = vi.fn(() => Promise.reject(away));
-  await expect(endpoints.ask(true, AbortSignal.abort(new QuorateError(code, '')), attempt)).rejects.toBe(away);
+  const attempt = vi.fn(() => Promise.reject(unavailable));
+  await expect(endpoints.ask(true, AbortSignal.abort(new QuorateError(code, '')), attempt)).rejects.toBe(unavailable);
   expect(attempt).toHaveBeenCalledOnce();
   expect(watches.map(({ aborted }) => aborted)).toEqual(ended);
   expect(endpoints.unresponsiveSignal('a').aborted).toBe(false);

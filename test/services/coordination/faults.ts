@@ -3,7 +3,7 @@ import { createServer, type AddressInfo } from 'node:net';
 import { expect, it } from 'vitest';
 import { Mutex, type CoordinationStore, type WatchEvent } from '../../../src/entries/coordination.js';
 import type { Clock } from '../../../src/entries/core.js';
-import { endsByItself } from '../../io/transport/ends-by-itself.js';
+import { expectExit } from '../../io/transport/expect-exit.js';
 import { Relay } from '../../support/relay.js';
 import { until } from '../../support/until.js';
 
@@ -65,7 +65,7 @@ export function testFaults({ port, open, program }: FaultSetup): void {
 
   // Not concurrent, because this test blocks the test process.
   it('does not keep a process alive once it is closed', async () => {
-    await endsByItself(`
+    await expectExit(`
       ${program(port())}
       const events = store.watch('')[Symbol.asyncIterator]();
       await events.next();

@@ -253,7 +253,7 @@ export const coordinationMutants: readonly Mutant[] = [
   },
   {
     name: 'keeps labeling tokens with the first etcd cluster id it saw',
-    suite: 'test/services/coordination/etcd/answers.test.ts',
+    suite: 'test/services/coordination/etcd/responses.test.ts',
     file: 'services/coordination/etcd/client.ts',
     find: 'this.cluster = header.cluster_id;',
     replace: 'this.cluster ??= header.cluster_id;',
@@ -527,7 +527,7 @@ export const coordinationMutants: readonly Mutant[] = [
   },
   {
     name: 'lets two writes of one SQL transaction create the same key',
-    suite: 'test/services/coordination/sql/together.test.ts',
+    suite: 'test/services/coordination/sql/batching.test.ts',
     file: 'services/coordination/sql/writes.ts',
     find: 'revisions.set(key, revision);',
     replace: '',
@@ -555,7 +555,7 @@ export const coordinationMutants: readonly Mutant[] = [
   },
   {
     name: 'the gateway sorts by create revision when asked for mod revision',
-    suite: 'test/services/coordination/etcd-gateway/answers.test.ts',
+    suite: 'test/services/coordination/etcd-gateway/responses.test.ts',
     file: 'services/coordination/etcd-gateway/requests.ts',
     find: "MOD: 'modified'",
     replace: "MOD: 'created'",

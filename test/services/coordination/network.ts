@@ -1,7 +1,7 @@
 import type { Fetch } from '../../../src/entries/coordination/etcd.js';
 
 /** Creates the error that Node.js `fetch` throws when a connection is refused. */
-export function refused(): TypeError {
+export function connectionRefused(): TypeError {
   return Object.assign(new TypeError('fetch failed'), { cause: { code: 'ECONNREFUSED' } });
 }
 
@@ -16,7 +16,7 @@ export class Network {
   #connections = new AbortController();
 
   readonly fetch: Fetch = async (url, init) => {
-    if (this.isDown) throw refused();
+    if (this.isDown) throw connectionRefused();
     const path = new URL(url).pathname;
     this.paths.push(path);
     const signal = AbortSignal.any([init.signal!, this.#connections.signal]);

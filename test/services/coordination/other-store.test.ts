@@ -8,7 +8,7 @@ const ROW = { encoding: 'UTF8', format: 1, incarnation: '1', revision: '5' };
 
 describe.each(['connectPostgres', 'sqlStore'])('%s, in a database that has the other kind of store', (opener) => {
   /** @param found - the rows that each successive catalog query returns */
-  async function outcomeOf(isNamed: boolean, ...found: object[][]): Promise<string> {
+  async function loggedLevels(isNamed: boolean, ...found: object[][]): Promise<string> {
     const { database } = mockDatabase('postgres', (text) =>
       text.includes('AS place') ? found.shift() : text.includes('quorate_formats') ? [] : [ROW],
     );
@@ -25,11 +25,11 @@ describe.each(['connectPostgres', 'sqlStore'])('%s, in a database that has the o
     [{ isNamed: true, missing: true, usual: true }, 'warn'],
     [{ isNamed: true, missing: false, usual: true }, ''],
   ])('with %j, logs at level "%s"', async ({ isNamed, ...row }, outcome) => {
-    expect(await outcomeOf(isNamed, [{ place: 'there', ...row }])).toBe(outcome);
+    expect(await loggedLevels(isNamed, [{ place: 'there', ...row }])).toBe(outcome);
   });
 
   it('warns if both stores are created concurrently', async () => {
-    expect(await outcomeOf(false, [], [{ place: 'there', usual: true, missing: false }])).toBe('warn');
+    expect(await loggedLevels(false, [], [{ place: 'there', usual: true, missing: false }])).toBe('warn');
   });
 });
 

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { Mutex, Registry } from '../../../src/entries/coordination.js';
 import { budget } from '../../support/budget.js';
 import { StoreCluster } from './embedded/store-cluster.js';
-import { short, waits } from './outages-fixtures.js';
+import { shortTtl, waits } from './outages-fixtures.js';
 
 describe('a wait that starts during a store outage', () => {
   it('fails if the embedded store has never responded, since its address may be wrong', async () => {
@@ -31,7 +31,7 @@ describe('releasing during a store outage', () => {
   it("`release` returns by the time the lock's session expires", async () => {
     const cluster = await StoreCluster.start();
     const { id, store } = cluster.client();
-    const grant = await cluster.settled(new Mutex(store, 'a', short).lock());
+    const grant = await cluster.settled(new Mutex(store, 'a', shortTtl).lock());
     cluster.cut(id);
     const { validUntil } = grant;
     await cluster.settled(grant.release());
@@ -41,10 +41,10 @@ describe('releasing during a store outage', () => {
   it('`deregister` returns within the session TTL plus five seconds', async () => {
     const cluster = await StoreCluster.start();
     const { id, store } = cluster.client();
-    const registration = await cluster.settled(new Registry(store, short).register('a', { address: '10.0.0.1:80' }));
+    const registration = await cluster.settled(new Registry(store, shortTtl).register('a', { address: '10.0.0.1:80' }));
     cluster.cut(id);
     const began = cluster.clock.now();
     await cluster.settled(registration.deregister());
-    expect(cluster.clock.now() - began).toBeLessThanOrEqual(short.ttlMs + 5000);
+    expect(cluster.clock.now() - began).toBeLessThanOrEqual(shortTtl.ttlMs + 5000);
   });
 });

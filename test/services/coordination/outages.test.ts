@@ -3,17 +3,17 @@ import { Mutex, Semaphore } from '../../../src/entries/coordination.js';
 import { QuorateError } from '../../../src/entries/core.js';
 import { readAnswer } from '../../../src/services/coordination/etcd/responses.js';
 import { Owners } from './owners.js';
-import { short, type Wait, waits } from './outages-fixtures.js';
+import { shortTtl, type Wait, waits } from './outages-fixtures.js';
 
 const tries = Object.entries<Wait>({
-  tryLock: (store) => new Mutex(store, 'a', short).tryLock(),
-  tryAcquire: (store) => new Semaphore(store, 'a', 1, short).tryAcquire(),
+  tryLock: (store) => new Mutex(store, 'a', shortTtl).tryLock(),
+  tryAcquire: (store) => new Semaphore(store, 'a', 1, shortTtl).tryAcquire(),
 });
 
-const saying = (text: string): string => expect.stringContaining(text) as string;
+const containing = (text: string): string => expect.stringContaining(text) as string;
 
 /** Fails like an etcd server that has exceeded its space quota. */
-async function full(): Promise<never> {
+async function failAsFullEtcd(): Promise<never> {
   const answer = JSON.stringify({ code: 8, message: 'etcdserver: mvcc: database space exceeded' });
   return readAnswer(answer, 429, 'etcd', () => expect.unreachable());
 }
@@ -35,7 +35,7 @@ describe('a wait that starts during a store outage', () => {
     await expect(owners.settled(wait(store, { timeoutMs: 3000 }))).rejects.toMatchObject({
       code: 'timeout',
       outcome: 'failed',
-      message: saying('it is cut off'),
+      message: containing('it is cut off'),
       cause: { code: 'unavailable' },
     });
   });
@@ -73,7 +73,7 @@ describe('a non-blocking acquire', () => {
   });
 
   it.each(tries)('fails immediately when the store rejects writes: %s', async (_, attempt) => {
-    await expect(attempt(new Owners().open({ put: full }))).rejects.toThrow('etcd is full');
+    await expect(attempt(new Owners().open({ put: failAsFullEtcd }))).rejects.toThrow('etcd is full');
   });
 
   it('acquires the lock even if a response is lost', async () => {
@@ -85,10 +85,14 @@ describe('a non-blocking acquire', () => {
 describe('a full etcd', () => {
   it.each(waits)('is reported in the timeout error of %s', async (_, wait) => {
     const owners = new Owners();
-    await expect(owners.settled(wait(owners.open({ put: full }), { timeoutMs: 3000 }))).rejects.toThrow('etcd is full');
+    await expect(owners.settled(wait(owners.open({ put: failAsFullEtcd }), { timeoutMs: 3000 }))).rejects.toThrow(
+      'etcd is full',
+    );
   });
 
   it('fails `lock` immediately when it rejects the session', async () => {
-    await expect(new Mutex(new Owners().open({ openSession: full }), 'a').lock()).rejects.toThrow('etcd is full');
+    await expect(new Mutex(new Owners().open({ openSession: failAsFullEtcd }), 'a').lock()).rejects.toThrow(
+      'etcd is full',
+    );
   });
 });

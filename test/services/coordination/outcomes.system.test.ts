@@ -63,7 +63,7 @@ const engines: Readonly<
 };
 
 /** The clock of a paused or dead owner: its sessions are never renewed. */
-const stopped: Clock = { now: () => 0, wall: () => 0, after: () => () => {} };
+const stoppedClock: Clock = { now: () => 0, wall: () => 0, after: () => () => {} };
 
 for (const [name, engine] of Object.entries(engines)) {
   describe.runIf(isInstalled(name as EngineName))(name, () => testOutcomes(engine));
@@ -95,7 +95,7 @@ function testOutcomes({ start, connect, afterRestart }: Engine): void {
   });
 
   it('rejects only session-bound writes from an owner that was paused past its TTL', async () => {
-    const owner = await connect(server.port, { clock: stopped });
+    const owner = await connect(server.port, { clock: stoppedClock });
     const session = await owner.openSession({ ttlMs: 1000 });
     await owner.put('owned', 'by the first', { session });
     await store.untilGone('owned');

@@ -31,12 +31,12 @@ export class Owners extends VirtualTime {
   }
 
   /** Opens a store for a new process. `overrides` replaces members of its engine client. */
-  open(changes: Partial<StoreEngine> = {}): CoordinationStore {
-    return createStore({ ...this.client(), ...changes }, this.#options);
+  open(overrides: Partial<StoreEngine> = {}): CoordinationStore {
+    return createStore({ ...this.client(), ...overrides }, this.#options);
   }
 
   /** Opens a store for a process that can be paused, which stops its timers. */
-  openPausing(): { readonly store: CoordinationStore; readonly pause: () => void; readonly resume: () => void } {
+  openPausable(): { readonly store: CoordinationStore; readonly pause: () => void; readonly resume: () => void } {
     const process = new SimulatedProcess(this.clock);
     return { store: this.open({ clock: process }), pause: () => process.pause(), resume: () => process.resume() };
   }
@@ -63,7 +63,7 @@ export class Owners extends VirtualTime {
   openCuttable(): { readonly store: CoordinationStore; readonly cut: () => void; readonly mend: () => void } {
     const gaps = new Set<() => void>();
     let isCut = false;
-    const store = this.openOver(
+    const store = this.openIntercepted(
       async (call) => {
         if (isCut) throw unavailableError('memory', 'it is cut off');
         return call();
@@ -83,29 +83,29 @@ export class Owners extends VirtualTime {
   }
 
   /** Opens a store whose requests all pass through `intercept`. */
-  openOver(
-    reach: <Result>(call: () => Promise<Result>) => Promise<Result>,
+  openIntercepted(
+    intercept: <Result>(call: () => Promise<Result>) => Promise<Result>,
     subscribe: NonNullable<StoreEngine['subscribe']> = (prefix, push) => this.#engine.subscribe(prefix, push),
-    changes: Partial<StoreEngine> = {},
+    overrides: Partial<StoreEngine> = {},
   ): CoordinationStore {
     const client = clientOf(this.#engine, this.clock);
     return this.open({
       async openSession(ttlMs) {
-        const session = await reach(() => client.openSession(ttlMs));
+        const session = await intercept(() => client.openSession(ttlMs));
         const { id } = session;
         return {
           id,
           ttlMs,
-          renew: (signal) => reach(() => session.renew(signal)),
-          end: () => reach(() => session.end()),
+          renew: (signal) => intercept(() => session.renew(signal)),
+          end: () => intercept(() => session.end()),
         };
       },
-      get: (key) => reach(() => client.get(key)),
-      put: (key, value, conditions) => reach(() => client.put(key, value, conditions)),
-      delete: (key, conditions) => reach(() => client.delete(key, conditions)),
-      list: (prefix) => reach(() => client.list(prefix)),
-      subscribe: (prefix, push, gap) => reach(() => subscribe(prefix, push, gap)),
-      ...changes,
+      get: (key) => intercept(() => client.get(key)),
+      put: (key, value, conditions) => intercept(() => client.put(key, value, conditions)),
+      delete: (key, conditions) => intercept(() => client.delete(key, conditions)),
+      list: (prefix) => intercept(() => client.list(prefix)),
+      subscribe: (prefix, push, gap) => intercept(() => subscribe(prefix, push, gap)),
+      ...overrides,
     });
   }
 }

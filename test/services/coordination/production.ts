@@ -7,7 +7,7 @@ const isFullLoad = process.env['TEST_LOAD'] === 'full';
 export const hasClusters = isThorough || isFullLoad;
 
 /** Selects the production cases for this run. The CI gate runs only cases that need neither a cluster nor load. */
-export function productionCasesOfRun(setup: ProductionSetup): readonly ConformanceCase[] {
+export function selectProductionCases(setup: ProductionSetup): readonly ConformanceCase[] {
   const { waiters, tasks, timeoutMs, ...atFullLoad } = setup;
   const { cutFollower, killedLeader, leavingAgent, absentStandby, promotedStandby, load, ...onOneServer } = setup;
   return productionCases(isFullLoad ? atFullLoad : budget(onOneServer, setup));

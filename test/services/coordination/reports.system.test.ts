@@ -16,7 +16,7 @@ import { catchWarnings } from '../../support/warnings.js';
 import { Owners } from './owners.js';
 
 /** Creates an `onError` callback that records error codes. */
-function listener(): { readonly codes: string[]; readonly onError: (error: unknown) => void } {
+function errorRecorder(): { readonly codes: string[]; readonly onError: (error: unknown) => void } {
   const codes: string[] = [];
   return { codes, onError: (error) => void codes.push((error as QuorateError).code) };
 }
@@ -43,10 +43,15 @@ const watches = Object.entries<Use>({
   'a watch of an election': (store, options) => void readAll(new Election(store, 'a', options).observe()),
 });
 
-async function cutOff(use: Use, ms: number, ofStore: StoreOptions, own: ReportOptions = {}): Promise<Owners> {
-  const owners = new Owners(ofStore);
+async function runOutage(
+  use: Use,
+  ms: number,
+  storeOptions: StoreOptions,
+  recipeOptions: ReportOptions = {},
+): Promise<Owners> {
+  const owners = new Owners(storeOptions);
   const { store, cut, mend } = owners.openCuttable();
-  await use(store, own);
+  await use(store, recipeOptions);
   await owners.run(100);
   cut();
   await owners.clock.run(ms);
@@ -57,8 +62,8 @@ async function cutOff(use: Use, ms: number, ofStore: StoreOptions, own: ReportOp
 
 describe('an outage', () => {
   it.each(holders)("is reported to the store's `onError`, followed by one `session-lost`: %s", async (_, use) => {
-    const { codes, onError } = listener();
-    await cutOff(use, 16_000, { onError });
+    const { codes, onError } = errorRecorder();
+    await runOutage(use, 16_000, { onError });
     expect(codes[0]).toBe('unavailable');
     expect(codes.filter((code) => code === 'session-lost')).toHaveLength(1);
   });
@@ -66,35 +71,35 @@ describe('an outage', () => {
   it.each([...holders, ...watches])(
     "is reported only to the caller's own `onError` if there is one: %s",
     async (_, use) => {
-      const [ofStore, own] = [listener(), listener()];
-      await cutOff(use, 16_000, { onError: ofStore.onError }, { onError: own.onError });
+      const [ofStore, own] = [errorRecorder(), errorRecorder()];
+      await runOutage(use, 16_000, { onError: ofStore.onError }, { onError: own.onError });
       expect([ofStore.codes, own.codes[0]]).toEqual([[], 'unavailable']);
     },
   );
 
   it.each([...holders, ...watches])('is not reported when it is short: %s', async (_, use) => {
-    const { codes, onError } = listener();
-    await cutOff(use, 2000, { onError });
+    const { codes, onError } = errorRecorder();
+    await runOutage(use, 2000, { onError });
     expect(codes).toEqual([]);
   });
 
   it.each(watches)('is reported again each minute: %s', async (_, use) => {
-    const { codes, onError } = listener();
-    await cutOff(use, 130_000, { onError });
+    const { codes, onError } = errorRecorder();
+    await runOutage(use, 130_000, { onError });
     expect(codes).toEqual(['unavailable', 'unavailable', 'unavailable']);
   });
 
   it('without `onError`, warns once for all locks, and `session-lost` includes the last error', async () => {
     const warnings = catchWarnings();
     const lockTwo: Use = (store) => Promise.all(['a', 'b'].map((name) => new Mutex(store, name).lock()));
-    await cutOff(lockTwo, 16_000, { onError: undefined });
+    await runOutage(lockTwo, 16_000, { onError: undefined });
     expect(warnings.map(({ code }) => code)).toEqual(['unavailable', 'session-lost']);
     expect(warnings[1]!.message).toContain('it is cut off');
   });
 
   it('is not reported to a lock that was released', async () => {
-    const [ofStore, own] = [listener(), listener()];
-    await cutOff(
+    const [ofStore, own] = [errorRecorder(), errorRecorder()];
+    await runOutage(
       (store, options) => new Mutex(store, 'a', options).run(() => {}),
       16_000,
       { onError: ofStore.onError },
@@ -114,7 +119,7 @@ describe('an outage', () => {
     };
     const gaps: (() => void)[] = [];
     const subscribe = async (_prefix: string, _push: unknown, gap: () => void) => (gaps.push(gap), () => {});
-    for (let count = 0; count < 10; count++) await use(owners.openOver(reach, subscribe), {});
+    for (let count = 0; count < 10; count++) await use(owners.openIntercepted(reach, subscribe), {});
     await owners.clock.run(1);
     isCut = true;
     for (const gap of gaps) gap();
@@ -125,7 +130,7 @@ describe('an outage', () => {
 });
 
 it('closing a store gracefully reports no errors', async () => {
-  const { codes, onError } = listener();
+  const { codes, onError } = errorRecorder();
   const owners = new Owners({ onError });
   const store = owners.open();
   for (const [, use] of holders.slice(0, -1)) await use(store, {});
@@ -141,7 +146,7 @@ it('closing a store gracefully reports no errors', async () => {
 });
 
 it('a release that the store keeps rejecting is reported and retried until it succeeds', async () => {
-  const { codes, onError } = listener();
+  const { codes, onError } = errorRecorder();
   const owners = new Owners({ onError });
   const engine = owners.client();
   const refuse = (): Promise<never> => Promise.reject(new QuorateError('unauthorized', 'no permission'));
@@ -152,7 +157,7 @@ it('a release that the store keeps rejecting is reported and retried until it su
 });
 
 it('a registration reports `not-found` each time its key is deleted', async () => {
-  const { codes, onError } = listener();
+  const { codes, onError } = errorRecorder();
   const owners = new Owners({ onError });
   const store = owners.open();
   await new Registry(store).register('api', { address: 'a:1' });
@@ -202,7 +207,7 @@ describe('task error reporting', () => {
   it("reports a dead worker's task exactly once across the other workers", async () => {
     const [owners, onError] = [new Owners(), vi.fn()];
     const options = { maxAttempts: 1, ttlMs: 1000 };
-    const { store, pause } = owners.openPausing();
+    const { store, pause } = owners.openPausable();
     const tasks = new Tasks(store, 'jobs', options);
     await tasks.add('a', 1);
     void tasks.work(() => new Promise(() => {}));

@@ -11,11 +11,11 @@ export class SimulatedProcess implements Clock {
   /** The clock's offset from world time. */
   #offsetMs = 0;
   /** The world time at which the clock was stopped; `null` while it runs. */
-  #standsAt: number | null = null;
+  #stoppedAt: number | null = null;
   /** Callbacks that reschedule timers when the clock restarts. */
-  #standing: (() => void)[] = [];
+  #stalledTimers: (() => void)[] = [];
   /** Events deferred while the process is paused; `null` while it runs. */
-  #missed: (() => void)[] | null = null;
+  #deferredEvents: (() => void)[] | null = null;
 
   constructor(world: VirtualClock, speed = 1) {
     this.#world = world;
@@ -23,7 +23,7 @@ export class SimulatedProcess implements Clock {
   }
 
   now(): number {
-    return (this.#standsAt ?? this.#world.now()) * this.#speed + this.#offsetMs;
+    return (this.#stoppedAt ?? this.#world.now()) * this.#speed + this.#offsetMs;
   }
 
   wall(): number {
@@ -33,53 +33,53 @@ export class SimulatedProcess implements Clock {
   after(ms: number, callback: () => void): Cancel {
     const due = this.now() + ms;
     let cancel: Cancel = () => {};
-    let isOver = false;
-    const wait = (): void => {
-      if (this.#standsAt !== null) return void this.#standing.push(wait);
-      cancel = this.#world.after(Math.max(due - this.now(), 0) / this.#speed, () => this.receive(look));
+    let isDone = false;
+    const schedule = (): void => {
+      if (this.#stoppedAt !== null) return void this.#stalledTimers.push(schedule);
+      cancel = this.#world.after(Math.max(due - this.now(), 0) / this.#speed, () => this.receive(fireIfDue));
     };
-    const look = (): void => {
-      if (isOver) return;
-      if (this.now() < due - 1e-6) return wait();
-      isOver = true;
+    const fireIfDue = (): void => {
+      if (isDone) return;
+      if (this.now() < due - 1e-6) return schedule();
+      isDone = true;
       callback();
     };
-    wait();
+    schedule();
     return () => {
-      isOver = true;
+      isDone = true;
       cancel();
     };
   }
 
   /** Runs `event` now, or on `resume` if the process is paused. */
   receive(event: () => void): void {
-    if (this.#missed === null) event();
-    else this.#missed.push(event);
+    if (this.#deferredEvents === null) event();
+    else this.#deferredEvents.push(event);
   }
 
   /** Defers all timers and events. The clock keeps running. */
   pause(): void {
-    this.#missed ??= [];
+    this.#deferredEvents ??= [];
   }
 
   /** Resumes the process and runs the deferred events. */
   resume(): void {
-    const missed = this.#missed ?? [];
-    this.#missed = null;
-    for (const event of missed) this.receive(event);
+    const events = this.#deferredEvents ?? [];
+    this.#deferredEvents = null;
+    for (const event of events) this.receive(event);
   }
 
   /** Stops the clock without pausing the process. */
   stopClock(): void {
-    this.#standsAt ??= this.#world.now();
+    this.#stoppedAt ??= this.#world.now();
   }
 
   /** Restarts the clock from the time at which it stopped. */
   startClock(): void {
-    if (this.#standsAt === null) return;
-    this.#offsetMs -= (this.#world.now() - this.#standsAt) * this.#speed;
-    this.#standsAt = null;
-    for (const wait of this.#standing.splice(0)) wait();
+    if (this.#stoppedAt === null) return;
+    this.#offsetMs -= (this.#world.now() - this.#stoppedAt) * this.#speed;
+    this.#stoppedAt = null;
+    for (const schedule of this.#stalledTimers.splice(0)) schedule();
   }
 
   /** Moves the clock forward by `ms`. */

@@ -4,18 +4,18 @@ import { storeCases, type ConformanceCase, type StoreSetup } from '../../../src/
 import { countKeys } from '../../../src/services/coordination/create-store.js';
 import { StoreFixture } from '../../../src/tools/testing/conformance/store-fixture.js';
 
-const LASTING = { ttlMs: 60_000 };
+const LONG_TTL = { ttlMs: 60_000 };
 
 /** Lists the keys under `prefix`. */
 export async function keysOf(store: CoordinationStore, prefix = '', limit?: number): Promise<string[]> {
   return (await store.list(prefix, limit === undefined ? {} : { limit })).entries.map(({ key }) => key);
 }
 
-const ownCases: Readonly<Record<string, (store: CoordinationStore, bench: StoreFixture) => Promise<void>>> = {
+const extraCases: Readonly<Record<string, (store: CoordinationStore, fixture: StoreFixture) => Promise<void>>> = {
   async 'ends all keys of one session among three, by the last write of each key'(store) {
-    const first = await store.openSession(LASTING);
-    const second = await store.openSession(LASTING);
-    const third = await store.openSession(LASTING);
+    const first = await store.openSession(LONG_TTL);
+    const second = await store.openSession(LONG_TTL);
+    const third = await store.openSession(LONG_TTL);
     await store.put('adopted', '');
     for (const key of ['adopted', 'twice', 'twice', 'moved', 'reborn']) await store.put(key, '', { session: second });
     await store.put('moved', '', { session: third });
@@ -75,9 +75,9 @@ const ownCases: Readonly<Record<string, (store: CoordinationStore, bench: StoreF
     expect((await store.previous('q', last))?.key).toBe('q2/c');
   },
 
-  async 'reports a write of the same value, and a key in a new folder'(store, bench) {
+  async 'reports a write of the same value, and a key in a new folder'(store, fixture) {
     await store.put('a/1', 'same');
-    const follower = await bench.watch(store, 'a/');
+    const follower = await fixture.watch(store, 'a/');
     const revision = await store.put('a/1', 'same');
     await follower.until(() => follower.events.length === 2, 'the same value');
     await store.put('a/b/c', '');
@@ -88,12 +88,12 @@ const ownCases: Readonly<Record<string, (store: CoordinationStore, bench: StoreF
 
 /** The public conformance cases, plus extra cases that all built-in engines pass. */
 export function allStoreCases(setup: StoreSetup): readonly ConformanceCase[] {
-  const own = Object.entries(ownCases).map(([name, check]) => ({
+  const extra = Object.entries(extraCases).map(([name, check]) => ({
     name,
     async run(): Promise<void> {
-      const bench = new StoreFixture(await setup.place(), setup);
-      await check(await bench.open(), bench).finally(() => bench.end());
+      const fixture = new StoreFixture(await setup.place(), setup);
+      await check(await fixture.open(), fixture).finally(() => fixture.end());
     },
   }));
-  return [...storeCases(setup), ...own];
+  return [...storeCases(setup), ...extra];
 }

@@ -5,7 +5,7 @@ import { Owners } from './owners.js';
 import { retryWatch, withLockOptions } from '../../../src/services/coordination/waits.js';
 
 /** Opens a store whose reads and writes fail after `cut`. */
-function openCable(owners: Owners): { readonly store: CoordinationStore; readonly cut: () => void } {
+function openDisconnectable(owners: Owners): { readonly store: CoordinationStore; readonly cut: () => void } {
   const engine = owners.client();
   let isCut = false;
   const whileUp =
@@ -31,7 +31,7 @@ describe('a wait with `timeoutMs`', () => {
     const owners = new Owners();
     await new Mutex(owners.open(), 'b').lock();
     await new Semaphore(owners.open(), 'permits', 1).acquire();
-    const { store, cut } = openCable(owners);
+    const { store, cut } = openDisconnectable(owners);
     const waiting = expect(wait(store)).rejects.toMatchObject({ code: 'timeout', outcome: 'failed' });
     await owners.run(50);
     cut();

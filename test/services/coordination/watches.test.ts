@@ -4,7 +4,7 @@ import { createStore, unavailableError, type WatchEvent } from '../../../src/ent
 import { WatchRecorder } from '../../../src/tools/testing/conformance/store-fixture.js';
 import { Owners } from './owners.js';
 
-function shown(event: WatchEvent): string {
+function formatEvent(event: WatchEvent): string {
   if (event.type === 'put') return `put ${event.entry.key} ${event.entry.revision}`;
   return `${event.type === 'delete' ? `delete ${event.key}` : 'resync'} ${event.revision}`;
 }
@@ -22,7 +22,7 @@ it('a watch neither misses nor repeats writes that race with its initial listing
   });
   const follower = new WatchRecorder(store.watch(''));
   await owners.run(100);
-  expect(follower.events.map(shown)).toEqual(['resync 2', 'put c 3', 'put d 4']);
+  expect(follower.events.map(formatEvent)).toEqual(['resync 2', 'put c 3', 'put d 4']);
 });
 
 it('a polling watch reports changes in revision order, and resyncs once when the cluster changes', async () => {
@@ -41,7 +41,7 @@ it('a polling watch reports changes in revision order, and resyncs once when the
   engine.cluster = 'second';
   await poll();
   await poll();
-  expect(follower.events.map(shown)).toEqual([
+  expect(follower.events.map(formatEvent)).toEqual([
     'resync 3',
     'put b 6',
     'put c 7',

@@ -5,7 +5,7 @@ import { VirtualClock } from '../../../src/entries/testing.js';
 import { UnconfirmedError } from '../../../src/io/client/errors.js';
 import { ATTEMPT_MS, Link } from '../../../src/services/engine-client/link.js';
 import { drive } from '../jobs/drive.js';
-import { away, never } from '../jobs/world.js';
+import { unavailable, never } from '../jobs/world.js';
 
 function open() {
   const clock = new VirtualClock();
@@ -20,7 +20,7 @@ it.each([
 ] as const)('a rejection after attempts with outcomes %j has the outcome %s', async (outcomes, outcome) => {
   const { clock, link } = open();
   const request = vi.fn().mockRejectedValue(new QuorateError('queue-full', 'full'));
-  for (const earlier of outcomes) request.mockRejectedValueOnce(away(earlier));
+  for (const earlier of outcomes) request.mockRejectedValueOnce(unavailable(earlier));
   await expect(drive(clock, link.call(undefined, request), 100)).rejects.toMatchObject({ code: 'queue-full', outcome });
   expect(request).toHaveBeenCalledTimes(4);
 });
@@ -70,12 +70,12 @@ it.each(['an error of the program', 'the reason of the signal'])(
   async (what) => {
     const { clock, link } = open();
     const caller = new AbortController();
-    const error = what.includes('signal') ? away('failed') : new TypeError('a bug');
+    const error = what.includes('signal') ? unavailable('failed') : new TypeError('a bug');
     const request = vi.fn(async () => {
       if (error instanceof QuorateError) caller.abort(error);
       throw error;
     });
-    request.mockRejectedValueOnce(away('unknown'));
+    request.mockRejectedValueOnce(unavailable('unknown'));
     await expect(drive(clock, link.call(caller.signal, request), 100)).rejects.toBe(error);
   },
 );

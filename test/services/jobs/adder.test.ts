@@ -4,7 +4,7 @@ import type { JobEngine, NewJob } from '../../../src/entries/jobs.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { Adder } from '../../../src/services/jobs/adder.js';
 import { Link } from '../../../src/services/jobs/link.js';
-import { newJob, newJobs } from './embedded/drafts.js';
+import { newJob, newJobs } from './embedded/job-builders.js';
 import { never } from './world.js';
 
 /** Creates an `Adder` on a mock engine that has no existing jobs. */

@@ -4,7 +4,7 @@ import { range } from './world.js';
 export const MIB = 1024 ** 2;
 
 /** A mock `add` that accepts all jobs, and records the inputs of each request. */
-export function recording() {
+export function recordingAdd() {
   const requests: unknown[][] = [];
   const add: JobEngine['add'] = async (jobs) => (
     requests.push(jobs.map(({ input }) => JSON.parse(input) as unknown)),
@@ -13,4 +13,4 @@ export function recording() {
   return { requests, add };
 }
 
-export const many = (count: number) => range(count).map((input) => ({ input }));
+export const manyJobs = (count: number) => range(count).map((input) => ({ input }));

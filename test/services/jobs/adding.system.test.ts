@@ -2,10 +2,10 @@ import { describe, expect, it } from 'vitest';
 import { Adder } from '../../../src/services/jobs/adder.js';
 import { Link } from '../../../src/services/jobs/link.js';
 import { drive } from './drive.js';
-import { newJobs } from './embedded/drafts.js';
+import { newJobs } from './embedded/job-builders.js';
 import { overlay } from './model-engine.js';
 import { range, World } from './world.js';
-import { many, MIB, recording } from './adding-fixtures.js';
+import { manyJobs, MIB, recordingAdd } from './adding-fixtures.js';
 
 describe('add', () => {
   it('is overloaded while 100,000 jobs are unsent, and recovers once they are sent', async () => {
@@ -21,10 +21,10 @@ describe('add', () => {
 
 describe('addMany', () => {
   it('sends at most 1,000 jobs or 4 MiB per request', async () => {
-    const { requests, add } = recording();
+    const { requests, add } = recordingAdd();
     const queue = new World().open({ add }).queue('q');
     expect(await queue.addMany([])).toEqual([]);
-    expect(await queue.addMany(many(2001))).toHaveLength(2001);
+    expect(await queue.addMany(manyJobs(2001))).toHaveLength(2001);
     expect(requests.flat()).toEqual(range(2001));
     await queue.addMany(range(5).map(() => ({ input: 'x'.repeat(MIB - 2) })));
     expect(requests.map(({ length }) => length)).toEqual([1000, 1000, 1, 4, 1]);

@@ -3,8 +3,8 @@ import { z } from 'zod';
 import { deferred } from '../../../src/base/waiting/index.js';
 import { QuorateError } from '../../../src/entries/core.js';
 import { Jobs, type JobEngine, type JobOptions, type QueueOptions } from '../../../src/entries/jobs.js';
-import { away, never, range, World } from './world.js';
-import { many, MIB, recording } from './adding-fixtures.js';
+import { unavailable, never, range, World } from './world.js';
+import { manyJobs, MIB, recordingAdd } from './adding-fixtures.js';
 
 describe('job inputs', () => {
   it("are validated by `add`, and handlers receive the schema's output", async () => {
@@ -107,7 +107,7 @@ describe('option validation', () => {
   });
 
   it('accepts `query` only if the engine supports transactions', async () => {
-    const [world, query, add] = [new World(), vi.fn(), vi.fn().mockRejectedValue(away())];
+    const [world, query, add] = [new World(), vi.fn(), vi.fn().mockRejectedValue(unavailable())];
     await expect(world.open().queue('q').add(1, { query })).rejects.toMatchObject({ code: 'invalid-option' });
     const queue = world.open({ add, caps: { ...world.model.caps, transactions: true } }).queue('q');
     await expect(queue.add(1, { query })).rejects.toMatchObject({ code: 'unavailable' });
@@ -124,8 +124,8 @@ describe('add', () => {
   });
 
   it('preserves the order of unawaited calls despite slow validation and failed requests', async () => {
-    const [world, { requests, add }] = [new World(), recording()];
-    const jobs = world.open({ add: vi.fn(add).mockRejectedValueOnce(away()) });
+    const [world, { requests, add }] = [new World(), recordingAdd()];
+    const jobs = world.open({ add: vi.fn(add).mockRejectedValueOnce(unavailable()) });
     const slow = jobs.queue('q', { input: z.number().refine((n) => world.sleep(50 - n).then(() => n !== 2)) });
     const added = [slow.add(1), slow.add(2), jobs.queue('q').addMany([{ input: 3 }, { input: 4 }])];
     const ended = Promise.allSettled(added);
@@ -149,7 +149,7 @@ describe('add', () => {
   it('continues a batched request when one of its callers aborts', async () => {
     const world = new World();
     const leaving = new AbortController();
-    const add = vi.fn(world.model.add.bind(world.model)).mockRejectedValueOnce(away());
+    const add = vi.fn(world.model.add.bind(world.model)).mockRejectedValueOnce(unavailable());
     const queue = world.open({ add }).queue('q');
     const ends = Promise.allSettled([queue.add(1, { signal: leaving.signal }), queue.add(2), queue.add(3)]);
     await world.run();
@@ -167,7 +167,7 @@ describe('add', () => {
 
   it('reports `queue-full` with outcome `unknown` after a lost response, and adds jobs that fit', async () => {
     const world = new World();
-    const add = vi.fn<JobEngine['add']>((jobs) => world.model.add(jobs)).mockRejectedValueOnce(away());
+    const add = vi.fn<JobEngine['add']>((jobs) => world.model.add(jobs)).mockRejectedValueOnce(unavailable());
     const small = world.open({ add }).queue('small', { maxJobs: 1 });
     const ends = await world.end(Promise.allSettled([small.add(1), small.add(2)]));
     expect(ends).toMatchObject([{ value: {} }, { reason: { code: 'queue-full', outcome: 'unknown' } }]);
@@ -175,7 +175,7 @@ describe('add', () => {
 
   it('reports `queue-full` with outcome `failed` if the earlier attempt was never sent', async () => {
     const world = new World();
-    const add = vi.fn<JobEngine['add']>((jobs) => world.model.add(jobs)).mockRejectedValueOnce(away('failed'));
+    const add = vi.fn<JobEngine['add']>((jobs) => world.model.add(jobs)).mockRejectedValueOnce(unavailable('failed'));
     const added = world
       .open({ add })
       .queue('small', { maxJobs: 1 })
@@ -184,7 +184,7 @@ describe('add', () => {
   });
 
   it("delays only same-key jobs and `close` while a transaction locks a job's id", async () => {
-    const [world, free, { requests, add }] = [new World(), deferred(), recording()];
+    const [world, free, { requests, add }] = [new World(), deferred(), recordingAdd()];
     const held: JobEngine['add'] = async (jobs, options) => {
       if (jobs.some(({ id }) => id === 'held')) {
         if (options?.givesWay === true) throw new QuorateError('conflict', 'held');
@@ -219,15 +219,19 @@ describe('add', () => {
   it('times out after `timeoutMs`, with the last error as the cause', async () => {
     const world = new World();
     const added = world
-      .open({ add: () => Promise.reject(away()) })
+      .open({ add: () => Promise.reject(unavailable()) })
       .queue('q')
       .add(1);
-    await expect(world.end(added, 1000)).rejects.toMatchObject({ code: 'timeout', outcome: 'unknown', cause: away() });
+    await expect(world.end(added, 1000)).rejects.toMatchObject({
+      code: 'timeout',
+      outcome: 'unknown',
+      cause: unavailable(),
+    });
   });
 
   it('neither sends nor retries a job whose caller aborted', async () => {
-    const [world, { requests, add }, controller] = [new World(), recording(), new AbortController()];
-    const queue = world.open({ add: vi.fn(add).mockRejectedValueOnce(away()) }).queue('q');
+    const [world, { requests, add }, controller] = [new World(), recordingAdd(), new AbortController()];
+    const queue = world.open({ add: vi.fn(add).mockRejectedValueOnce(unavailable()) }).queue('q');
     const first = queue.add(1, { signal: controller.signal }).catch((error: unknown) => error);
     await world.run();
     const second = queue.add(2, { signal: controller.signal }).catch((error: unknown) => error);
@@ -253,8 +257,8 @@ describe('add', () => {
   });
 
   it('is flushed by `close`, after which calls fail with `closed`', async () => {
-    const [world, { requests, add }] = [new World(), recording()];
-    const jobs = world.open({ add: vi.fn(add).mockRejectedValueOnce(away()) });
+    const [world, { requests, add }] = [new World(), recordingAdd()];
+    const jobs = world.open({ add: vi.fn(add).mockRejectedValueOnce(unavailable()) });
     const queue = jobs.queue('q');
     await world.end(Promise.all([queue.add(1), jobs.close()]));
     expect(requests).toEqual([[1]]);
@@ -268,12 +272,12 @@ describe('add', () => {
 describe('addMany', () => {
   it.each([2, 1001])('adds none of %i jobs if the last job is invalid', async (count) => {
     const queue = new World().open().queue('q', { input: z.number().max(count - 2) });
-    await expect(queue.addMany(many(count))).rejects.toMatchObject({ code: 'invalid-input' });
+    await expect(queue.addMany(manyJobs(count))).rejects.toMatchObject({ code: 'invalid-input' });
     expect((await queue.counts()).waiting).toBe(0);
   });
 
   it('reports how many jobs were added before a batch failed', async () => {
-    const added = new World().open().queue('q', { maxJobs: 1000 }).addMany(many(1001));
+    const added = new World().open().queue('q', { maxJobs: 1000 }).addMany(manyJobs(1001));
     const message = expect.stringContaining('the first 1000 of 1001') as string;
     await expect(added).rejects.toMatchObject({ code: 'queue-full', outcome: 'unknown', message });
   });
@@ -281,7 +285,7 @@ describe('addMany', () => {
 
 it('preserves per-key order while several jobs with that key wait for open transactions', async () => {
   const world = new World();
-  const engine = recording();
+  const engine = recordingAdd();
   const commits = [deferred(), deferred()];
   const add: JobEngine['add'] = async (jobs, options) => {
     const commit = commits[Number(jobs[0]!.input)];

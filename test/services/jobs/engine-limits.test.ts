@@ -4,7 +4,7 @@ import { memoryJobs } from '../../../src/entries/jobs/embedded.js';
 import { sqlJobs } from '../../../src/entries/jobs/sql.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { idsOf, JobFixture, numbers } from '../../../src/tools/testing/conformance/job-fixture.js';
-import { sqliteAt } from './sql/bench.js';
+import { sqliteAt } from './sql/fixtures.js';
 
 /** Three of these exceed the response size limit. */
 const LARGE = 'x'.repeat(700_000);
@@ -14,81 +14,90 @@ describe.each<[string, (clock: VirtualClock) => JobEngine]>([
   ['SQLite', (clock) => sqlJobs({ database: sqliteAt(clock) }).engine],
 ])('%s', (_, open) => {
   let clock: VirtualClock;
-  let bench: JobFixture;
+  let fixture: JobFixture;
   beforeEach(() => {
     clock = new VirtualClock(0, 1.8e12);
     const engine = open(clock);
-    bench = new JobFixture(engine, engine, 'q', { clock, timeoutMs: 0 });
+    fixture = new JobFixture(engine, engine, 'q', { clock, timeoutMs: 0 });
     return () => engine.close();
   });
-  const start = async (claim: Parameters<JobFixture['claim']>[0] = {}) =>
-    idsOf((await bench.claim(claim)).jobs).join('');
+  const claimIds = async (claim: Parameters<JobFixture['claim']>[0] = {}) =>
+    idsOf((await fixture.claim(claim)).jobs).join('');
 
   it('ends a page or claim with the job that exceeds the response size limit', async () => {
-    await bench.add(...numbers(3).map((id) => ({ id, input: LARGE })), '3', '4');
-    expect((await bench.pages('waiting', 9)).map((page) => idsOf(page).join(''))).toEqual(['012', '34']);
-    expect([await start(), await start()]).toEqual(['012', '34']);
+    await fixture.add(...numbers(3).map((id) => ({ id, input: LARGE })), '3', '4');
+    expect((await fixture.pages('waiting', 9)).map((page) => idsOf(page).join(''))).toEqual(['012', '34']);
+    expect([await claimIds(), await claimIds()]).toEqual(['012', '34']);
   });
 
   it('paginates large child outcomes, and returns none for a missing parent', async () => {
-    await bench.add({ id: 'p', children: { group: 'g', jobs: bench.jobs(...numbers(4)) } });
-    for (const job of await bench.take(4))
-      await bench.settle(job, { type: 'done', outcome: job.id === '3' ? 'last' : LARGE });
-    expect((await bench.engine.childOutcomes('q', 'p', 0)).length).toBe(3);
-    expect(await bench.engine.childOutcomes('q', 'p', 3)).toEqual([{ state: 'done', outcome: 'last' }]);
-    expect(await bench.engine.childOutcomes('q', 'missing', 0)).toEqual([]);
+    await fixture.add({ id: 'p', children: { group: 'g', jobs: fixture.jobs(...numbers(4)) } });
+    for (const job of await fixture.take(4))
+      await fixture.settle(job, { type: 'done', outcome: job.id === '3' ? 'last' : LARGE });
+    expect((await fixture.engine.childOutcomes('q', 'p', 0)).length).toBe(3);
+    expect(await fixture.engine.childOutcomes('q', 'p', 3)).toEqual([{ state: 'done', outcome: 'last' }]);
+    expect(await fixture.engine.childOutcomes('q', 'missing', 0)).toEqual([]);
   });
 
   it('claims only the free `concurrency` slots, even when keys allow more jobs', async () => {
     const limits = { concurrency: 3, keyConcurrency: 9 };
-    await bench.add(...numbers(7).map((id) => ({ id, key: `${Number(id) % 2}` })));
-    await start({ limits, maxJobs: 1 });
-    expect(await start({ limits })).toHaveLength(2);
+    await fixture.add(...numbers(7).map((id) => ({ id, key: `${Number(id) % 2}` })));
+    await claimIds({ limits, maxJobs: 1 });
+    expect(await claimIds({ limits })).toHaveLength(2);
   });
 
   it("starts a key's next job according to its priority, and not before it is due", async () => {
-    await bench.add({ id: 'a', key: 'k' }, 'b', { id: 'c', key: 'k', priority: 5 }, { id: 'd', key: 'k', delayMs: 9 });
-    expect(await start({ limits: { keyConcurrency: 9 } })).toBe('acb');
+    await fixture.add(
+      { id: 'a', key: 'k' },
+      'b',
+      { id: 'c', key: 'k', priority: 5 },
+      { id: 'd', key: 'k', delayMs: 9 },
+    );
+    expect(await claimIds({ limits: { keyConcurrency: 9 } })).toBe('acb');
   });
 
   it("unblocks a key's waiting jobs when `keyConcurrency` is raised", async () => {
-    await bench.add(...numbers(4).map((id) => ({ id, key: 'k' })));
-    expect([await start(), await start(), await start({ limits: { keyConcurrency: 3 } })]).toEqual(['0', '', '12']);
+    await fixture.add(...numbers(4).map((id) => ({ id, key: 'k' })));
+    expect([await claimIds(), await claimIds(), await claimIds({ limits: { keyConcurrency: 3 } })]).toEqual([
+      '0',
+      '',
+      '12',
+    ]);
   });
 
   it('reclaims at most `maxJobs` jobs with expired leases', async () => {
-    await bench.add('a', 'b', 'c');
-    await start({ ttlMs: 5 });
+    await fixture.add('a', 'b', 'c');
+    await claimIds({ ttlMs: 5 });
     clock.advance(5);
-    expect([await start({ maxJobs: 2 }), await start()]).toEqual(['ab', 'c']);
+    expect([await claimIds({ maxJobs: 2 }), await claimIds()]).toEqual(['ab', 'c']);
   });
 
   it('returns the earliest `nextInMs` among lost jobs whose keys are rate limited', async () => {
     const claim = { ttlMs: 5, limits: { keyRate: { limit: 1, windowMs: 100 } } };
     for (const id of ['a', 'b', 'c']) {
-      await bench.add({ id, key: id });
-      await start(claim);
+      await fixture.add({ id, key: id });
+      await claimIds(claim);
       clock.advance(10);
     }
-    expect(await bench.claim(claim)).toEqual({ jobs: [], nextInMs: 70 });
+    expect(await fixture.claim(claim)).toEqual({ jobs: [], nextInMs: 70 });
   });
 
   it('starts nothing for a repeated claim in a paused queue', async () => {
-    await bench.add('a');
-    await bench.engine.setPaused('q', true);
-    expect(await start({ isRepeat: true })).toBe('');
+    await fixture.add('a');
+    await fixture.engine.setPaused('q', true);
+    expect(await claimIds({ isRepeat: true })).toBe('');
   });
 
   it("wakes each parent's queue when its child finishes", async () => {
     const woken = new Set<string>();
     for (const id of ['a', 'b', 'c']) {
-      await bench.add({ id, queue: id, children: { group: id, jobs: bench.jobs(id) } });
-      bench.engine.watch(id, 'ready', () => void woken.add(id));
+      await fixture.add({ id, queue: id, children: { group: id, jobs: fixture.jobs(id) } });
+      fixture.engine.watch(id, 'ready', () => void woken.add(id));
     }
-    const children = await bench.take(3);
+    const children = await fixture.take(3);
     await clock.run(0);
     woken.clear();
-    await bench.finish(children);
+    await fixture.finish(children);
     await clock.run(0);
     expect(woken).toEqual(new Set(['a', 'b', 'c']));
   });

@@ -11,7 +11,7 @@ export interface ProcessClock extends Clock {
   readonly isFrozen: (withinMs?: number) => boolean;
 }
 
-export function freezable(clock: VirtualClock): ProcessClock {
+export function freezableClock(clock: VirtualClock): ProcessClock {
   let thawsAt = -Infinity;
   return {
     now: () => clock.now(),
@@ -60,31 +60,32 @@ export class FaultyLink {
     });
     this.engine = overlay(server, {
       ...Object.fromEntries(calls),
-      watch: (queue, topic, wake) => server.watch(queue, topic, () => void (this.#happens() || process.after(1, wake))),
+      watch: (queue, topic, wake) =>
+        server.watch(queue, topic, () => void (this.#rollFault() || process.after(1, wake))),
       close: async () => {},
     });
   }
 
-  #happens(): boolean {
+  #rollFault(): boolean {
     return this.#random() < this.chance;
   }
 
   #delayMs(): number {
-    return 1 + Math.floor(this.#random() * (this.#happens() ? 1500 : 5));
+    return 1 + Math.floor(this.#random() * (this.#rollFault() ? 1500 : 5));
   }
 
   #send(request: () => Promise<unknown>): Promise<unknown> {
     return new Promise((resolve, reject) => {
-      const answer = (tell: () => void) => void this.#process.after(this.#delayMs(), tell);
+      const answer = (deliver: () => void) => void this.#process.after(this.#delayMs(), deliver);
       const fail = (outcome: 'failed' | 'unknown') =>
         answer(() => reject(new QuorateError('unavailable', 'the link broke', { outcome })));
       const lose = () => void (this.#random() < 0.1 || fail('unknown'));
       if (this.#world.now() < this.cutUntil) return fail('failed');
-      if (this.#happens()) this.#world.after(1 + this.#random() * 2000, () => void request().catch(() => {}));
-      if (this.#happens()) return lose();
+      if (this.#rollFault()) this.#world.after(1 + this.#random() * 2000, () => void request().catch(() => {}));
+      if (this.#rollFault()) return lose();
       this.#world.after(this.#delayMs(), () => {
         request().then(
-          (value) => (this.#happens() ? lose() : answer(() => resolve(value))),
+          (value) => (this.#rollFault() ? lose() : answer(() => resolve(value))),
           (error: unknown) => answer(() => reject(error)),
         );
       });

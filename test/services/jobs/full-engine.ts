@@ -13,13 +13,13 @@ export const KEPT_WHEN_FULL: [NonNullable<QueueOptions['keep']>, number][] = [
  * Completes three jobs, calls `setLimit`, and fills the engine through another queue. Returns how many of the three
  * jobs remain.
  */
-export async function keptWhenFull(jobs: Jobs, options: QueueOptions, limit?: () => unknown): Promise<number> {
+export async function keptWhenFull(jobs: Jobs, options: QueueOptions, setLimit?: () => unknown): Promise<number> {
   const payments = jobs.queue('payments', options);
   await payments.addMany([...'abc'].map((id) => ({ id, input: 'x'.repeat(100) })));
   const worker = payments.work(() => {});
   await expect.poll(() => worker.status().done).toBe(3);
   await worker.close();
-  await limit?.();
+  await setLimit?.();
   await expect(async () => {
     for (;;) await jobs.queue('mails').add(1);
   }).rejects.toMatchObject({ code: 'queue-full' });

@@ -9,17 +9,17 @@ import type { KillSetup } from '../../e2e/process/replicas.js';
 import { openReplica, QUEUE, SLOT_MS } from './kill-setup.js';
 
 const [id, setup] = [process.argv[2]!, JSON.parse(process.argv[3]!) as KillSetup];
-const note = (...words: unknown[]): void => appendFileSync(setup.history, `${words.join(' ')}\n`);
+const record = (...words: unknown[]): void => appendFileSync(setup.history, `${words.join(' ')}\n`);
 const jobs = await openReplica(setup, id);
 const [orders, ticks] = [jobs.queue('orders', QUEUE), jobs.queue('ticks', QUEUE)];
 
 for (const queue of [orders, ticks]) {
   queue.work(
     async (job) => {
-      note('started', job.id, job.token);
+      record('started', job.id, job.token);
       await pause(systemClock, 40 * Math.random());
       if (Math.random() < 0.05) throw new Error('by chance');
-      note('returned', job.id, job.token);
+      record('returned', job.id, job.token);
       return job.token;
     },
     { concurrency: 8, ttlMs: 500 },
@@ -31,7 +31,7 @@ const name = crypto.randomUUID().slice(0, 8);
 for (let n = 0; n < 60; n++) {
   const key = `${name}-${n % 3}`;
   const added = await orders.add(null, { id: `${key}/${n}`, key });
-  note('added', added.id);
+  record('added', added.id);
   if (n === 0) console.log('ready');
   await pause(systemClock, 20);
 }

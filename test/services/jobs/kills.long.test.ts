@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import type { JobInfo, Queue } from '../../../src/entries/jobs.js';
 import { bundledForTests } from '../../e2e/process/bundle.js';
-import { enginesHere, FAULTS, startReplicas } from '../../e2e/process/replicas.js';
+import { installedEngines as enginesHere, FAULTS, startReplicas } from '../../e2e/process/replicas.js';
 import { openReplica, SLOT_MS } from './kill-setup.js';
 
 const program = bundledForTests(['test/services/jobs/kill-process.ts']);
@@ -21,12 +21,12 @@ function anomaliesOf(lines: readonly string[], done: readonly JobInfo[]): string
   const byId = new Map(done.map((job) => [job.id, job]));
   const [seen, found] = [new Set<string>(), [] as string[]];
   for (const line of lines) {
-    const [what, id = '', token] = line.split(' ');
+    const [event, id = '', token] = line.split(' ');
     const [key, n] = id.split('/');
     const [job, earlier] = [byId.get(id), n === undefined || Number(n) < 3 ? null : `${key}/${Number(n) - 3}`];
     if (seen.size === seen.add(line).size) found.push(`twice: ${line}`);
-    if (what === 'added' && job === undefined) found.push(`lost: ${id}`);
-    if (what !== 'started') continue;
+    if (event === 'added' && job === undefined) found.push(`lost: ${id}`);
+    if (event !== 'started') continue;
     if (job !== undefined && Number(token) > Number(job.result)) found.push(`a former worker's result: ${id}`);
     if (earlier !== null && !seen.has(`returned ${earlier} ${String(byId.get(earlier)?.result)}`))
       found.push(`out of order: ${id}`);
@@ -34,9 +34,9 @@ function anomaliesOf(lines: readonly string[], done: readonly JobInfo[]): string
   return found;
 }
 
-const here = enginesHere('embedded', 'postgres', 'mariadb', 'redis');
+const installedEngines = enginesHere('embedded', 'postgres', 'mariadb', 'redis');
 
-describe.each(here)(`after ${FAULTS} kills and freezes on %s`, (name) => {
+describe.each(installedEngines)(`after ${FAULTS} kills and freezes on %s`, (name) => {
   it(
     "no job is lost or reordered, no stale worker's result is kept, and every schedule slot ran",
     { timeout: FAULTS * 25_000 },

@@ -25,7 +25,7 @@ class QueueData {
   isPaused = false;
 }
 
-const isOpen = ({ job }: Row): boolean => job.state === 'waiting' || job.state === 'running';
+const isUnfinished = ({ job }: Row): boolean => job.state === 'waiting' || job.state === 'running';
 
 function bytesOf(item: object): number {
   return Object.values(item).reduce(
@@ -35,9 +35,9 @@ function bytesOf(item: object): number {
 }
 
 /** Returns the items up to and including the first that exceeds `MAX_RESPONSE_BYTES`. */
-function fitting<Item extends object>(items: readonly Item[]): Item[] {
-  let room = MAX_RESPONSE_BYTES;
-  return items.filter((item) => room >= 0 && Number.isFinite((room -= bytesOf(item))));
+function takeWithinLimit<Item extends object>(items: readonly Item[]): Item[] {
+  let bytesLeft = MAX_RESPONSE_BYTES;
+  return items.filter((item) => bytesLeft >= 0 && Number.isFinite((bytesLeft -= bytesOf(item))));
 }
 
 /**
@@ -72,17 +72,17 @@ export class ModelEngine implements Seam.JobEngine {
     const flat = (job: Seam.NewJob): Seam.NewJob[] => [...(job.children?.jobs.flatMap(flat) ?? []), job];
     const sizes = new Map<string, number>();
     for (const { queue, maxJobs } of jobs.filter((_, at) => isNew[at]).flatMap(flat)) {
-      sizes.set(queue, (sizes.get(queue) ?? this.#rows(queue).filter(isOpen).length) + 1);
+      sizes.set(queue, (sizes.get(queue) ?? this.#rows(queue).filter(isUnfinished).length) + 1);
       if (sizes.get(queue)! > maxJobs) throw queueFull(queue, maxJobs);
     }
     for (const job of jobs.filter((_, at) => isNew[at])) this.#insert(job, null);
-    return this.#changed(isNew);
+    return this.#notifyWatchers(isNew);
   }
 
-  #insert(given: Seam.NewJob, parent: Row['parent']): void {
-    const { queue, id, key, priority, input, meta, children } = given;
+  #insert(newJob: Seam.NewJob, parent: Row['parent']): void {
+    const { queue, id, key, priority, input, meta, children } = newJob;
     const now = this.#now;
-    const runAt = children === null ? Math.max(now + given.delayMs, given.runAt) : null;
+    const runAt = children === null ? Math.max(now + newJob.delayMs, newJob.runAt) : null;
     const job = {
       ...{
         queue,
@@ -114,13 +114,13 @@ export class ModelEngine implements Seam.JobEngine {
     row.order = this.#order++;
     this.#queue(queue).rows.set(id, row);
     if (key === null) row.freeSince = now;
-    else this.#free(queue, 1);
+    else this.#unblock(queue, 1);
   }
 
   /** Sets `freeSince` on the jobs that their keys no longer block, and returns the unblocked waiting jobs. */
-  #free(queue: string, keyConcurrency: number): Row[] {
+  #unblock(queue: string, keyConcurrency: number): Row[] {
     const [started, passed] = [new Map<string | null, number>(), new Set<string>()];
-    const open = this.#rows(queue).filter(isOpen);
+    const open = this.#rows(queue).filter(isUnfinished);
     for (const { job, hasStarted } of open) if (hasStarted) started.set(job.key, (started.get(job.key) ?? 0) + 1);
     return open.filter((row) => {
       const { key, state } = row.job;
@@ -137,9 +137,10 @@ export class ModelEngine implements Seam.JobEngine {
     const { concurrency = Infinity, rate, keyConcurrency = 1, keyRate } = claim.limits;
     const now = this.#now;
     const running = () => this.#rows(queue).filter(({ job }) => job.state === 'running');
-    const own = claim.isRepeat ? running().filter((row) => row.claim === claim.id) : [];
-    for (const row of own) row.leaseUntil = now + claim.ttlMs;
-    if (own.length > 0) return { jobs: own.map(({ job }) => ({ ...job, wasLost: false })), nextInMs: 0 };
+    const alreadyClaimed = claim.isRepeat ? running().filter((row) => row.claim === claim.id) : [];
+    for (const row of alreadyClaimed) row.leaseUntil = now + claim.ttlMs;
+    if (alreadyClaimed.length > 0)
+      return { jobs: alreadyClaimed.map(({ job }) => ({ ...job, wasLost: false })), nextInMs: 0 };
     const rules = ({ job }: Row) => [
       [`${rate?.windowMs}`, rate] as const,
       [`${keyRate?.windowMs}/${job.key}`, job.key === null ? undefined : keyRate] as const,
@@ -154,16 +155,16 @@ export class ModelEngine implements Seam.JobEngine {
         ),
       );
     const jobs: Seam.Claimed['jobs'][number][] = [];
-    let room = MAX_RESPONSE_BYTES;
+    let bytesLeft = MAX_RESPONSE_BYTES;
     const inOrder = () =>
-      this.#free(queue, keyConcurrency).sort((a, b) => b.job.priority - a.job.priority || sinceOf(a) - sinceOf(b));
+      this.#unblock(queue, keyConcurrency).sort((a, b) => b.job.priority - a.job.priority || sinceOf(a) - sinceOf(b));
     const leased = running();
     const lost = leased.filter(({ leaseUntil }) => leaseUntil <= now);
     for (let waiting = inOrder(); !isPaused;) {
       const mayStart = (row: Row) => allowedAt(row) <= now + 0.001;
       const startable = leased.length < concurrency ? waiting : [];
       const row = lost.find(mayStart) ?? startable.find(mayStart);
-      if (row === undefined || jobs.length === claim.maxJobs || room < 0) {
+      if (row === undefined || jobs.length === claim.maxJobs || bytesLeft < 0) {
         const nextInMs = Math.max(0, Math.ceil(Math.min(...[...leased, ...startable].map(allowedAt)) - now));
         return { jobs, nextInMs: nextInMs === Infinity ? null : nextInMs };
       }
@@ -173,7 +174,7 @@ export class ModelEngine implements Seam.JobEngine {
       Object.assign(row, { hasStarted: true, claim: claim.id, leaseUntil: now + claim.ttlMs });
       Object.assign(row.job, { state: 'running', attempts: row.job.attempts + 1, token: row.job.token + 1 });
       jobs.push({ ...row.job, wasLost });
-      room -= bytesOf(row.job);
+      bytesLeft -= bytesOf(row.job);
       if (!wasLost) leased.push(row);
       waiting = row.job.key === null ? waiting.filter((other) => other !== row) : inOrder();
     }
@@ -195,14 +196,14 @@ export class ModelEngine implements Seam.JobEngine {
       else this.#finish(row, settlement.type);
       return true;
     });
-    return this.#changed(answers);
+    return this.#notifyWatchers(answers);
   }
 
   #finish(row: Row, state: Seam.ChildOutcome['state']): void {
     const { job, parent } = row;
     Object.assign(job, { state: state === 'removed' ? 'dead' : state, finishedAt: this.#now });
     row.order = this.#order++;
-    if (job.key !== null) this.#free(job.queue, 1);
+    if (job.key !== null) this.#unblock(job.queue, 1);
     if (parent === null) return;
     parent.row.outcomes[parent.index] = { state, outcome: state === 'removed' ? null : job.outcome };
     if (parent.row.outcomes.filter(Boolean).length === parent.row.job.children) parent.row.job.runAt ??= this.#now;
@@ -220,7 +221,7 @@ export class ModelEngine implements Seam.JobEngine {
 
   async list(queue: string, { state, after, limit }: Parameters<Seam.JobEngine['list']>[1]) {
     const rows = this.#rows(queue).filter(({ job, order }) => job.state === state && order < Number(after ?? Infinity));
-    const jobs = fitting(
+    const jobs = takeWithinLimit(
       rows
         .reverse()
         .slice(0, limit)
@@ -230,13 +231,13 @@ export class ModelEngine implements Seam.JobEngine {
   }
 
   async childOutcomes(queue: string, id: string, from: number) {
-    return fitting((this.#queue(queue).rows.get(id)?.outcomes.slice(from) ?? []) as Seam.ChildOutcome[]);
+    return takeWithinLimit((this.#queue(queue).rows.get(id)?.outcomes.slice(from) ?? []) as Seam.ChildOutcome[]);
   }
 
   async counts(queue: string) {
     const counts = { waiting: 0, running: 0, done: 0, dead: 0, delayed: 0, oldestMs: 0 };
     for (const { job } of this.#rows(queue)) counts[job.state]++;
-    for (const { job, freeSince } of this.#free(queue, 1)) {
+    for (const { job, freeSince } of this.#unblock(queue, 1)) {
       if (job.runAt === null) continue;
       if (job.runAt > this.#now) counts.delayed++;
       counts.oldestMs = Math.max(counts.oldestMs, this.#now - Math.max(job.runAt, freeSince!));
@@ -254,7 +255,7 @@ export class ModelEngine implements Seam.JobEngine {
 
   async setPaused(queue: string, isPaused: boolean) {
     this.#queue(queue).isPaused = isPaused;
-    this.#changed(undefined);
+    this.#notifyWatchers(undefined);
   }
 
   async retry(queue: string, ids: readonly string[]) {
@@ -267,8 +268,8 @@ export class ModelEngine implements Seam.JobEngine {
       if (this.#reopensParents) this.#reopenParent(row);
       return true;
     });
-    this.#free(queue, 1);
-    return this.#changed(answers);
+    this.#unblock(queue, 1);
+    return this.#notifyWatchers(answers);
   }
 
   #reopenParent({ job, parent }: Row): void {
@@ -283,8 +284,9 @@ export class ModelEngine implements Seam.JobEngine {
 
   async remove(queue: string, ids: readonly string[]) {
     const { rows } = this.#queue(queue);
-    for (const row of ids.map((id) => rows.get(id))) if (row !== undefined && isOpen(row)) this.#finish(row, 'removed');
-    return this.#changed(ids.map((id) => rows.delete(id)));
+    for (const row of ids.map((id) => rows.get(id)))
+      if (row !== undefined && isUnfinished(row)) this.#finish(row, 'removed');
+    return this.#notifyWatchers(ids.map((id) => rows.delete(id)));
   }
 
   async sweep(queue: string, { state, maxAgeMs, maxCount }: Parameters<Seam.JobEngine['sweep']>[1]) {
@@ -335,17 +337,17 @@ export class ModelEngine implements Seam.JobEngine {
     return [...this.#queue(queue).rows.values()].sort((a, b) => a.order - b.order);
   }
 
-  #changed<Value>(value: Value): Value {
+  #notifyWatchers<Value>(value: Value): Value {
     for (const wake of this.#watchers) wake();
     return value;
   }
 }
 
 /** Wraps an engine, replacing the members given in `overrides`. */
-export function overlay(engine: Seam.JobEngine, changes: Partial<Seam.JobEngine>): Seam.JobEngine {
+export function overlay(engine: Seam.JobEngine, overrides: Partial<Seam.JobEngine>): Seam.JobEngine {
   return new Proxy(engine, {
     get(_, name: keyof Seam.JobEngine) {
-      const member = changes[name] ?? engine[name];
+      const member = overrides[name] ?? engine[name];
       return typeof member === 'function' ? member.bind(engine) : member;
     },
   });

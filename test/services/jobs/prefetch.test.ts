@@ -2,7 +2,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import type { Job, JobLimits, WorkerOptions } from '../../../src/entries/jobs.js';
 import { memoryJobs } from '../../../src/entries/jobs/embedded.js';
 import { sqlJobs } from '../../../src/entries/jobs/sql.js';
-import { sqliteAt } from './sql/bench.js';
+import { sqliteAt } from './sql/fixtures.js';
 import { never, range, World } from './world.js';
 
 describe.each(['embedded', 'sqlite'])('prefetch on %s', (engine) => {

@@ -4,7 +4,7 @@ import { VirtualClock } from '../../../src/entries/testing.js';
 import { changeJobs, requireQueue, retryDead } from '../../../src/services/jobs/operate.js';
 import { examineQueues } from '../../../src/services/jobs/problems.js';
 import { ModelEngine } from './model-engine.js';
-import { away, never, range, World } from './world.js';
+import { unavailable, never, range, World } from './world.js';
 import { resolveQueueRules } from '../../../src/services/jobs/rules.js';
 
 it("runs a parent with its children's results after one child is retried", async () => {
@@ -121,14 +121,14 @@ describe('queue.result', () => {
 
   it('survives an outage, and reports the outage as the cause if it times out', async () => {
     const world = new World();
-    const changes: Partial<JobEngine> = { states: () => Promise.reject(away()) };
+    const changes: Partial<JobEngine> = { states: () => Promise.reject(unavailable()) };
     const queue = world.open(changes).queue('q');
     await queue.add(1, { id: 'a' });
     queue.work(() => 7);
     const patient = queue.result('a');
     await expect(world.end(queue.result('a', { timeoutMs: 60_000 }), 5000)).rejects.toMatchObject({
       code: 'timeout',
-      cause: away(),
+      cause: unavailable(),
     });
     delete changes.states;
     expect(await world.end(patient)).toBe(7);
@@ -246,7 +246,7 @@ describe('finished jobs', () => {
 
   it('are swept repeatedly until none remain, even after a sweep fails', async () => {
     const world = new World();
-    const sweep = vi.fn<JobEngine['sweep']>().mockResolvedValue(0).mockRejectedValueOnce(away());
+    const sweep = vi.fn<JobEngine['sweep']>().mockResolvedValue(0).mockRejectedValueOnce(unavailable());
     sweep.mockResolvedValueOnce(1000).mockResolvedValueOnce(1000);
     world
       .open({ sweep })

@@ -2,23 +2,23 @@ import { describe, expect, it, vi } from 'vitest';
 import { Fence } from '../../../src/entries/coordination.js';
 import { RetryLaterError, type Job, type JobEngine } from '../../../src/entries/jobs.js';
 import { memoryJobs } from '../../../src/entries/jobs/embedded.js';
-import { freezable } from './faults.js';
-import { away, never, range, World } from './world.js';
+import { freezableClock } from './faults.js';
+import { unavailable, never, range, World } from './world.js';
 
 type Exchange = NonNullable<JobEngine['exchange']>;
 
 /** A `World` that uses the embedded engine, which implements all optional methods. */
-class FullWorld extends World {
+class EmbeddedWorld extends World {
   override readonly engine = memoryJobs({ clock: this.clock }).engine as Required<JobEngine>;
 }
 
-const OF_ONE_KEY = ['a', 'b', 'c'].map((id) => ({ id, input: 1, key: 'k' }));
+const SAME_KEY_JOBS = ['a', 'b', 'c'].map((id) => ({ id, input: 1, key: 'k' }));
 
 it('`RetryLaterError` delays a job without using an attempt, reporting or reordering its key', async () => {
-  const world = new FullWorld();
+  const world = new EmbeddedWorld();
   const starts: string[] = [];
   const queue = world.open().queue('q', { maxAttempts: 1 });
-  await queue.addMany(OF_ONE_KEY);
+  await queue.addMany(SAME_KEY_JOBS);
   queue.work(({ id, attempt }) => {
     if (starts.push(`${id}${attempt} ${world.clock.now()}`) < 3) throw new RetryLaterError({ delayMs: 300 });
   });
@@ -32,10 +32,10 @@ it('`RetryLaterError` rejects a timestamp as `delayMs`', () => {
 });
 
 it('jobs with the same key carry increasing tokens that a `Fence` can check', async () => {
-  const world = new FullWorld();
+  const world = new EmbeddedWorld();
   const seen: Job[] = [];
   const queue = world.open().queue('q');
-  await queue.addMany(OF_ONE_KEY);
+  await queue.addMany(SAME_KEY_JOBS);
   queue.work((job) => seen.push(job));
   await world.run();
   const fence = new Fence();
@@ -45,10 +45,10 @@ it('jobs with the same key carry increasing tokens that a `Fence` can check', as
 });
 
 it('copies and proxies of a job share its abort signal', async () => {
-  const world = new FullWorld();
+  const world = new EmbeddedWorld();
   const seen: Job[] = [];
   const queue = world.open().queue('q');
-  await queue.addMany(OF_ONE_KEY);
+  await queue.addMany(SAME_KEY_JOBS);
   queue.work((job) => seen.push(job, { ...job }, new Proxy(job, {}), Object.create(job) as Job));
   await world.run();
   const signals = seen.map(({ signal }) => signal);
@@ -61,9 +61,9 @@ describe('an expired lease', () => {
     ['reads its signal only after the next renewal', () => {}, (job: Job) => job.signal, 'done'],
     ['reads its signal at the start', (job: Job) => job.signal, () => {}, 'dead'],
   ])('fails the job only if the handler already has its signal (the handler %s)', async (_, before, after, state) => {
-    const world = new FullWorld();
+    const world = new EmbeddedWorld();
     const exchange: Exchange = (...all) =>
-      world.clock.now() < 2500 ? Promise.reject(away()) : world.engine.exchange(all[0], all[1], all[2]);
+      world.clock.now() < 2500 ? Promise.reject(unavailable()) : world.engine.exchange(all[0], all[1], all[2]);
     const queue = world.open({ exchange }).queue('q', { maxAttempts: 1 });
     await queue.add(1, { id: 'a' });
     queue.work((job) => (before(job), world.sleep(4000).then(() => void after(job))), { ttlMs: 1000 });
@@ -72,8 +72,8 @@ describe('an expired lease', () => {
   });
 
   it('is renewed after an event loop stall, without aborting or reclaiming the job', async () => {
-    const world = new FullWorld();
-    const clock = freezable(world.clock);
+    const world = new EmbeddedWorld();
+    const clock = freezableClock(world.clock);
     const exchange: Exchange = (queue, all, claim) =>
       world.sleep(200).then(() => world.engine.exchange(queue, all, claim));
     const queue = world.open({ exchange }, { clock }).queue('q');
@@ -87,9 +87,9 @@ describe('an expired lease', () => {
 });
 
 it("a worker lets a lost job's handler clean up before starting the next job with that key", async () => {
-  const world = new FullWorld();
+  const world = new EmbeddedWorld();
   const queue = world.open().queue('q');
-  await queue.addMany(OF_ONE_KEY);
+  await queue.addMany(SAME_KEY_JOBS);
   queue.work(
     ({ id, signal }) => (id === 'a' ? world.sleep(Infinity, signal).then(() => world.sleep(500)) : world.clock.now()),
     { concurrency: 3 },
@@ -105,7 +105,7 @@ it("a worker lets a lost job's handler clean up before starting the next job wit
 
 describe('a stuck handler', () => {
   it('stops adding an extra concurrency slot once it returns', async () => {
-    const world = new FullWorld();
+    const world = new EmbeddedWorld();
     const queue = world.open().queue('q', { timeoutMs: 100, maxAttempts: 1 });
     await queue.add(1, { key: 'k' });
     const worker = queue.work(() => world.sleep(2000), { concurrency: 1 });
@@ -116,9 +116,9 @@ describe('a stuck handler', () => {
   });
 
   it('blocks its key for one lease period after its worker closes', async () => {
-    const world = new FullWorld();
+    const world = new EmbeddedWorld();
     const queue = world.open().queue('q');
-    await queue.addMany([...OF_ONE_KEY, { id: 'free', input: 1 }]);
+    await queue.addMany([...SAME_KEY_JOBS, { id: 'free', input: 1 }]);
     const worker = queue.work(never, { drainMs: 0, concurrency: 2 });
     await world.run();
     await world.end(worker.close());
@@ -126,10 +126,10 @@ describe('a stuck handler', () => {
   });
 
   it('with a key, frees its queue concurrency slot for other keys after one lease period', async () => {
-    const world = new FullWorld();
+    const world = new EmbeddedWorld();
     const starts: string[] = [];
     const queue = world.open().queue('q', { timeoutMs: 200, limits: { concurrency: 1 } });
-    await queue.addMany([...OF_ONE_KEY, ...['x', 'y', 'z'].map((id) => ({ id, input: 1, key: id }))]);
+    await queue.addMany([...SAME_KEY_JOBS, ...['x', 'y', 'z'].map((id) => ({ id, input: 1, key: id }))]);
     queue.work(({ id }) => (starts.push(`${id} ${world.clock.now()}`) === 1 ? never() : world.sleep(100)), {
       ttlMs: 2000,
       concurrency: 3,
@@ -139,14 +139,14 @@ describe('a stuck handler', () => {
   });
 
   it("with a key, stops raising the queue's concurrency limit once it loses its job", async () => {
-    const world = new FullWorld();
-    const clock = freezable(world.clock);
+    const world = new EmbeddedWorld();
+    const clock = freezableClock(world.clock);
     const starts: string[] = [];
     // Without notifications, the worker learns of the loss only from the renewal just before its next claim.
     const queue = world
       .open({ watchControl: () => () => {} }, { clock })
       .queue('q', { timeoutMs: 200, limits: { concurrency: 1 } });
-    await queue.addMany(OF_ONE_KEY);
+    await queue.addMany(SAME_KEY_JOBS);
     await queue.add(1, { id: 'x', delayMs: 3500 });
     queue.work(({ id }) => (starts.push(id), never()), { ttlMs: 600, concurrency: 3 });
     await world.run(3000, 100);
@@ -158,7 +158,7 @@ describe('a stuck handler', () => {
   });
 
   it("without a key, counts toward the queue's concurrency limit for one lease period", async () => {
-    const world = new FullWorld();
+    const world = new EmbeddedWorld();
     const queue = world.open().queue('q', { timeoutMs: 100, maxAttempts: 1, limits: { concurrency: 1 } });
     await queue.addMany(['a', 'b'].map((id) => ({ id, input: 1 })));
     queue.work(({ id }) => (id === 'a' ? never() : world.clock.now()), { ttlMs: 2000 });
@@ -174,10 +174,10 @@ describe('a cancelled job', () => {
   ] as const)(
     'is aborted immediately, but blocks its key until its handler returns: %s',
     async (mode, code, counts) => {
-      const world = new FullWorld();
+      const world = new EmbeddedWorld();
       const seen: Job[] = [];
       const queue = world.open().queue('q');
-      await queue.addMany(OF_ONE_KEY);
+      await queue.addMany(SAME_KEY_JOBS);
       const worker = queue.work((job) => seen.push(job) === 1 && world.sleep(3000), { concurrency: 3, ttlMs: 1000 });
       await world.run();
       await world.engine.cancel('q', ['a'], mode);
@@ -191,21 +191,21 @@ describe('a cancelled job', () => {
   );
 
   it('notifies its worker without waiting for a lease renewal', async () => {
-    const world = new FullWorld();
+    const world = new EmbeddedWorld();
     const queue = world.open().queue('q');
-    await queue.addMany(OF_ONE_KEY);
+    await queue.addMany(SAME_KEY_JOBS);
     queue.work(({ signal }) => world.sleep(Infinity, signal));
     await world.run();
-    for (const { id } of OF_ONE_KEY) await world.engine.cancel('q', [id], 'dead').then(() => world.run());
+    for (const { id } of SAME_KEY_JOBS) await world.engine.cancel('q', [id], 'dead').then(() => world.run());
     expect(await queue.counts()).toMatchObject({ dead: 3 });
     expect(world.reports).toEqual([]);
   });
 
   it('does not start again after its worker died', async () => {
-    const world = new FullWorld();
+    const world = new EmbeddedWorld();
     const ids: string[] = [];
     const queue = world.open().queue('q');
-    await queue.addMany(OF_ONE_KEY);
+    await queue.addMany(SAME_KEY_JOBS);
     await world.engine.claim('q', { id: 'gone', isRepeat: false, maxJobs: 1, ttlMs: 100, limits: {} });
     await world.engine.cancel('q', ['a'], 'dead');
     queue.work(({ id }) => ids.push(id));
@@ -216,13 +216,13 @@ describe('a cancelled job', () => {
 
 describe('settling a job', () => {
   async function work(fails: boolean) {
-    const world = new FullWorld();
+    const world = new EmbeddedWorld();
     const claim = vi.fn<JobEngine['claim']>((queue, claim) => world.engine.claim(queue, claim));
     const exchange = vi.fn<Exchange>(async (queue, all, claim) => {
       const answer = await world.engine.exchange(queue, all, claim);
-      return fails && claim !== null ? Promise.reject(away()) : answer;
+      return fails && claim !== null ? Promise.reject(unavailable()) : answer;
     });
-    const clock = { ...freezable(world.clock), soon: (run: () => void) => void setImmediate(run) };
+    const clock = { ...freezableClock(world.clock), soon: (run: () => void) => void setImmediate(run) };
     const queue = world
       .open({ claim, exchange, watch: () => () => {}, watchControl: () => () => {} }, { clock })
       .queue('q');

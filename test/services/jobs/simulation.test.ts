@@ -6,13 +6,13 @@ import { memoryJobs } from '../../../src/entries/jobs/embedded.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { budget, seedsFor } from '../../support/budget.js';
 import { drive } from './drive.js';
-import { FaultyLink, freezable, type ProcessClock } from './faults.js';
+import { FaultyLink, freezableClock, type ProcessClock } from './faults.js';
 import { ModelEngine, overlay } from './model-engine.js';
 import { never, range } from './world.js';
 
-const [TTL_MS, SLOT_MS, STORM_MS] = [900, 1000, budget(8000, 15_000)];
+const [TTL_MS, SLOT_MS, FAULT_PHASE_MS] = [900, 1000, budget(8000, 15_000)];
 /** After a freeze, a worker tries to renew its leases for this long before it aborts its handlers. */
-const REPRIEVE_MS = 500;
+const GRACE_MS = 500;
 const EPOCH = 1.8e12;
 const RATE = { limit: 5, windowMs: 250 };
 const RULES = {
@@ -31,7 +31,7 @@ interface Process {
 }
 
 /** One invocation of a handler. */
-interface Start {
+interface HandlerCall {
   readonly job: Job<number>;
   readonly process: Process;
   readonly at: number;
@@ -40,10 +40,10 @@ interface Start {
 }
 
 /** Simulates two producers and three workers, each in a separate process, under random faults. */
-class Storm {
+class Simulation {
   readonly clock = new VirtualClock(0, EPOCH);
   readonly server: JobEngine;
-  readonly starts: Start[] = [];
+  readonly starts: HandlerCall[] = [];
   readonly acknowledged = new Set<string>();
   /** The tokens that callers got as results. */
   readonly results = new Map<string, unknown>();
@@ -68,15 +68,15 @@ class Storm {
     };
     this.server = overlay(engine, { changeSchedule });
     this.#random = seededRandom(seed);
-    this.#producers = range(2).map(() => this.#process());
-    this.#workers = range(3).map(() => this.#worker());
+    this.#producers = range(2).map(() => this.#startProcess());
+    this.#workers = range(3).map(() => this.#startWorker());
   }
 
   async run(): Promise<void> {
-    for (let n = 0; this.clock.now() < STORM_MS; n++) {
+    for (let n = 0; this.clock.now() < FAULT_PHASE_MS; n++) {
       this.#add(n);
-      if (this.#random() < 0.12) this.#strike();
-      await this.clock.run(this.#random() < 0.5 ? 0 : this.#below(400));
+      if (this.#random() < 0.12) this.#injectFault();
+      await this.clock.run(this.#random() < 0.5 ? 0 : this.#randomInt(400));
     }
     const all = [...this.#producers, ...this.#workers];
     for (const { link } of all) link.chance = 0;
@@ -92,19 +92,19 @@ class Storm {
     return (await Promise.all(pages)).flatMap(({ jobs }) => jobs);
   }
 
-  #below(limit: number): number {
+  #randomInt(limit: number): number {
     return Math.floor(this.#random() * limit);
   }
 
-  #process(): Process {
-    const [clock, random] = [freezable(this.clock), this.#random];
+  #startProcess(): Process {
+    const [clock, random] = [freezableClock(this.clock), this.#random];
     const link = new FaultyLink(this.server, this.clock, clock, random);
     const onError = (error: unknown) => this.reported.add((error as { code?: string }).code);
     return { clock, link, jobs: new Jobs(link.engine, { clock, random, onError, pollMs: 1000, timeoutMs: 12_000 }) };
   }
 
-  #worker(): Process {
-    const process = this.#process();
+  #startWorker(): Process {
+    const process = this.#startProcess();
     const options = { concurrency: 2, ttlMs: TTL_MS, drainMs: 200 };
     process.jobs.queue<number>('q', RULES).work((job) => this.#handle(job, process), options);
     const ticks = process.jobs.queue('ticks');
@@ -115,11 +115,16 @@ class Storm {
 
   /** Each key belongs to one producer, which does not await its calls. */
   #add(n: number): void {
-    const lane = this.#below(8);
+    const lane = this.#randomInt(8);
     const queue = this.#producers[lane % 2]!.jobs.queue('q', RULES);
     const children = this.#random() < 0.05 ? [queue.child(n), queue.child(n)] : [];
     const delayMs = children.length === 0 && this.#random() < 0.1 ? 300 : 0;
-    const added = queue.add(n, { key: lane < 6 ? `k${lane}` : undefined, priority: this.#below(3), delayMs, children });
+    const added = queue.add(n, {
+      key: lane < 6 ? `k${lane}` : undefined,
+      priority: this.#randomInt(3),
+      delayMs,
+      children,
+    });
     const call = added.then(async ({ id }) => {
       this.acknowledged.add(id);
       if (n % 10 === 0) this.results.set(id, await queue.result(id, { timeoutMs: 120_000 }));
@@ -131,38 +136,38 @@ class Storm {
     );
   }
 
-  #strike(): void {
-    const [at, kind] = [this.#below(3), this.#below(5)];
+  #injectFault(): void {
+    const [at, kind] = [this.#randomInt(3), this.#randomInt(5)];
     const worker = this.#workers[at]!;
-    const cut = ({ link }: Process) => (link.cutUntil = this.clock.now() + this.#below(2000));
-    if (kind === 0) worker.clock.freeze(this.#below(2500));
+    const cut = ({ link }: Process) => (link.cutUntil = this.clock.now() + this.#randomInt(2000));
+    if (kind === 0) worker.clock.freeze(this.#randomInt(2500));
     else if (kind === 1) cut(worker);
     else if (kind === 2) [...this.#producers, ...this.#workers].forEach(cut);
     else {
       if (kind === 3) worker.clock.freeze(Infinity);
       else void worker.jobs.close();
-      this.#workers[at] = this.#worker();
+      this.#workers[at] = this.#startWorker();
     }
   }
 
   async #handle(job: Job<number>, process: Process): Promise<number> {
     const owners = this.starts.filter(
       ({ job, process, wasOwner }) =>
-        wasOwner === undefined && !job.signal.aborted && !process.clock.isFrozen(REPRIEVE_MS),
+        wasOwner === undefined && !job.signal.aborted && !process.clock.isFrozen(GRACE_MS),
     );
     if (owners.length >= RULES.limits.concurrency) this.violations.push(`${job.id} starts beyond the limit`);
     if (owners.some((other) => other.job.id === job.id || (job.key !== null && other.job.key === job.key)))
       this.violations.push(`${job.id} starts beside another job of its key`);
-    const start: Start = { job, process, at: this.clock.now() };
+    const start: HandlerCall = { job, process, at: this.clock.now() };
     this.starts.push(start);
-    const fate = this.#random();
+    const roll = this.#random();
     try {
       job.progress(job.token);
-      if (fate < 0.06) await (job.key === null ? never() : pauseInBackground(process.clock, 5000));
+      if (roll < 0.06) await (job.key === null ? never() : pauseInBackground(process.clock, 5000));
       await job.children();
-      await pauseInBackground(process.clock, this.#below(fate < 0.1 ? 2000 : 100));
-      if (fate > 0.8) await job.checkpoint(job.token);
-      if (fate > 0.85) throw new Error('bad luck');
+      await pauseInBackground(process.clock, this.#randomInt(roll < 0.1 ? 2000 : 100));
+      if (roll > 0.8) await job.checkpoint(job.token);
+      if (roll > 0.85) throw new Error('bad luck');
       return job.token;
     } finally {
       start.wasOwner = !job.signal.aborted;
@@ -170,24 +175,24 @@ class Storm {
   }
 }
 
-async function check(storm: Storm): Promise<void> {
-  const { starts, acknowledged } = storm;
-  expect(storm.violations).toEqual([]);
-  expect(await storm.stored('q', 'waiting', 'running'), 'stranded jobs').toEqual([]);
-  const finished = new Map((await storm.stored('q', 'done', 'dead')).map((job) => [job.id, job]));
+async function check(simulation: Simulation): Promise<void> {
+  const { starts, acknowledged } = simulation;
+  expect(simulation.violations).toEqual([]);
+  expect(await simulation.stored('q', 'waiting', 'running'), 'stranded jobs').toEqual([]);
+  const finished = new Map((await simulation.stored('q', 'done', 'dead')).map((job) => [job.id, job]));
   expect(
     [...acknowledged].filter((id) => !finished.has(id)),
     'lost jobs',
   ).toEqual([]);
   for (const { id, state, outcome } of finished.values()) {
-    const own = starts.filter(({ job }) => job.id === id);
-    const tokens = own.map(({ job }) => job.token);
+    const jobStarts = starts.filter(({ job }) => job.id === id);
+    const tokens = jobStarts.map(({ job }) => job.token);
     expect(tokens, `the tokens of ${id}`).toEqual([...new Set(tokens)].sort((a, b) => a - b));
-    expect(own.filter(({ job }) => job.attempt > RULES.maxAttempts)).toEqual([]);
+    expect(jobStarts.filter(({ job }) => job.attempt > RULES.maxAttempts)).toEqual([]);
     const { result, error } = JSON.parse(outcome!) as { result?: number; error?: object };
     if (state === 'dead') expect(error).toBeDefined();
-    else expect([result, own.at(-1)!.wasOwner], `the result of ${id}`).toEqual([tokens.at(-1), true]);
-    if (storm.results.has(id)) expect(storm.results.get(id)).toBe(result);
+    else expect([result, jobStarts.at(-1)!.wasOwner], `the result of ${id}`).toEqual([tokens.at(-1), true]);
+    if (simulation.results.has(id)) expect(simulation.results.get(id)).toBe(result);
   }
   for (const key of range(6).map((lane) => `k${lane}`)) {
     const order = starts.filter(({ job }) => job.key === key && acknowledged.has(job.id)).map(({ job }) => job.input);
@@ -198,11 +203,11 @@ async function check(storm: Storm): Promise<void> {
   expect(starts.every((first, from) => starts.slice(from).every(({ at }, more) => more < allowed(at - first.at)))).toBe(
     true,
   );
-  const ticks = await storm.stored('ticks', 'waiting');
+  const ticks = await simulation.stored('ticks', 'waiting');
   const slots = ticks.map(slotOf).sort((a, b) => a - b);
   expect(slots, 'the slots').toEqual(slots.map((_, at) => slots[0]! + at * SLOT_MS));
-  expect(storm.slots).toEqual(slots);
-  expect(slots.at(-1)).toBeGreaterThanOrEqual(EPOCH + STORM_MS);
+  expect(simulation.slots).toEqual(slots);
+  expect(slots.at(-1)).toBeGreaterThanOrEqual(EPOCH + FAULT_PHASE_MS);
   expect(
     ticks.filter((job) => job.runAt! < slotOf(job)),
     'early runs',
@@ -220,12 +225,12 @@ describe.each(ENGINES.slice(0, budget(1, 2)))('under all faults, on %s', (_, ope
   it.each(seedsFor(1, 60))(
     "no job is lost, keys keep their order, and no stale worker's result is kept (seed %i)",
     async (seed) => {
-      const storm = new Storm(open, seed);
-      await storm.run();
-      await check(storm);
-      expect(storm.acknowledged.size).toBeGreaterThan(STORM_MS / 300);
-      for (const code of storm.reported) reported.add(code);
-      await storm.server.close();
+      const simulation = new Simulation(open, seed);
+      await simulation.run();
+      await check(simulation);
+      expect(simulation.acknowledged.size).toBeGreaterThan(FAULT_PHASE_MS / 300);
+      for (const code of simulation.reported) reported.add(code);
+      await simulation.server.close();
     },
   );
 

@@ -1,13 +1,13 @@
 import { describe, expect, it, vi } from 'vitest';
 import { ClosedError } from '../../../src/entries/core.js';
 import { FinalError, type Job, type JobEngine } from '../../../src/entries/jobs.js';
-import { freezable } from './faults.js';
-import { away, never, range, World } from './world.js';
+import { freezableClock } from './faults.js';
+import { unavailable, never, range, World } from './world.js';
 
 const reasonOf = ({ signal }: Job) => signal.reason as { code: string; message: string } | undefined;
 
 /** Creates a handler that records its jobs, and runs for `ms` or until it is aborted. */
-function working(world: World, ms = Infinity) {
+function sleepingHandler(world: World, ms = Infinity) {
   const seen: Job[] = [];
   return { seen, handler: (job: Job) => (seen.push(job), world.sleep(ms, job.signal)) };
 }
@@ -64,7 +64,7 @@ describe('a worker claiming jobs', () => {
 
   it('claims only as many jobs as it can run, even when many become due together', async () => {
     const world = new World();
-    const [queue, { seen, handler }] = [world.open().queue('q'), working(world, 1000)];
+    const [queue, { seen, handler }] = [world.open().queue('q'), sleepingHandler(world, 1000)];
     await queue.addMany(range(300).map((input) => ({ input, delayMs: 100 })));
     const worker = queue.work(handler, { concurrency: 3 });
     await world.run(1500);
@@ -113,7 +113,7 @@ describe('a worker claiming jobs', () => {
     [{ keyConcurrency: 9, keyRate: { limit: 3, windowMs: 60_000 } }, 6],
   ])('enforces the limits %j across workers', async (limits, count) => {
     const world = new World();
-    const { seen, handler } = working(world);
+    const { seen, handler } = sleepingHandler(world);
     await world
       .open()
       .queue('q')
@@ -204,7 +204,10 @@ describe('worker failure handling', () => {
 
   it('fails a handler that exceeds `timeoutMs`, whether or not it returns', async () => {
     const world = new World();
-    const [queue, { seen, handler }] = [world.open().queue('q', { timeoutMs: 500, maxAttempts: 2 }), working(world)];
+    const [queue, { seen, handler }] = [
+      world.open().queue('q', { timeoutMs: 500, maxAttempts: 2 }),
+      sleepingHandler(world),
+    ];
     await queue.add(1, { id: 'a' });
     const worker = queue.work((job) => (job.attempt === 1 ? handler(job) : never()));
     await world.run(4000);
@@ -229,7 +232,7 @@ describe('worker failure handling', () => {
       const [world, handler] = [new World(), vi.fn()];
       const claim: JobEngine['claim'] = async (queue, claim) => {
         const answer = await world.model.claim(queue, claim);
-        if (isLossy && !claim.isRepeat) throw away();
+        if (isLossy && !claim.isRepeat) throw unavailable();
         return answer;
       };
       const queue = world.open({ claim }).queue('q', { maxAttempts: 2 });
@@ -277,7 +280,7 @@ describe('a lease', () => {
     const settle = vi
       .fn<JobEngine['settle']>((queue, all) => world.model.settle(queue, all))
       .mockImplementationOnce(never);
-    const [queue, { seen, handler }] = [world.open({ settle }).queue('q'), working(world, 100_000)];
+    const [queue, { seen, handler }] = [world.open({ settle }).queue('q'), sleepingHandler(world, 100_000)];
     await queue.add(1, { id: 'a' });
     queue.work(handler, { concurrency: 2 });
     await world.run(101_000, 1000);
@@ -288,12 +291,12 @@ describe('a lease', () => {
   it('aborts the handler if renewals fail, and the next worker resumes from the checkpoint', async () => {
     const world = new World();
     const changes: Partial<JobEngine> = {};
-    const [queue, { seen, handler }] = [world.open(changes).queue('q'), working(world)];
+    const [queue, { seen, handler }] = [world.open(changes).queue('q'), sleepingHandler(world)];
     await queue.add(1, { id: 'a' });
     const former = queue.work((job) => job.checkpoint({ line: 7 }).then(() => handler(job)), { ttlMs: 3000 });
     await world.run();
     expect(seen[0]!.lastCheckpoint).toEqual({ line: 7 });
-    for (const call of ['claim', 'settle'] as const) changes[call] = () => Promise.reject<never>(away());
+    for (const call of ['claim', 'settle'] as const) changes[call] = () => Promise.reject<never>(unavailable());
     world
       .open()
       .queue('q')
@@ -309,12 +312,12 @@ describe('a lease', () => {
 
   it('is requested with the same TTL and limits on retried claims and renewals', async () => {
     const world = new World();
-    const claim = vi.fn(world.model.claim.bind(world.model)).mockRejectedValueOnce(away());
+    const claim = vi.fn(world.model.claim.bind(world.model)).mockRejectedValueOnce(unavailable());
     const settle = vi.fn(world.model.settle.bind(world.model));
     const limits = { concurrency: 5, keyConcurrency: 2 };
     const queue = world.open({ claim, settle }).queue('q', { limits });
     await queue.addMany(['a', 'b', 'c'].map((id) => ({ id, input: 1 })));
-    queue.work(working(world).handler, { concurrency: 3, ttlMs: 1300, drainMs: 0 });
+    queue.work(sleepingHandler(world).handler, { concurrency: 3, ttlMs: 1300, drainMs: 0 });
     await world.run(2500);
     const { id } = claim.mock.calls[0]![1];
     expect(claim.mock.calls.map(([, sent]) => sent)).toEqual(
@@ -327,7 +330,7 @@ describe('a lease', () => {
   it('is lost only by the job whose renewal was rejected', async () => {
     const world = new World();
     const queue = world.open().queue('q');
-    const { seen, handler } = working(world);
+    const { seen, handler } = sleepingHandler(world);
     await queue.addMany(['a', 'b', 'c'].map((id) => ({ id, input: 1 })));
     queue.work(handler, { concurrency: 3, ttlMs: 3000, drainMs: 0 });
     await world.run();
@@ -338,7 +341,7 @@ describe('a lease', () => {
 
   it('resends a checkpoint after its request fails', async () => {
     const world = new World();
-    const settle = vi.fn(world.model.settle.bind(world.model)).mockRejectedValueOnce(away());
+    const settle = vi.fn(world.model.settle.bind(world.model)).mockRejectedValueOnce(unavailable());
     const queue = world.open({ settle }).queue('q');
     await queue.add(1, { id: 'a' });
     queue.work((job) => job.lastCheckpoint ?? job.checkpoint(7).then(() => Promise.reject(new Error('once'))));
@@ -350,7 +353,7 @@ describe('a lease', () => {
     const world = new World();
     const settle = vi.fn<JobEngine['settle']>(never);
     settle.mockImplementationOnce((queue, all) => world.model.settle(queue, all).finally(() => world.sleep(900)));
-    const [queue, { seen, handler }] = [world.open({ settle }).queue('q'), working(world)];
+    const [queue, { seen, handler }] = [world.open({ settle }).queue('q'), sleepingHandler(world)];
     await queue.add(1);
     queue.work(handler, { ttlMs: 3000 });
     await world.run(3900, 100);
@@ -363,7 +366,7 @@ describe('a lease', () => {
     'reports a blocked event loop as the cause if it is lost while the worker %s',
     async (what) => {
       const world = new World();
-      const clock = freezable(world.clock);
+      const clock = freezableClock(world.clock);
       const settle: JobEngine['settle'] = async (queue, all) => {
         if (what === 'renews' && clock.now() < 2000) await world.sleep(9000);
         return world.model.settle(queue, all);
@@ -387,7 +390,7 @@ describe('a lease', () => {
 
   it('is lost when its job is removed, even if the worker claims a new job with the same id', async () => {
     const world = new World();
-    const [queue, { seen, handler }] = [world.open().queue('q'), working(world)];
+    const [queue, { seen, handler }] = [world.open().queue('q'), sleepingHandler(world)];
     await queue.addMany(['a', 'b'].map((id) => ({ id, input: 1 })));
     queue.work(handler, { concurrency: 3, drainMs: 0 });
     await world.run();
@@ -417,7 +420,7 @@ describe('a lease', () => {
       const send = (queue: string, what: never): Promise<unknown> => world.model[call](queue, what);
       const lossy = vi
         .fn(send)
-        .mockImplementationOnce((queue, what) => send(queue, what).then(() => Promise.reject(away())));
+        .mockImplementationOnce((queue, what) => send(queue, what).then(() => Promise.reject(unavailable())));
       const queue = world.open({ [call]: lossy }).queue('q');
       await queue.add(1, { id: 'a' });
       const worker = queue.work(handler);
@@ -433,7 +436,7 @@ describe('job.progress', () => {
   it('coalesces updates into one background request, and limits them to 4 KiB', async () => {
     const world = new World();
     const settle = vi.fn<JobEngine['settle']>((queue, all) => world.model.settle(queue, all));
-    const [queue, { seen, handler }] = [world.open({ settle }).queue('q'), working(world, 1000)];
+    const [queue, { seen, handler }] = [world.open({ settle }).queue('q'), sleepingHandler(world, 1000)];
     await queue.add(1, { id: 'a' });
     queue.work(handler);
     await world.run();
@@ -451,7 +454,7 @@ describe('job.progress', () => {
     const world = new World();
     const settle = vi.fn<JobEngine['settle']>((queue, all) => world.model.settle(queue, all));
     const queue = world
-      .open({ settle }, { clock: { ...freezable(world.clock), soon: (run) => void setImmediate(run) } })
+      .open({ settle }, { clock: { ...freezableClock(world.clock), soon: (run) => void setImmediate(run) } })
       .queue('q');
     await queue.addMany(range(6).map((input) => ({ input })));
     const worker = queue.work((job) => (job.progress(100), 'x'.repeat(1e6)), { concurrency: 6 });
@@ -465,7 +468,7 @@ describe('closing a worker', () => {
   it('stops claiming jobs, and renews leases until running jobs finish', async () => {
     const world = new World();
     const jobs = world.open();
-    const [queue, { seen, handler }] = [world.open().queue('q'), working(world, 7000)];
+    const [queue, { seen, handler }] = [world.open().queue('q'), sleepingHandler(world, 7000)];
     await queue.addMany(['a', 'b'].map((id) => ({ id, input: 1 })));
     const worker = jobs.queue('q').work(handler, { ttlMs: 600 });
     await world.run();
@@ -480,7 +483,7 @@ describe('closing a worker', () => {
 
   it('aborts remaining jobs after `drainMs`, and requeues them without using an attempt', async () => {
     const world = new World();
-    const [queue, { seen, handler }] = [world.open().queue('q', { maxAttempts: 1 }), working(world)];
+    const [queue, { seen, handler }] = [world.open().queue('q', { maxAttempts: 1 }), sleepingHandler(world)];
     await queue.addMany(['hears', 'deaf'].map((id) => ({ id, input: 1 })));
     const worker = queue.work((job) => (job.id === 'deaf' ? never() : handler(job)), { concurrency: 2 });
     await world.run();
@@ -518,11 +521,11 @@ describe('a job that crashes its process', () => {
    * Starts successive processes on a queue in which the job `poison` crashes them. Returns the dead jobs with their
    * attempt counts.
    */
-  async function crashing(maxAttempts: number | undefined, ids: readonly string[]) {
+  async function runCrashLoop(maxAttempts: number | undefined, ids: readonly string[]) {
     const world = new World();
     const queue = world.open().queue('q');
     await queue.addMany(ids.map((id) => ({ id, input: 1 })));
-    for (let life = 0; life < 8; life++) {
+    for (let restart = 0; restart < 8; restart++) {
       const changes: Partial<JobEngine> = {};
       const handler = ({ id, signal }: Job) => {
         if (id === 'poison') Object.assign(changes, { claim: never, settle: never });
@@ -540,7 +543,7 @@ describe('a job that crashes its process', () => {
   it.each(['poison a b', 'a poison b', 'a b poison'])(
     'is dead-lettered without the jobs that ran beside it: %s',
     async (ids) => {
-      expect(await crashing(3, ids.split(' '))).toEqual(['poison 3']);
+      expect(await runCrashLoop(3, ids.split(' '))).toEqual(['poison 3']);
     },
   );
 
@@ -548,11 +551,11 @@ describe('a job that crashes its process', () => {
     [undefined, 5],
     [7, 7],
   ])('with `maxAttempts: %s`, is dead-lettered after %i crashes', async (maxAttempts, crashes) => {
-    expect(await crashing(maxAttempts, ['a', 'poison', 'b'])).toEqual([`poison ${crashes}`]);
+    expect(await runCrashLoop(maxAttempts, ['a', 'poison', 'b'])).toEqual([`poison ${crashes}`]);
   });
 
   it("is not isolated after a single crash, since that would serialize all the process's jobs", async () => {
-    expect(await crashing(2, ['poison', 'a', 'b'])).toHaveLength(3);
+    expect(await runCrashLoop(2, ['poison', 'a', 'b'])).toHaveLength(3);
   });
 });
 

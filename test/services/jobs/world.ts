@@ -7,7 +7,7 @@ import { drive } from './drive.js';
 import { ModelEngine, overlay } from './model-engine.js';
 
 export const never = (): Promise<never> => new Promise(() => {});
-export const away = (outcome: 'failed' | 'unknown' = 'unknown') =>
+export const unavailable = (outcome: 'failed' | 'unknown' = 'unknown') =>
   new QuorateError('unavailable', 'no route', { outcome });
 export const range = (length: number): number[] => Array.from({ length }, (_, at) => at);
 
@@ -20,12 +20,12 @@ export class World {
   readonly reports: (Partial<FailedJob> & { code?: string; message: string })[] = [];
 
   /** Opens `Jobs` for a new process. `overrides` replaces engine members, and may be mutated later. */
-  open(changes: Partial<JobEngine> = {}, options: JobsOptions = {}): Jobs {
+  open(overrides: Partial<JobEngine> = {}, options: JobsOptions = {}): Jobs {
     const onError = (error: unknown, job?: FailedJob) => {
       const { code, message } = Object(error) as QuorateError;
       this.reports.push({ code, message, ...job });
     };
-    const engine = overlay(overlay(this.engine, { close: async () => {} }), changes);
+    const engine = overlay(overlay(this.engine, { close: async () => {} }), overrides);
     const jobs = new Jobs(engine, { clock: this.clock, onError, ...options });
     onTestFinished(() => this.end(jobs.close(), 5000));
     return jobs;
@@ -38,7 +38,7 @@ export class World {
   /** Advances the clock by `ms`. With 0, only runs work that is already pending. */
   async run(ms = 0, stepMs = Math.max(10, ms / 50)): Promise<void> {
     const until = this.clock.now() + ms;
-    for (await this.#turn(); this.clock.now() < until; await this.#turn())
+    for (await this.#nextTurn(); this.clock.now() < until; await this.#nextTurn())
       await this.clock.run(Math.min(stepMs, until - this.clock.now()));
   }
 
@@ -47,7 +47,7 @@ export class World {
     return drive(this.clock, work, stepMs);
   }
 
-  #turn(): Promise<void> {
+  #nextTurn(): Promise<void> {
     return new Promise((resolve) => setImmediate(resolve));
   }
 }

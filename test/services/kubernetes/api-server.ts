@@ -11,7 +11,7 @@ export interface LeaseObject {
   };
 }
 
-export interface Answer {
+export interface FakeApiResponse {
   readonly status: number;
   /** A string body stands for a proxy's error page. */
   readonly body: object | string;
@@ -19,7 +19,7 @@ export interface Answer {
 
 export type Method = 'GET' | 'POST' | 'PUT';
 
-export const refusal = (status: number, reason: string, message = reason): Answer => ({
+export const errorResponse = (status: number, reason: string, message = reason): FakeApiResponse => ({
   status,
   body: { kind: 'Status', reason, message },
 });
@@ -34,21 +34,21 @@ export class LeaseServer {
   /** Fields that a mutating admission webhook overrides in every write. */
   admitted: LeaseObject['spec'] = {};
 
-  handle(method: Method, given?: LeaseObject): Answer {
+  handle(method: Method, body?: LeaseObject): FakeApiResponse {
     const { lease } = this;
-    if (given === undefined) return lease === null ? refusal(404, 'NotFound') : { status: 200, body: lease };
-    const sent = { ...given, spec: { ...given.spec, ...this.admitted } };
+    if (body === undefined) return lease === null ? errorResponse(404, 'NotFound') : { status: 200, body: lease };
+    const sent = { ...body, spec: { ...body.spec, ...this.admitted } };
     const { metadata, spec } = sent;
     const isTime = (time?: string): boolean => time === undefined || /^[\d-]{10}T[\d:]{8}\.\d{6}Z$/.test(time);
-    if (!isTime(spec.acquireTime) || !isTime(spec.renewTime)) return refusal(400, 'BadRequest');
+    if (!isTime(spec.acquireTime) || !isTime(spec.renewTime)) return errorResponse(400, 'BadRequest');
     const isCount = (count: number | undefined): boolean => count === undefined || count === (count | 0);
-    if (!isCount(spec.leaseDurationSeconds) || !isCount(spec.leaseTransitions)) return refusal(400, 'BadRequest');
-    if (spec.leaseDurationSeconds === 0) return refusal(422, 'Invalid');
-    if (method === 'POST' && lease !== null) return refusal(409, 'AlreadyExists');
-    if (metadata.uid !== undefined && metadata.uid !== lease?.metadata.uid) return refusal(409, 'Conflict');
+    if (!isCount(spec.leaseDurationSeconds) || !isCount(spec.leaseTransitions)) return errorResponse(400, 'BadRequest');
+    if (spec.leaseDurationSeconds === 0) return errorResponse(422, 'Invalid');
+    if (method === 'POST' && lease !== null) return errorResponse(409, 'AlreadyExists');
+    if (metadata.uid !== undefined && metadata.uid !== lease?.metadata.uid) return errorResponse(409, 'Conflict');
     if (lease === null) return { status: 201, body: this.#store(sent, `uid-${this.revision}`) };
-    if (metadata.resourceVersion === undefined) return refusal(422, 'Invalid');
-    if (metadata.resourceVersion !== lease.metadata.resourceVersion) return refusal(409, 'Conflict');
+    if (metadata.resourceVersion === undefined) return errorResponse(422, 'Invalid');
+    if (metadata.resourceVersion !== lease.metadata.resourceVersion) return errorResponse(409, 'Conflict');
     const isSame = JSON.stringify(sent) === JSON.stringify(lease);
     return { status: 200, body: isSame ? lease : this.#store(sent, lease.metadata.uid!) };
   }

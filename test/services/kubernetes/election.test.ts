@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import { pause, pauseInBackground } from '../../../src/base/waiting/index.js';
 import type { Grant } from '../../../src/entries/coordination.js';
-import { refusal } from './api-server.js';
+import { errorResponse } from './api-server.js';
 import { forbidden, watch, World, type Pod } from './world.js';
 
 /** Calls `election.run` with work that takes `stopMs` to stop after its signal aborts. */
-function running(pod: Pod, stopMs = 0, signal?: AbortSignal) {
+function startCandidate(pod: Pod, stopMs = 0, signal?: AbortSignal) {
   const [election, grants, stopped] = [pod.election(), [] as Grant[], [] as Grant[]];
   const work = async (grant: Grant): Promise<void> => {
     grants.push(grant);
@@ -63,7 +63,7 @@ describe('LeaseElection.run', () => {
   it('aborts the work when the Lease is lost, and campaigns again', async () => {
     const world = new World();
     const a = world.pod('a');
-    const { grants, stopped } = running(a);
+    const { grants, stopped } = startCandidate(a);
     await world.run(1000);
     a.isCutOff = true;
     await world.run(40_000);
@@ -76,7 +76,7 @@ describe('LeaseElection.run', () => {
   it('reports work that outlives the Lease, and starts no new term until that work stops', async () => {
     const world = new World();
     const a = world.pod('a');
-    const { grants, stopped } = running(a, 40_000);
+    const { grants, stopped } = startCandidate(a, 40_000);
     await world.run(1000);
     world.server.lease = null;
     await world.run(30_000);
@@ -103,7 +103,7 @@ describe('LeaseElection.run', () => {
     const [a, bug] = [world.pod('a'), new Error('a bug')];
     watch(a.election().run(() => pause(a, 1000).then(() => Promise.reject(bug))));
     await world.run(500);
-    const b = running(world.pod('b'));
+    const b = startCandidate(world.pod('b'));
     await world.run(20_000);
     expect([a.errors, b.grants.length]).toEqual([[bug], 1]);
   });
@@ -126,7 +126,7 @@ describe('LeaseElection.run', () => {
 
   it('campaigns again after resign, as the leader and as a candidate', async () => {
     const world = new World();
-    const [a, b] = [running(world.pod('a')), running(world.pod('b'))];
+    const [a, b] = [startCandidate(world.pod('a')), startCandidate(world.pod('b'))];
     await world.run(1000);
     await world.settled(b.election.resign());
     await world.run(5000);
@@ -140,9 +140,9 @@ describe('LeaseElection.run', () => {
   it.each(['close', 'signal'])('on %s, renews until the work has stopped, and releases only then', async (end) => {
     const world = new World();
     const [pod, controller] = [world.pod('a'), new AbortController()];
-    const a = running(pod, 14_000, controller.signal);
+    const a = startCandidate(pod, 14_000, controller.signal);
     await world.run(1000);
-    const b = running(world.pod('b'));
+    const b = startCandidate(world.pod('b'));
     if (end === 'close') void a.election.close();
     else controller.abort('stop');
     await world.run(13_900);
@@ -155,9 +155,9 @@ describe('LeaseElection.run', () => {
   it('keeps the Lease when close times out on work that does not stop', async () => {
     const world = new World();
     const pod = world.pod('a');
-    const a = running(pod, 60_000);
+    const a = startCandidate(pod, 60_000);
     await world.run(1000);
-    const b = running(world.pod('b'));
+    const b = startCandidate(world.pod('b'));
     await world.settled(a.election.close());
     expect(pod.errors).toMatchObject([{ code: 'timeout', message: expect.stringContaining('stop the work') }]);
     await world.run(40_000);
@@ -168,7 +168,7 @@ describe('LeaseElection.run', () => {
   it('returns on close while still campaigning', async () => {
     const world = new World();
     world.server.edit({ holderIdentity: 'other' });
-    const a = running(world.pod('a'));
+    const a = startCandidate(world.pod('a'));
     await world.run(1000);
     await world.settled(Promise.all([a.election.close(), a.ended]));
     expect([a.grants, world.spec.holderIdentity]).toEqual([[], 'other']);
@@ -178,12 +178,12 @@ describe('LeaseElection.run', () => {
     const world = new World();
     const a = world.pod('a');
     a.fateOf = ({ method }) => (method === 'PUT' ? { answer: forbidden('update') } : {});
-    await expect(world.settled(running(a).ended)).rejects.toThrow('verbs: ["update"]');
+    await expect(world.settled(startCandidate(a).ended)).rejects.toThrow('verbs: ["update"]');
   });
 });
 
 describe('LeaseElection.observe', () => {
-  function observing(pod: Pod) {
+  function startObserver(pod: Pod) {
     const [election, seen] = [pod.election(), [] as (string | null)[]];
     const ended = (async () => {
       for await (const leader of election.observe()) seen.push(leader && leader.owner);
@@ -195,7 +195,7 @@ describe('LeaseElection.observe', () => {
   it("yields each leader change once, including a silent leader's expiry, and never writes", async () => {
     const world = new World();
     const [a, b, observer] = [world.pod('a'), world.pod('b'), world.pod('observer')];
-    const { seen } = observing(observer);
+    const { seen } = startObserver(observer);
     await world.run(1000);
     const grant = await world.settled(a.election().campaign());
     await world.run(20_000);
@@ -210,8 +210,8 @@ describe('LeaseElection.observe', () => {
   it('reports an outage, continues after it, and rejects on close', async () => {
     const world = new World();
     const a = world.pod('a');
-    a.fateOf = ({ at }) => (at < 10_000 ? { answer: refusal(503, 'ServiceUnavailable') } : {});
-    const { election, seen, ended } = observing(a);
+    a.fateOf = ({ at }) => (at < 10_000 ? { answer: errorResponse(503, 'ServiceUnavailable') } : {});
+    const { election, seen, ended } = startObserver(a);
     await world.run(15_000);
     await election.close();
     await expect(ended).rejects.toThrow('the election is closed');
@@ -222,7 +222,7 @@ describe('LeaseElection.observe', () => {
     const world = new World();
     const a = world.pod('a');
     a.fateOf = () => ({ answer: forbidden('get') });
-    await expect(world.settled(observing(a).ended)).rejects.toThrow('verbs: ["get"]');
+    await expect(world.settled(startObserver(a).ended)).rejects.toThrow('verbs: ["get"]');
   });
 });
 

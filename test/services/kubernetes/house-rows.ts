@@ -1,7 +1,7 @@
 import { deferred } from '../../../src/base/waiting/index.js';
 import { LeaseElection, LeaseMutex, type KubernetesClient } from '../../../src/entries/kubernetes.js';
 import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
-import type { Row, Wait, Waiting } from '../../conventions/table.js';
+import type { Row, WaitCheck, BlockedCall } from '../../conventions/table.js';
 import { LeaseServer, type LeaseObject, type Method } from './api-server.js';
 import { clientOn } from './world.js';
 
@@ -17,15 +17,15 @@ function clientOf(
   });
 }
 
-function unanswered(callOf: (client: KubernetesClient) => Waiting['call'], timesOut?: string): Wait {
-  const prepare: Wait['prepare'] = ({ clock, keep }) => {
+function pendingCall(callOf: (client: KubernetesClient) => BlockedCall['call'], timesOut?: string): WaitCheck {
+  const prepare: WaitCheck['prepare'] = ({ clock, keep }) => {
     const { promise, resolve } = deferred();
     return { call: callOf(keep(clientOf(clock, promise))), answer: () => resolve() };
   };
   return { prepare, ...(timesOut !== undefined && { timesOut }) };
 }
 
-async function losing(acquire: (client: KubernetesClient) => Promise<unknown>): Promise<void> {
+async function loseLease(acquire: (client: KubernetesClient) => Promise<unknown>): Promise<void> {
   const clock = new VirtualClock();
   await acquire(clientOf(clock));
   clock.advance(10_000);
@@ -39,20 +39,20 @@ export const leaseRows: Readonly<Record<string, Row>> = {
   LeaseMutex: {
     make: (more, { clock }) => mutex(clientOf(clock), more),
     waits: {
-      lock: unanswered((client) => (options) => mutex(client).lock(options), 'timeout'),
-      run: unanswered((client) => (options) => mutex(client).run(() => {}, options), 'timeout'),
-      tryLock: unanswered((client) => (options) => mutex(client).tryLock(options)),
-      holder: unanswered((client) => (options) => mutex(client).holder(options)),
+      lock: pendingCall((client) => (options) => mutex(client).lock(options), 'timeout'),
+      run: pendingCall((client) => (options) => mutex(client).run(() => {}, options), 'timeout'),
+      tryLock: pendingCall((client) => (options) => mutex(client).tryLock(options)),
+      holder: pendingCall((client) => (options) => mutex(client).holder(options)),
     },
-    fails: (options) => losing((client) => mutex(client, options).lock()),
+    fails: (options) => loseLease((client) => mutex(client, options).lock()),
   },
   LeaseElection: {
     make: (more, { clock }) => election(clientOf(clock), more),
     waits: {
-      campaign: unanswered((client) => (options) => election(client).campaign(options), 'timeout'),
-      run: unanswered((client) => (options) => election(client).run(() => {}, options)),
-      leader: unanswered((client) => (options) => election(client).leader(options)),
+      campaign: pendingCall((client) => (options) => election(client).campaign(options), 'timeout'),
+      run: pendingCall((client) => (options) => election(client).run(() => {}, options)),
+      leader: pendingCall((client) => (options) => election(client).leader(options)),
     },
-    fails: (options) => losing((client) => election(client, options).campaign()),
+    fails: (options) => loseLease((client) => election(client, options).campaign()),
   },
 };

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { refusal, type Answer } from './api-server.js';
+import { errorResponse, type FakeApiResponse } from './api-server.js';
 import { watch, World } from './world.js';
 
-const page = (status: number): Answer => ({ status, body: '<html>no route</html>' });
+const page = (status: number): FakeApiResponse => ({ status, body: '<html>no route</html>' });
 
 describe('an admission webhook that mutates a Lease', () => {
   const changes = [
@@ -58,7 +58,7 @@ describe('a proxy that answers in place of the API server', () => {
     expect(grant.signal.aborted).toBe(false);
   });
 
-  it.each([page(200), page(403), page(404), page(409), refusal(401, 'Unauthorized')])(
+  it.each([page(200), page(403), page(404), page(409), errorResponse(401, 'Unauthorized')])(
     'a candidate retries when a proxy answers its first write with $status',
     async (answer) => {
       const world = new World();
@@ -72,7 +72,10 @@ describe('a proxy that answers in place of the API server', () => {
 });
 
 describe('an API server that responds with 429', () => {
-  const busy = (retryAfterSeconds: number): Answer => ({ status: 429, body: { details: { retryAfterSeconds } } });
+  const busy = (retryAfterSeconds: number): FakeApiResponse => ({
+    status: 429,
+    body: { details: { retryAfterSeconds } },
+  });
 
   describe.each(['campaign', 'observe'])('the next read by %s', (call) => {
     it.each([

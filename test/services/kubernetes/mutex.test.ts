@@ -2,7 +2,7 @@ import { hostname } from 'node:os';
 import { describe, expect, it } from 'vitest';
 import { pause } from '../../../src/base/waiting/index.js';
 import { LeaseMutex, type LeaseOptions } from '../../../src/entries/kubernetes.js';
-import { refusal } from './api-server.js';
+import { errorResponse } from './api-server.js';
 import { forbidden, watch, World } from './world.js';
 
 describe('a LeaseMutex', () => {
@@ -77,7 +77,7 @@ describe('a LeaseMutex', () => {
   it('waits out an outage, and reports it once', async () => {
     const world = new World();
     const a = world.pod('a');
-    a.fateOf = () => (world.clock.now() < 30_000 ? { answer: refusal(503, 'ServiceUnavailable') } : {});
+    a.fateOf = () => (world.clock.now() < 30_000 ? { answer: errorResponse(503, 'ServiceUnavailable') } : {});
     await world.settled(a.mutex().lock());
     expect(a.errors).toMatchObject([{ code: 'unavailable' }]);
   });
@@ -85,7 +85,7 @@ describe('a LeaseMutex', () => {
   it('includes the last server error in the timeout error of each waiting call', async () => {
     const world = new World();
     const a = world.pod('a');
-    a.fateOf = () => ({ answer: refusal(503, 'ServiceUnavailable', 'shutting down') });
+    a.fateOf = () => ({ answer: errorResponse(503, 'ServiceUnavailable', 'shutting down') });
     const mutex = a.mutex();
     const calls = [2000, 1000].map((timeoutMs) => mutex.lock({ timeoutMs }).catch(String));
     expect(await world.settled(Promise.all(calls))).toEqual(Array(2).fill(expect.stringContaining('shutting down')));
@@ -122,7 +122,7 @@ describe('a LeaseMutex', () => {
   it('throws when the namespace is missing', async () => {
     const world = new World();
     const a = world.pod('a');
-    a.fateOf = () => ({ answer: refusal(404, 'NotFound', 'namespaces "shop" not found') });
+    a.fateOf = () => ({ answer: errorResponse(404, 'NotFound', 'namespaces "shop" not found') });
     await expect(world.settled(a.mutex({ namespace: 'shop' }).lock())).rejects.toThrow('namespaces "shop" not found');
   });
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { Fence, SessionLostError, type Fenced } from '../../../src/entries/coordination.js';
 import type { LeaseOptions } from '../../../src/entries/kubernetes.js';
-import { refusal } from './api-server.js';
+import { errorResponse } from './api-server.js';
 import { GoCandidate } from './go-candidate.js';
 import { forbidden, watch, World, type Pod } from './world.js';
 
@@ -9,7 +9,7 @@ const OLD = '2001-01-01T00:00:00.000000Z';
 const RIVAL = { holderIdentity: 'go', leaseDurationSeconds: 15, acquireTime: OLD, renewTime: OLD, leaseTransitions: 4 };
 
 /** A world in which the pod `a` holds the Lease. */
-async function held(options: LeaseOptions = {}) {
+async function withHeldLease(options: LeaseOptions = {}) {
   const world = new World();
   const a = world.pod('a');
   const grant = await world.settled(a.mutex(options).lock());
@@ -20,7 +20,7 @@ const methods = ({ sent }: Pod): string[] => sent.map(({ method }) => method);
 
 describe('acquiring a Lease', () => {
   it('creates a missing Lease with zero transitions and microsecond timestamps', async () => {
-    const { world, a } = await held();
+    const { world, a } = await withHeldLease();
     expect(methods(a)).toEqual(['GET', 'POST']);
     const time: unknown = expect.stringMatching(/^2030-01-01T00:00:00\.\d{6}Z$/);
     expect(world.spec).toEqual({
@@ -86,7 +86,7 @@ describe('acquiring a Lease', () => {
   });
 
   it('reads every 2 to 4.4 seconds while it waits', async () => {
-    const { world } = await held();
+    const { world } = await withHeldLease();
     const b = world.pod('b');
     watch(b.mutex().lock());
     await world.run(60_000);
@@ -177,7 +177,7 @@ describe('acquiring a Lease', () => {
 
 describe('holding a Lease', () => {
   it('renews every 2 seconds without a read, and preserves acquireTime and leaseTransitions', async () => {
-    const { world, a, grant } = await held();
+    const { world, a, grant } = await withHeldLease();
     const { acquireTime } = world.spec;
     await world.run(21_000);
     expect(methods(a).slice(2)).toEqual(Array(10).fill('PUT'));
@@ -186,34 +186,34 @@ describe('holding a Lease', () => {
   });
 
   it('advances renewTime by the monotonic clock when the wall clock is set back', async () => {
-    const { world, a } = await held();
+    const { world, a } = await withHeldLease();
     a.wallOffsetMs = -3_600_000;
     await world.run(21_000);
     expect(world.spec.renewTime).toMatch(/^2030-01-01T00:00:20\./);
   });
 
   it('keeps renewTime in step with the clock when the retry period is under a second', async () => {
-    const { world } = await held({ ttlMs: 3000 });
+    const { world } = await withHeldLease({ ttlMs: 3000 });
     await world.run(20_500);
     expect(world.spec.renewTime).toMatch(/^2030-01-01T00:00:20\./);
   });
 
   it('bumps renewTime by a second if the previous renewal was in the same second', async () => {
-    const { world, a } = await held();
+    const { world, a } = await withHeldLease();
     const applied: string[] = [];
     a.fateOf = ({ method, body }) => {
       if (method === 'GET' || body!.metadata.resourceVersion !== world.server.lease!.metadata.resourceVersion)
         return {};
       if (applied.push(body!.spec.renewTime!.slice(17, 19)) > 1) return {};
       world.server.handle(method, body);
-      return { answer: refusal(500, 'InternalError') };
+      return { answer: errorResponse(500, 'InternalError') };
     };
     await world.run(2900);
     expect(applied).toEqual(['02', '03']);
   });
 
   it('keeps a client-go candidate waiting, even with the shortest lease duration', async () => {
-    const { world, grant } = await held({ ttlMs: 3000 });
+    const { world, grant } = await withHeldLease({ ttlMs: 3000 });
     const go = new GoCandidate(world.pod('go'), 'go');
     void go.run(world.random);
     await world.run(30_000);
@@ -221,7 +221,7 @@ describe('holding a Lease', () => {
   });
 
   it('counts its deadline from before the renewal was sent', async () => {
-    const { world, a, grant } = await held();
+    const { world, a, grant } = await withHeldLease();
     a.once('PUT', { answerMs: 1900 });
     await world.run(3950);
     expect(grant.validUntil).toBe(a.sent[2]!.at + 10_000);
@@ -235,7 +235,7 @@ describe('holding a Lease', () => {
   });
 
   it('loses the Lease at the renew deadline, and aborts the request in flight', async () => {
-    const { world, a, grant } = await held();
+    const { world, a, grant } = await withHeldLease();
     a.isCutOff = true;
     await world.run(grant.validUntil - world.clock.now() - 1);
     expect([grant.signal.aborted, a.sent.at(-1)!.signal!.aborted]).toEqual([false, false]);
@@ -246,15 +246,16 @@ describe('holding a Lease', () => {
   });
 
   it('survives a single hanging request without reporting an error', async () => {
-    const { world, a, grant } = await held();
+    const { world, a, grant } = await withHeldLease();
     a.once('PUT', { requestMs: Infinity });
     await world.run(15_000);
     expect([grant.signal.aborted, a.errors]).toEqual([false, []]);
   });
 
   it('loses the Lease when writes fail but reads work, and reports the write error', async () => {
-    const { world, a, grant } = await held();
-    a.fateOf = ({ method }) => (method === 'GET' ? {} : { answer: refusal(500, 'InternalError', 'etcd is full') });
+    const { world, a, grant } = await withHeldLease();
+    a.fateOf = ({ method }) =>
+      method === 'GET' ? {} : { answer: errorResponse(500, 'InternalError', 'etcd is full') };
     await world.run(10_000);
     expect(grant.signal.reason).toMatchObject({
       code: 'session-lost',
@@ -263,21 +264,21 @@ describe('holding a Lease', () => {
   });
 
   it('loses the Lease when every write conflicts, even if reads still show it as the holder', async () => {
-    const { world, a, grant } = await held();
-    a.fateOf = ({ method }) => (method === 'GET' ? {} : { answer: refusal(409, 'Conflict') });
+    const { world, a, grant } = await withHeldLease();
+    a.fateOf = ({ method }) => (method === 'GET' ? {} : { answer: errorResponse(409, 'Conflict') });
     await world.run(10_000);
     expect(grant.signal.reason).toMatchObject({ cause: { code: 'conflict' } });
   });
 
   it('reports a missing update permission at the first renewal', async () => {
-    const { world, a } = await held();
+    const { world, a } = await withHeldLease();
     a.fateOf = () => ({ answer: forbidden('update') });
     await world.run(2200);
     expect(a.errors).toMatchObject([{ code: 'unauthorized', message: expect.stringContaining('verbs: ["update"]') }]);
   });
 
   it('keeps the Lease when the response to a renewal is lost', async () => {
-    const { world, a, grant } = await held();
+    const { world, a, grant } = await withHeldLease();
     a.once('PUT', { answerMs: Infinity });
     await world.run(20_000);
     expect(methods(a).slice(2, 6)).toEqual(['PUT', 'PUT', 'GET', 'PUT']);
@@ -285,14 +286,14 @@ describe('holding a Lease', () => {
   });
 
   it('keeps the Lease when a label is added, and preserves the label', async () => {
-    const { world, server, grant } = await held();
+    const { world, server, grant } = await withHeldLease();
     server.edit({}, { labels: { new: 'yes' } });
     await world.run(15_000);
     expect([grant.signal.aborted, server.lease!.metadata['labels']]).toEqual([false, { new: 'yes' }]);
   });
 
   it('loses an overwritten Lease at the next renewal, and leaves the new holder alone', async () => {
-    const { world, server, grant } = await held();
+    const { world, server, grant } = await withHeldLease();
     server.edit(RIVAL);
     await world.run(2200);
     expect(() => grant.requireHeld()).toThrow('another holder');
@@ -301,14 +302,14 @@ describe('holding a Lease', () => {
   });
 
   it('loses a deleted Lease at the next renewal, and does not recreate it', async () => {
-    const { world, server, grant } = await held();
+    const { world, server, grant } = await withHeldLease();
     server.lease = null;
     await world.run(2200);
     expect([grant.signal.aborted, server.lease]).toEqual([true, null]);
   });
 
   it('loses a Lease that was deleted and restored from a copy', async () => {
-    const { world, server, grant } = await held();
+    const { world, server, grant } = await withHeldLease();
     const copy = world.spec;
     server.lease = null;
     server.edit(copy);
@@ -317,7 +318,7 @@ describe('holding a Lease', () => {
   });
 
   it('detects the loss of the Lease after a process pause, before any timer fires', async () => {
-    const { world, a, grant } = await held();
+    const { world, a, grant } = await withHeldLease();
     a.pause();
     await world.run(10_000);
     expect(() => grant.requireHeld()).toThrow('this process was paused');
@@ -325,7 +326,7 @@ describe('holding a Lease', () => {
   });
 
   it('sends no renewal when it wakes after the deadline', async () => {
-    const { world, a, grant } = await held();
+    const { world, a, grant } = await withHeldLease();
     a.pause();
     await world.run(11_000);
     a.resume();
@@ -334,7 +335,7 @@ describe('holding a Lease', () => {
   });
 
   it('does not revive a grant when a renewal response is read after the deadline', async () => {
-    const { world, a, grant } = await held();
+    const { world, a, grant } = await withHeldLease();
     a.once('PUT', { answerMs: 500 });
     await world.run(2200);
     a.jump(8000);
@@ -345,7 +346,7 @@ describe('holding a Lease', () => {
 
 describe('releasing a Lease', () => {
   it('empties the holder, sets a duration of 1, keeps the transitions, and stops renewing', async () => {
-    const { world, a, grant } = await held();
+    const { world, a, grant } = await withHeldLease();
     await world.settled(Promise.all([grant.release(), grant.release()]));
     await world.run(20_000);
     expect(world.spec).toMatchObject({ holderIdentity: '', leaseDurationSeconds: 1, leaseTransitions: 0 });
@@ -354,7 +355,7 @@ describe('releasing a Lease', () => {
   });
 
   it('a renewal that arrives late does not undo the release', async () => {
-    const { world, a, grant } = await held();
+    const { world, a, grant } = await withHeldLease();
     a.once('PUT', { requestMs: 1000 });
     await world.run(2200);
     await world.settled(grant.release());
@@ -363,7 +364,7 @@ describe('releasing a Lease', () => {
   });
 
   it('releases the Lease while a renewal response is in flight', async () => {
-    const { world, a, grant } = await held();
+    const { world, a, grant } = await withHeldLease();
     a.once('PUT', { answerMs: 1000 });
     await world.run(2200);
     await world.settled(grant.release());
@@ -371,22 +372,22 @@ describe('releasing a Lease', () => {
   });
 
   it('retries the release after a server error', async () => {
-    const { world, a, grant } = await held();
-    a.once('PUT', { answer: refusal(503, 'ServiceUnavailable') });
+    const { world, a, grant } = await withHeldLease();
+    a.once('PUT', { answer: errorResponse(503, 'ServiceUnavailable') });
     await world.settled(grant.release());
     expect([world.spec.holderIdentity, a.errors]).toEqual(['', []]);
   });
 
   it('gives up at the renew deadline, and reports the error', async () => {
-    const { world, a, grant } = await held();
-    a.fateOf = () => ({ answer: refusal(503, 'ServiceUnavailable') });
+    const { world, a, grant } = await withHeldLease();
+    a.fateOf = () => ({ answer: errorResponse(503, 'ServiceUnavailable') });
     await world.settled(grant.release());
     expect(world.clock.now()).toBeLessThan(10_200);
     expect(a.errors).toMatchObject([{ code: 'unavailable' }]);
   });
 
   it('frees a Lease whose deadline has passed if nobody else has taken it', async () => {
-    const { world, a, grant } = await held();
+    const { world, a, grant } = await withHeldLease();
     a.isCutOff = true;
     await world.run(10_000);
     a.isCutOff = false;
@@ -397,7 +398,7 @@ describe('releasing a Lease', () => {
 
 describe('fencing tokens', () => {
   it('the token is stable across renewals, and a rival gets a higher token after a delete', async () => {
-    const { world, server, grant } = await held();
+    const { world, server, grant } = await withHeldLease();
     const { token } = grant;
     await world.run(4500);
     server.lease = null;

@@ -6,7 +6,7 @@ import { connectKubernetes, LeaseMutex, type LeaseOptions } from '../../../src/e
 import { budget, isThorough } from '../../support/budget.js';
 import { isInstalled } from '../../support/servers/installed.js';
 import { startKubernetes, type KubernetesServer } from '../../support/servers/kubernetes.js';
-import { LeaseServer, type Answer, type LeaseObject, type Method } from './api-server.js';
+import { LeaseServer, type FakeApiResponse, type LeaseObject, type Method } from './api-server.js';
 import { startGo, startOurs, TTL_MS, type Rival, type Term } from './rivals.js';
 
 const LEASES = '/apis/coordination.k8s.io/v1/namespaces/default/leases';
@@ -30,7 +30,7 @@ async function mutex(name: string, token = server.token, options: LeaseOptions =
 }
 
 /** Sends each request whose response the election relies on, and returns the results by request name. */
-async function probe(send: (method: Method, lease?: LeaseObject) => Promise<Answer>, remove: () => unknown) {
+async function probe(send: (method: Method, lease?: LeaseObject) => Promise<FakeApiResponse>, remove: () => unknown) {
   const answers: Record<string, unknown> = {};
   const ask = async (what: string, method: Method, metadata?: object, spec: object = {}): Promise<LeaseObject> => {
     const { status, body } = await send(
@@ -83,12 +83,12 @@ class Contest {
   async play(round: number): Promise<void> {
     // The other side must respect renewals for longer than the Lease lasts.
     if (round % 8 < 2) await pause(systemClock, TTL_MS + 1500);
-    if (round >= 4) await this.#shortFault();
+    if (round >= 4) await this.#injectShortFault();
     await this.untilRenewed();
     const { leader } = this;
     const [term, at] = [leader.terms.at(-1)!, Date.now()];
     const fault = round % 4 < 2 ? 'frozen' : 'cut off';
-    const heal = await leader.disturb(fault);
+    const heal = await leader.injectFault(fault);
     for (let renewedAt = 0; this.leader === leader; await pauseInBackground(systemClock, 100)) {
       const { spec } = await read('contest');
       if (!spec.holderIdentity!.startsWith('ours_')) renewedAt = Date.parse(spec.renewTime!);
@@ -107,10 +107,10 @@ class Contest {
   }
 
   /** Injects a fault shorter than the Go candidate's safety margin, so its deadline must still hold. */
-  async #shortFault(): Promise<void> {
+  async #injectShortFault(): Promise<void> {
     await this.untilRenewed();
     const side = this.#random() < 0.5 ? this.#ours : this.#go;
-    const heal = await side.disturb(this.#random() < 0.5 ? 'frozen' : 'cut off');
+    const heal = await side.injectFault(this.#random() < 0.5 ? 'frozen' : 'cut off');
     await pause(systemClock, this.#random() * 2000);
     if (this.#random() < 0.5) side.relay.cut();
     await heal();

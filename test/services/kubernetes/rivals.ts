@@ -22,20 +22,20 @@ export class Rival implements AsyncDisposable {
   readonly terms: Term[] = [];
   readonly relay: Relay;
   readonly #start: () => ChildProcess;
-  readonly #read: (line: string, terms: Term[]) => void;
+  readonly #parseLine: (line: string, terms: Term[]) => void;
   #process!: ChildProcess;
   #closed!: Promise<unknown>;
-  #isOver = false;
+  #isStopped = false;
 
   constructor(relay: Relay, start: () => ChildProcess, read: (line: string, terms: Term[]) => void) {
     this.relay = relay;
     this.#start = start;
-    this.#read = read;
+    this.#parseLine = read;
     this.#run();
   }
 
   /** Freezes the process with SIGSTOP, or stalls its relay. Resolves with a function that heals the fault. */
-  async disturb(fault: 'frozen' | 'cut off'): Promise<() => unknown> {
+  async injectFault(fault: 'frozen' | 'cut off'): Promise<() => unknown> {
     if (fault === 'frozen') return pause(this.#process.pid!);
     this.relay.stall();
     return () => this.relay.resume();
@@ -43,7 +43,7 @@ export class Rival implements AsyncDisposable {
 
   /** Resolves with the exit code. */
   async stop(signal: NodeJS.Signals): Promise<number | null> {
-    this.#isOver = true;
+    this.#isStopped = true;
     this.#process.kill(signal);
     await this.#closed;
     return this.#process.exitCode;
@@ -56,10 +56,10 @@ export class Rival implements AsyncDisposable {
 
   #run(): void {
     const child = (this.#process = this.#start());
-    createInterface(child.stdout ?? child.stderr!).on('line', (line) => this.#read(line, this.terms));
+    createInterface(child.stdout ?? child.stderr!).on('line', (line) => this.#parseLine(line, this.terms));
     this.#closed = once(child, 'close').then(() => {
       endTerm(this.terms, Date.now());
-      if (!this.#isOver) this.#run();
+      if (!this.#isStopped) this.#run();
     });
   }
 }

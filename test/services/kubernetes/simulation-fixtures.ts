@@ -1,8 +1,8 @@
 import { pause, pauseInBackground } from '../../../src/base/waiting/index.js';
 import type { Grant } from '../../../src/entries/coordination.js';
-import { refusal } from './api-server.js';
+import { errorResponse } from './api-server.js';
 import { GoCandidate } from './go-candidate.js';
-import { World, type Fate, type Pod } from './world.js';
+import { World, type Delivery, type Pod } from './world.js';
 
 /**
  * Simulates our candidates and a client-go candidate under pauses, partitions, delayed and lost messages, and clock
@@ -16,7 +16,7 @@ export class Simulation extends World {
   /** Maps a process name to a check of whether that process is still entitled to the Lease. */
   readonly #holders = new Map<string, () => boolean>();
   #token = 0n;
-  #isCalm = false;
+  #faultsStopped = false;
 
   async play(): Promise<void> {
     this.#startGo();
@@ -24,10 +24,10 @@ export class Simulation extends World {
     this.#startElection('b');
     this.#startMutex('c');
     for (let step = 0; step < 40; step++) {
-      this.#fault();
+      this.#injectFault();
       await this.run(this.random() * 10_000);
     }
-    this.#isCalm = true;
+    this.#faultsStopped = true;
     await this.run(30_000); // the longest fault
     await this.until(() => [...this.#holders.values()].some((isEntitled) => isEntitled()));
   }
@@ -39,24 +39,25 @@ export class Simulation extends World {
   #join(name: string): Pod {
     const pod = this.pod(name, 0.996 + 0.008 * this.random());
     pod.wallOffsetMs = (this.random() - 0.5) * 7_200_000;
-    pod.fateOf = () => this.#fate();
+    pod.fateOf = () => this.#randomDelivery();
     this.#pods.push(pod);
     return pod;
   }
 
-  #fate(): Fate {
-    if (this.#isCalm || this.random() < 0.8) return { requestMs: this.random() * 30, answerMs: this.random() * 30 };
-    return this.#pick<Fate>([
+  #randomDelivery(): Delivery {
+    if (this.#faultsStopped || this.random() < 0.8)
+      return { requestMs: this.random() * 30, answerMs: this.random() * 30 };
+    return this.#pick<Delivery>([
       { requestMs: this.random() * 20_000 },
       { answerMs: this.random() * 1000 },
       { answerMs: this.random() * 5000 },
       { requestMs: Infinity },
       { answerMs: Infinity },
-      { answer: refusal(500, 'InternalError') },
+      { answer: errorResponse(500, 'InternalError') },
     ]);
   }
 
-  #fault(): void {
+  #injectFault(): void {
     const holder = this.server.lease?.spec.holderIdentity?.[0] ?? '';
     const pod = (this.random() < 0.5 && this.#pods[[...'gabc'].indexOf(holder)]) || this.#pick(this.#pods);
     const later = (end: () => void): unknown => this.clock.after(this.random() * 30_000, end);
@@ -69,7 +70,7 @@ export class Simulation extends World {
         const answerMs = this.random() * 5000;
         pod.fateOf = ({ method }) => {
           if (method !== 'PUT') return {};
-          pod.fateOf = () => this.#fate();
+          pod.fateOf = () => this.#randomDelivery();
           this.clock.after(answerMs + 10, cutOff);
           return { answerMs };
         };
@@ -79,7 +80,7 @@ export class Simulation extends World {
     ])();
   }
 
-  #begin(name: string, isEntitled: () => boolean): void {
+  #recordHolder(name: string, isEntitled: () => boolean): void {
     this.#holders.delete(name);
     for (const [other, isStill] of this.#holders) {
       if (isStill() && isEntitled()) this.problems.push(`${name} and ${other} hold at ${this.clock.now()}`);
@@ -94,7 +95,7 @@ export class Simulation extends World {
     void go.run(this.random, () => {
       if (go.terms > terms) this.terms.push(`go ${this.clock.now()}`);
       terms = go.terms;
-      this.#begin('go', () => pod.now() < go.entitledUntil - 150); // minus the clock drift
+      this.#recordHolder('go', () => pod.now() < go.entitledUntil - 150); // minus the clock drift
     });
   }
 
@@ -106,7 +107,7 @@ export class Simulation extends World {
     if (grant.token <= this.#token) this.problems.push(`the token ${grant.token} of ${name} follows ${this.#token}`);
     this.#token = grant.token;
     this.terms.push(`${name} ${this.clock.now()}`);
-    this.#begin(name, () => pod.now() < grant.validUntil + ttlMs / 3 - ttlMs / 100);
+    this.#recordHolder(name, () => pod.now() < grant.validUntil + ttlMs / 3 - ttlMs / 100);
     await pauseInBackground(pod, workMs, grant.signal);
     await pause(pod, this.random() * ttlMs);
     this.#holders.delete(name);

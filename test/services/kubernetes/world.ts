@@ -4,17 +4,17 @@ import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
 import { KubernetesClient, type ApiResponse, type ApiRequest } from '../../../src/traffic/kubernetes/client.js';
 import type { Clock } from '../../../src/entries/core.js';
 import { SimulatedProcess } from '../coordination/simulated-process.js';
-import { LeaseServer, refusal, type Answer, type LeaseObject, type Method } from './api-server.js';
+import { LeaseServer, errorResponse, type FakeApiResponse, type LeaseObject, type Method } from './api-server.js';
 
 /** How the network delivers a request. A delay of `Infinity` drops the message. */
-export interface Fate {
+export interface Delivery {
   readonly requestMs?: number;
   readonly answerMs?: number;
   /** If set, this response is returned and the request never reaches the server. */
-  readonly answer?: Answer;
+  readonly answer?: FakeApiResponse;
 }
 
-export interface Sent {
+export interface SentRequest {
   readonly method: Method;
   readonly body: LeaseObject | undefined;
   /** The send time, on the world's clock. */
@@ -23,17 +23,17 @@ export interface Sent {
 }
 
 /** The answer to a service account that lacks a verb. */
-export const forbidden = (verb: string): Answer =>
-  refusal(403, 'Forbidden', `User "system:serviceaccount:default:app" cannot ${verb} resource "leases"`);
+export const forbidden = (verb: string): FakeApiResponse =>
+  errorResponse(403, 'Forbidden', `User "system:serviceaccount:default:app" cannot ${verb} resource "leases"`);
 
 /** Creates the real client on top of a function that fakes the network. */
-export function clientOn(clock: Clock, exchange: (request: ApiRequest) => Promise<Answer>): KubernetesClient {
+export function clientOn(clock: Clock, exchange: (request: ApiRequest) => Promise<FakeApiResponse>): KubernetesClient {
   async function send(request: ApiRequest): Promise<ApiResponse> {
     const { status, body } = await exchange(request);
-    async function* pieces(): AsyncGenerator<Uint8Array> {
+    async function* chunks(): AsyncGenerator<Uint8Array> {
       yield new TextEncoder().encode(JSON.stringify(body));
     }
-    return { status, body: pieces() };
+    return { status, body: chunks() };
   }
   const connection = { credentials: async () => ({ token: 'secret', ca: undefined }), send, close() {} };
   const limits = { timeoutMs: 10_000, maxAnswerBytes: 65_536 };
@@ -45,9 +45,9 @@ export class Pod extends SimulatedProcess {
   readonly client = clientOn(this, ({ method, body, signal }) =>
     this.exchange(method as Method, body === undefined ? undefined : (JSON.parse(body) as LeaseObject), signal),
   );
-  readonly sent: Sent[] = [];
+  readonly sent: SentRequest[] = [];
   readonly errors: Error[] = [];
-  fateOf: (request: Sent) => Fate = () => ({});
+  fateOf: (request: SentRequest) => Delivery = () => ({});
   /** How far the pod's wall clock runs ahead. */
   wallOffsetMs = 0;
   readonly #name: string;
@@ -72,13 +72,13 @@ export class Pod extends SimulatedProcess {
   }
 
   /** Overrides the delivery of the next request with this method. */
-  once(method: Method, fate: Fate): void {
+  once(method: Method, delivery: Delivery): void {
     const usual = this.fateOf;
-    this.fateOf = (request) => (request.method === method ? ((this.fateOf = usual), fate) : usual(request));
+    this.fateOf = (request) => (request.method === method ? ((this.fateOf = usual), delivery) : usual(request));
   }
 
   /** Sends a request. An aborted request may still reach the server. */
-  exchange(method: Method, body?: LeaseObject, signal?: AbortSignal): Promise<Answer> {
+  exchange(method: Method, body?: LeaseObject, signal?: AbortSignal): Promise<FakeApiResponse> {
     const { clock, server } = this.#world;
     const request = { method, body, at: clock.now(), signal };
     this.sent.push(request);
@@ -123,8 +123,8 @@ export class World {
     for (let left = ms; left > 0; left -= STEP_MS) await this.clock.run(Math.min(left, STEP_MS));
   }
 
-  async until(isSo: () => boolean): Promise<void> {
-    for (const end = this.clock.now() + 120_000; !isSo(); await this.clock.run(STEP_MS)) {
+  async until(condition: () => boolean): Promise<void> {
+    for (const end = this.clock.now() + 120_000; !condition(); await this.clock.run(STEP_MS)) {
       if (this.clock.now() > end) throw new Error('it never was so');
     }
   }

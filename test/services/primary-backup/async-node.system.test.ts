@@ -1,5 +1,5 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { line, many } from '../../replication/log/log-cluster.js';
+import { line, numberedLines } from '../../replication/log/log-cluster.js';
 import { errorLike, startAsynchronous, type Setup } from './node-cluster.js';
 
 /** Starts a cluster in which `a` has acknowledged two lines that its successor `b` lacks. `a` is still partitioned. */
@@ -51,7 +51,7 @@ describe('an asynchronous primary', () => {
   it('stays at most `maxUncommittedBytes` ahead of an in-sync backup', async () => {
     const { scene, cluster } = await startAsynchronous({ maxUncommittedBytes: 1000 });
     scene.cut('a');
-    const error = await cluster.failure(scene.write('a', ...many(20, 'x'.repeat(100))));
+    const error = await cluster.failure(scene.write('a', ...numberedLines(20, 'x'.repeat(100))));
     expect(error).toMatchObject({ code: 'overloaded' });
     expect(scene.lines('a').join('').length).toBeLessThanOrEqual(1000);
     scene.heal('a');
@@ -78,16 +78,16 @@ describe('an asynchronous primary', () => {
 
   it('loses no writes on stop()', async () => {
     const { scene, cluster } = await startAsynchronous();
-    const answers = Promise.all(many(20).map((text) => scene.node('a').propose(line(text))));
+    const answers = Promise.all(numberedLines(20).map((text) => scene.node('a').propose(line(text))));
     await cluster.settled(scene.node('a').stop());
     expect(await answers).toHaveLength(20);
-    await scene.untilHas('b', many(20));
+    await scene.untilHas('b', numberedLines(20));
     expect(scene.errors).toEqual([]);
   });
 
   it('loses no writes and keeps its state on transferLeadership()', async () => {
     const { scene, cluster } = await startAsynchronous();
-    const promotions = scene.heard('b', 'promoted');
+    const promotions = scene.collectEvents('b', 'promoted');
     await scene.write('a', 'one');
     await cluster.settled(scene.node('a').transferLeadership());
     await scene.write('b', 'two');
@@ -99,7 +99,7 @@ describe('an asynchronous primary', () => {
     'reports an entry that is too large for a backup (`tooLarge` listener: %s)',
     async (listens) => {
       const { scene, cluster } = await startAsynchronous();
-      const heard = listens ? scene.heard('a', 'tooLarge') : [];
+      const heard = listens ? scene.collectEvents('a', 'tooLarge') : [];
       await cluster.stop('b');
       await scene.write('a', 'x'.repeat(20_000));
       cluster.maxMessageBytes.set('b', 10_000);
@@ -135,7 +135,7 @@ describe('a former primary whose commands were lost', () => {
     await cluster.stop('a');
     scene.heal('a');
     await cluster.start('a');
-    const heard = scene.heard('a', 'lost');
+    const heard = scene.collectEvents('a', 'lost');
     await scene.untilHas('a', ['kept', 'new']);
     expect(heard).toEqual([range]);
   });
@@ -144,12 +144,12 @@ describe('a former primary whose commands were lost', () => {
     const { scene, cluster, range } = await diverged({ trailingEntries: 0 });
     await cluster.run(100); // until then, b retains the log for a
     await cluster.settled(scene.node('b').snapshot());
-    const [early, installed] = [scene.heard('a', 'lost'), scene.heard('a', 'installed')];
+    const [early, installed] = [scene.collectEvents('a', 'lost'), scene.collectEvents('a', 'installed')];
     cluster.rejoin('a'); // still without the store, which records where the epoch ended
     await cluster.until('the snapshot', () => installed.length > 0);
     await cluster.stop('a');
     await cluster.start('a');
-    const heard = scene.heard('a', 'lost');
+    const heard = scene.collectEvents('a', 'lost');
     scene.heal('a');
     await cluster.run(1000);
     expect([early, heard]).toEqual([[], [range]]);
@@ -166,13 +166,13 @@ describe('a former primary whose commands were lost', () => {
 
   it('installs the snapshot of a successor with a compacted log, even at a lower index', async () => {
     const { scene, cluster } = await startAsynchronous({ trailingEntries: 0 });
-    const heard = scene.heard('a', 'lost');
+    const heard = scene.collectEvents('a', 'lost');
     scene.cut('a');
-    await scene.write('a', ...many(10, 'lost'));
+    await scene.write('a', ...numberedLines(10, 'lost'));
     await scene.untilLeads('b', ['b']);
     await scene.write('b', 'new');
     await cluster.run(100); // until then, b retains the log for a
-    const installed = scene.heard('a', 'installed');
+    const installed = scene.collectEvents('a', 'installed');
     await cluster.settled(scene.node('b').snapshot());
     scene.heal('a');
     await scene.write('b', 'newer');
@@ -203,7 +203,7 @@ describe('a former primary whose commands were lost', () => {
     const answers = Promise.allSettled([first, scene.node('a').propose(line('lost 2'))]);
     await scene.untilLeads('b', ['b']);
     await scene.write('b', 'new');
-    const heard = scene.heard('a', 'lost');
+    const heard = scene.collectEvents('a', 'lost');
     scene.heal('a');
     await cluster.until('the range', () => heard.length > 0);
     await cluster.run(20);
@@ -218,7 +218,7 @@ describe('a former primary whose commands were lost', () => {
 
   it('keeps its listeners, and can be the primary again', async () => {
     const { scene, cluster } = await diverged();
-    const promotions = scene.heard('a', 'promoted');
+    const promotions = scene.collectEvents('a', 'promoted');
     scene.heal('a');
     await scene.untilLeads('b', ['a', 'b']);
     await scene.untilHas('a', ['kept', 'new']);
@@ -268,7 +268,7 @@ describe('a former primary that is rolling back', () => {
 
   it("fails if the state machine's restore() throws", async () => {
     const { scene, cluster } = await diverged();
-    const [failures, broken] = [scene.heard('a', 'failed'), new Error('broken')];
+    const [failures, broken] = [scene.collectEvents('a', 'failed'), new Error('broken')];
     cluster.get('a').notebook.restore = () => Promise.reject(broken);
     scene.heal('a');
     await cluster.until('the failure', () => failures.length > 0);
@@ -279,7 +279,7 @@ describe('a former primary that is rolling back', () => {
 
 it('an asynchronous node emits `failed` when its journal fails', async () => {
   const { scene, cluster } = await startAsynchronous();
-  const failures = scene.heard('a', 'failed');
+  const failures = scene.collectEvents('a', 'failed');
   cluster.get('a').journal.beforeAppend = () => Promise.reject(new Error('broken'));
   await cluster.failure(scene.write('a', 'one'));
   expect(failures).toHaveLength(1);

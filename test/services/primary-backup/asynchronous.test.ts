@@ -6,7 +6,7 @@ const LOST = [{ type: 'lostRange', range: { epoch: 2, from: 4, to: 6 } }];
 
 /** Returns a cluster in which `b` has entry 3 of epoch 2, and the isolated `a` has acknowledged three more. */
 function aheadOfBackup(ids = 'ab'): Cluster {
-  const cluster = Cluster.led(ids, ASYNCHRONOUS);
+  const cluster = Cluster.withPrimary(ids, ASYNCHRONOUS);
   cluster.propose('a');
   cluster.isolate('a');
   cluster.propose('a', 3);
@@ -19,18 +19,18 @@ function snapshot(cluster: Cluster, id: string): void {
 
 describe('an asynchronous primary', () => {
   it('applies an entry when its own disk has it', () => {
-    const cluster = Cluster.led('ab', ASYNCHRONOUS);
+    const cluster = Cluster.withPrimary('ab', ASYNCHRONOUS);
     cluster.cut.add('b');
     cluster.stalled.add('a');
     const isDone = cluster.propose('a');
     expect(isDone()).toBe(false);
     cluster.stalled.clear();
-    cluster.pass(HEARTBEAT);
+    cluster.advance(HEARTBEAT);
     expect([isDone(), cluster.state('a').commitIndex]).toEqual([true, 2]);
   });
 
   it('applies no uncommitted entry after a restart until its new epoch has committed', () => {
-    const cluster = Cluster.led('ab', ASYNCHRONOUS);
+    const cluster = Cluster.withPrimary('ab', ASYNCHRONOUS);
     cluster.lose = ({ message }) => message.type === 'appendEntries';
     cluster.start('a');
     cluster.promote('a');
@@ -38,7 +38,7 @@ describe('an asynchronous primary', () => {
   });
 
   it('applies no uncommitted entry until its first epoch as primary has committed', () => {
-    const cluster = Cluster.led('ab', ASYNCHRONOUS);
+    const cluster = Cluster.withPrimary('ab', ASYNCHRONOUS);
     cluster.lose = ({ message }) => message.type === 'appendEntries';
     cluster.start('a');
     cluster.promote('b');
@@ -46,7 +46,7 @@ describe('an asynchronous primary', () => {
   });
 
   it('is the only member that applies uncommitted entries', () => {
-    const cluster = Cluster.led('abc', ASYNCHRONOUS);
+    const cluster = Cluster.withPrimary('abc', ASYNCHRONOUS);
     cluster.cut.add('c');
     cluster.propose('a');
     expect(cluster.state('b')).toMatchObject({ storedIndex: 3, lastApplied: 2 });
@@ -55,18 +55,22 @@ describe('an asynchronous primary', () => {
   it('stores a snapshot only once the in-sync set has every entry in it', () => {
     const cluster = aheadOfBackup();
     snapshot(cluster, 'a');
-    expect(cluster.said('a', 'checkpoint')).toEqual([]);
+    expect(cluster.outputs('a', 'checkpoint')).toEqual([]);
     cluster.heal();
-    cluster.pass(2 * HEARTBEAT);
-    expect(cluster.said('a', 'checkpoint')).toMatchObject([{ index: 6 }]);
+    cluster.advance(2 * HEARTBEAT);
+    expect(cluster.outputs('a', 'checkpoint')).toMatchObject([{ index: 6 }]);
   });
 
   it('loses no entries in a leadership transfer', () => {
     const cluster = aheadOfBackup();
     cluster.heal();
     cluster.command('a', { type: 'transfer', id: 1, to: 'b' });
-    cluster.pass(TIMEOUT);
-    expect([cluster.primaries, cluster.said('a', 'lostRange'), cluster.said('a', 'rewind')]).toEqual(['b', [], []]);
+    cluster.advance(TIMEOUT);
+    expect([cluster.primaries, cluster.outputs('a', 'lostRange'), cluster.outputs('a', 'rewind')]).toEqual([
+      'b',
+      [],
+      [],
+    ]);
   });
 });
 
@@ -75,12 +79,12 @@ describe('a former asynchronous primary', () => {
     const cluster = aheadOfBackup();
     cluster.promote('b');
     cluster.heal();
-    cluster.pass(TIMEOUT);
-    expect(cluster.said('a', 'lostRange')).toEqual(LOST);
-    expect(cluster.said('a', 'rewind')).toHaveLength(1);
+    cluster.advance(TIMEOUT);
+    expect(cluster.outputs('a', 'lostRange')).toEqual(LOST);
+    expect(cluster.outputs('a', 'rewind')).toHaveLength(1);
     cluster.start('a');
-    cluster.pass(TIMEOUT);
-    expect([cluster.said('a', 'lostRange'), cluster.epochs('a'), cluster.state('a').lastApplied]).toEqual([
+    cluster.advance(TIMEOUT);
+    expect([cluster.outputs('a', 'lostRange'), cluster.epochs('a'), cluster.state('a').lastApplied]).toEqual([
       [],
       [1, 2, 2, 3],
       4,
@@ -93,10 +97,10 @@ describe('a former asynchronous primary', () => {
     cluster.promote('b');
     cluster.propose('b', 5);
     cluster.heal();
-    cluster.pass(TIMEOUT);
+    cluster.advance(TIMEOUT);
     cluster.stop('b');
     expect(cluster.state('a')).toMatchObject({ commitIndex: 9, lastApplied: 6 });
-    expect([cluster.said('a', 'checkpoint'), cluster.promote('a')]).toEqual([[], 'busy']);
+    expect([cluster.outputs('a', 'checkpoint'), cluster.promote('a')]).toEqual([[], 'busy']);
   });
 
   it('reports the lost range after a restart, without needing a rewind', () => {
@@ -104,8 +108,8 @@ describe('a former asynchronous primary', () => {
     cluster.promote('b');
     cluster.start('a');
     cluster.heal();
-    cluster.pass(TIMEOUT);
-    expect([cluster.said('a', 'lostRange'), cluster.said('a', 'rewind')]).toEqual([LOST, []]);
+    cluster.advance(TIMEOUT);
+    expect([cluster.outputs('a', 'lostRange'), cluster.outputs('a', 'rewind')]).toEqual([LOST, []]);
   });
 
   it('reports no loss until a later epoch has committed, since the entries may survive', () => {
@@ -113,8 +117,8 @@ describe('a former asynchronous primary', () => {
     cluster.lose = ({ to, message }) => to === 'c' && message.type === 'appendEntries';
     cluster.promote('b');
     cluster.cut.clear();
-    cluster.pass(2 * HEARTBEAT);
-    expect([cluster.epochs('a'), cluster.said('a', 'lostRange')]).toEqual([[1, 2, 2, 3], []]);
+    cluster.advance(2 * HEARTBEAT);
+    expect([cluster.epochs('a'), cluster.outputs('a', 'lostRange')]).toEqual([[1, 2, 2, 3], []]);
   });
 
   it('reports the lost range once if it crashes after truncating its log', () => {
@@ -122,30 +126,30 @@ describe('a former asynchronous primary', () => {
     cluster.lose = ({ to, message }) => to === 'c' && message.type === 'appendEntries';
     cluster.promote('b');
     cluster.cut.clear();
-    cluster.pass(2 * HEARTBEAT);
+    cluster.advance(2 * HEARTBEAT);
     cluster.lose = () => false;
     for (const reports of [LOST, []]) {
       cluster.start('a');
       cluster.heal();
-      cluster.pass(TIMEOUT);
-      expect(cluster.said('a', 'lostRange')).toEqual(reports);
+      cluster.advance(TIMEOUT);
+      expect(cluster.outputs('a', 'lostRange')).toEqual(reports);
     }
   });
 
   it('reports the loss of an epoch that it led under 0.2.0, despite a stale acknowledgement marker', () => {
-    const cluster = Cluster.led('ab', ASYNCHRONOUS);
+    const cluster = Cluster.withPrimary('ab', ASYNCHRONOUS);
     cluster.command('a', { type: 'transfer', id: 1, to: 'b' });
-    cluster.pass(TIMEOUT);
+    cluster.advance(TIMEOUT);
     const note = cluster.disk('a').find((one) => one.type === 'introduced' && one.member === '(acknowledged)')!;
     cluster.command('b', { type: 'transfer', id: 2, to: 'a' });
-    cluster.pass(TIMEOUT);
+    cluster.advance(TIMEOUT);
     cluster.isolate('a');
     cluster.propose('a', 3);
     cluster.promote('b');
     cluster.start('a', [...cluster.disk('a'), note]);
     cluster.heal();
-    cluster.pass(TIMEOUT);
-    expect(cluster.said('a', 'lostRange')).toMatchObject([{ range: { epoch: 4, from: 5, to: 7 } }]);
+    cluster.advance(TIMEOUT);
+    expect(cluster.outputs('a', 'lostRange')).toMatchObject([{ range: { epoch: 4, from: 5, to: 7 } }]);
   });
 
   it('keeps its acknowledged position while leading later epochs that commit nothing', () => {
@@ -167,10 +171,10 @@ describe('a former asynchronous primary', () => {
     snapshot(cluster, 'b');
     cluster.cut.clear();
     cluster.until(() => cluster.state('a').log.snapshotIndex === 9);
-    expect(cluster.said('a', 'lostRange')).toEqual([]);
+    expect(cluster.outputs('a', 'lostRange')).toEqual([]);
     cluster.heal();
-    cluster.pass(TIMEOUT);
-    expect([cluster.said('a', 'lostRange'), cluster.said('a', 'rewind')]).toEqual([LOST, []]);
+    cluster.advance(TIMEOUT);
+    expect([cluster.outputs('a', 'lostRange'), cluster.outputs('a', 'rewind')]).toEqual([LOST, []]);
   });
 
   it("learns the lost range even if its successor took a snapshot before recording the epoch's end", () => {
@@ -183,44 +187,44 @@ describe('a former asynchronous primary', () => {
     cluster.propose('b', 5);
     snapshot(cluster, 'b');
     cluster.intercept = () => undefined;
-    cluster.pass(TIMEOUT);
+    cluster.advance(TIMEOUT);
     expect(cluster.state('b').log.snapshotIndex).toBe(9);
     cluster.heal();
-    cluster.pass(3 * TIMEOUT);
-    expect(cluster.said('a', 'lostRange')).toEqual(LOST);
+    cluster.advance(3 * TIMEOUT);
+    expect(cluster.outputs('a', 'lostRange')).toEqual(LOST);
   });
 });
 
 describe('an asynchronous backup', () => {
   it('reports no loss when it truncates its log', () => {
-    const cluster = Cluster.led('abc', ASYNCHRONOUS);
+    const cluster = Cluster.withPrimary('abc', ASYNCHRONOUS);
     cluster.cut.add('b');
     cluster.propose('a');
     cluster.stop('a');
     cluster.start('c');
     cluster.heal();
     cluster.promote('b');
-    expect([cluster.epochs('c'), cluster.said('c', 'lostRange')]).toEqual([[1, 2, 3], []]);
+    expect([cluster.epochs('c'), cluster.outputs('c', 'lostRange')]).toEqual([[1, 2, 3], []]);
   });
 
   it.each(['b', 'c'])('defers to the backup with the longer log (%s) in a failover', (longer) => {
-    const cluster = Cluster.led('abc', { ...ASYNCHRONOUS, failover: 'automatic' });
+    const cluster = Cluster.withPrimary('abc', { ...ASYNCHRONOUS, failover: 'automatic' });
     cluster.cut.add(longer === 'b' ? 'c' : 'b');
     cluster.propose('a');
     cluster.stop('a');
     cluster.heal();
-    cluster.pass(5 * TIMEOUT);
+    cluster.advance(5 * TIMEOUT);
     expect(cluster.primaries).toBe(longer);
   });
 
   it('takes over when the backup with the longer log cannot reach the store', () => {
-    const cluster = Cluster.led('abc', { ...ASYNCHRONOUS, failover: 'automatic' });
+    const cluster = Cluster.withPrimary('abc', { ...ASYNCHRONOUS, failover: 'automatic' });
     cluster.cut.add('b');
     cluster.propose('a');
     cluster.stop('a');
     cluster.heal();
     cluster.withoutStore.add('c');
-    cluster.pass(5 * TIMEOUT);
+    cluster.advance(5 * TIMEOUT);
     expect(cluster.primaries).toBe('b');
   });
 });

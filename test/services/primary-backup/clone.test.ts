@@ -17,15 +17,15 @@ async function startOriginal() {
   const { clock } = cluster;
   const network = new MemoryNetwork({ latencyMs: 1, clock });
   const errors: unknown[] = [];
-  const open = async (id: string, placedBy: string) => {
+  const open = async (id: string, addressSource: string) => {
     const transport = Object.assign(network.transport(id), { setAddress() {} });
-    if (placedBy === 'a redirect') setRedirect(transport, () => [{ id, address: `staging-${id}` }]);
+    if (addressSource === 'a redirect') setRedirect(transport, () => [{ id, address: `staging-${id}` }]);
     const node = await PrimaryBackupNode.open({
       transport,
       clock,
       journal: await scene.copyOf(id),
       stateMachine: new Notebook(),
-      members: placedBy === 'members' ? ELSEWHERE : HERE,
+      members: addressSource === 'members' ? ELSEWHERE : HERE,
       store: scene.store,
       key: KEY,
       electionTimeoutMs: 100,
@@ -35,19 +35,19 @@ async function startOriginal() {
     onTestFinished(() => node.close());
     return node;
   };
-  const startCopies = (placedBy = 'members') => Promise.all(IDS.map((id) => open(id, placedBy)));
+  const startCopies = (addressSource = 'members') => Promise.all(IDS.map((id) => open(id, addressSource)));
   const stop = () => Promise.all(IDS.map((id) => cluster.stop(id)));
   return { scene, cluster, errors, startCopies, stop };
 }
 
-const leads = (node: PrimaryBackupNode<string>) => node.status().role === 'leader';
+const isLeader = (node: PrimaryBackupNode<string>) => node.status().role === 'leader';
 
 it.each(['members', 'a redirect'])(
   'a cloned cluster with addresses from %s leaves the record alone and reports `wrong-cluster`',
-  async (placedBy) => {
+  async (addressSource) => {
     const { scene, cluster, errors, startCopies, stop } = await startOriginal();
     const before = await scene.record();
-    const copies = await startCopies(placedBy);
+    const copies = await startCopies(addressSource);
     await cluster.run(1000);
     expect(await scene.record()).toEqual(before);
     await scene.write('a', 'two');
@@ -70,13 +70,13 @@ it('a relocated cluster claims its epoch record after a delay, and later fails o
   const ends = Array.from({ length: MAX_ENDS }, (_, term) => ({ term, index: term }));
   await scene.store.put(KEY, JSON.stringify({ ...(await scene.record()), ends }));
   await cluster.run(399);
-  expect(copies.some(leads)).toBe(false);
+  expect(copies.some(isLeader)).toBe(false);
   expect((await scene.record()).ends).toHaveLength(MAX_ENDS);
   await cluster.run(500);
-  const backup = copies.find((copy) => !leads(copy))!;
-  await copies.find(leads)!.close();
+  const backup = copies.find((copy) => !isLeader(copy))!;
+  await copies.find(isLeader)!.close();
   await cluster.run(250);
-  expect(leads(backup)).toBe(true);
+  expect(isLeader(backup)).toBe(true);
   expect(errors).toEqual([]);
 });
 
@@ -85,5 +85,5 @@ it("members that restart at their old addresses elect a primary without the clon
   const restarted = await startCopies('log');
   await stop();
   await cluster.run(250);
-  expect(restarted.some(leads)).toBe(true);
+  expect(restarted.some(isLeader)).toBe(true);
 });

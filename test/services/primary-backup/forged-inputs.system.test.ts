@@ -13,7 +13,7 @@ import {
 } from '../../../src/entries/primary-backup.js';
 import { seedsFor } from '../../support/budget.js';
 import { hasDefaultSeeds, namingSeed } from '../../replication/seeds.js';
-import { NARROW, RandomInputs } from '../../replication/raft/random-inputs.js';
+import { SMALL_LIMITS, RandomInputs } from '../../replication/raft/random-inputs.js';
 import { configurationEntry, configurationOf } from '../../replication/raft/script.js';
 
 type AnyInput = Input<PrimaryBackupMessage, PrimaryBackupCommand>;
@@ -24,37 +24,37 @@ const STEPS = 600;
  * Returns a random input from a member, an unknown peer, an operator or the store, ignoring the protocol's rules.
  * `written` is the last record that the machine wrote.
  */
-function forged(random: () => number, state: PrimaryBackupState, written: EpochRecord | null): AnyInput {
-  const one = <T>(...choices: readonly T[]): T => choices[Math.floor(random() * choices.length)]!;
+function forgeInput(random: () => number, state: PrimaryBackupState, written: EpochRecord | null): AnyInput {
+  const pick = <T>(...choices: readonly T[]): T => choices[Math.floor(random() * choices.length)]!;
   const { currentTerm, store, log } = state;
-  const term = Math.max(0, currentTerm + one(0, 0, 0, 0, 0, 0, -1, 1));
-  const stranger = `x${Math.floor(1000 * random())}`;
-  const last = { lastLogTerm: one(0, term), lastLogIndex: one(0, log.lastIndex, 1e9) };
+  const term = Math.max(0, currentTerm + pick(0, 0, 0, 0, 0, 0, -1, 1));
+  const unknownPeer = `x${Math.floor(1000 * random())}`;
+  const last = { lastLogTerm: pick(0, term), lastLogIndex: pick(0, log.lastIndex, 1e9) };
   const id = store.requests;
   if (random() < 0.4) {
-    const message = one<FailoverMessage>(
+    const message = pick<FailoverMessage>(
       { type: 'poll', id, ...last },
       { type: 'pollReply', id, granted: random() < 0.9, hearsPrimary: random() < 0.1, isPrimary: random() < 0.1 },
       { type: 'fence', term, ...last },
       { type: 'fenceReply', term, granted: random() < 0.9 },
       { type: 'leaving' },
     );
-    return { type: 'message', from: one('b', 'c', stranger), message };
+    return { type: 'message', from: pick('b', 'c', unknownPeer), message };
   }
-  const inSync = one(['a'], ['a', 'b'], ['a', 'b', 'c'], ['b', stranger]);
-  const start = { term: one(0, term), index: 1 };
-  const other = { epoch: term, primary: one(...inSync), inSync, copies: one(1, inSync.length), start, ends: [start] };
+  const inSync = pick(['a'], ['a', 'b'], ['a', 'b', 'c'], ['b', unknownPeer]);
+  const start = { term: pick(0, term), index: 1 };
+  const other = { epoch: term, primary: pick(...inSync), inSync, copies: pick(1, inSync.length), start, ends: [start] };
   const answer = {
     type: 'record',
     id,
-    record: one(written, written, written, other, null),
-    revision: one('0', '1', `${id}`),
+    record: pick(written, written, written, other, null),
+    revision: pick('0', '1', `${id}`),
   } as const;
-  const command = one<FailoverCommand>(
+  const command = pick<FailoverCommand>(
     answer,
     answer,
     answer,
-    { type: 'recordFailed', id, outcome: one('conflict', 'failed', 'unknown') },
+    { type: 'recordFailed', id, outcome: pick('conflict', 'failed', 'unknown') },
     { type: 'promote', id: 1, force: random() < 0.3 },
     { type: 'leave', id: 1 },
   );
@@ -67,7 +67,7 @@ function forged(random: () => number, state: PrimaryBackupState, written: EpochR
  */
 function run(seed: number): { roles: Set<string>; names: number } {
   const random = seededRandom(seed);
-  const { preVote: _preVote, ...narrow } = NARROW;
+  const { preVote: _preVote, ...narrow } = SMALL_LIMITS;
   const options = { ...narrow, acks: (['all', 1, 0] as const)[seed % 3]! };
   const state = initialState(options);
   replay(state, configurationEntry(1, 1, configurationOf(['a', 'b', 'c'])));
@@ -80,10 +80,10 @@ function run(seed: number): { roles: Set<string>; names: number } {
   const result = { roles: new Set<string>(), names: 0 };
   let written: EpochRecord | null = null;
   for (let step = 0, now = 0; step < STEPS; step++, now += random() * (random() < 0.1 ? 150 : 5)) {
-    machine.step(random() < 0.5 ? inputs.next() : forged(random, state, written), now);
+    machine.step(random() < 0.5 ? inputs.next() : forgeInput(random, state, written), now);
     if (random() < 0.3) continue; // several inputs in one turn
     for (let effects = machine.take(); effects !== NOTHING; effects = machine.take()) {
-      inputs.note([effects] as Parameters<typeof inputs.note>[0]);
+      inputs.record([effects] as Parameters<typeof inputs.record>[0]);
       for (const { output } of effects.outputs) if (output.type === 'writeRecord') written = output.record;
     }
     const tables = [state.votes, state.promotion?.answers ?? {}, state.office?.lags ?? {}];

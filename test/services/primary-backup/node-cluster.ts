@@ -15,13 +15,13 @@ import { StoreLink } from './node-store.js';
 export const KEY = 'orders/primary';
 
 type Options = PrimaryBackupNodeOptions<string>;
-type AnyKind = PrimaryBackupNode<string> | AsyncPrimaryBackupNode<string>;
+type AnyNode = PrimaryBackupNode<string> | AsyncPrimaryBackupNode<string>;
 
 /** Options of a test cluster. */
 export type Setup = MemberOptions<Options> & { readonly ids?: readonly NodeId[] };
 
 /** Members on a virtual clock, each with its own link to a shared store. `a` is the first primary. */
-class Scene<Node extends AnyKind> {
+class PrimaryBackupFixture<Node extends AnyNode> {
   cluster!: LogCluster<Node, Options>;
   /** The errors that members passed to `onError`. */
   readonly errors: unknown[] = [];
@@ -96,16 +96,16 @@ class Scene<Node extends AnyKind> {
   }
 
   /** Returns an array that collects the argument of every later `event` on the member. */
-  heard(id: NodeId, event: 'inSync' | 'promoted' | 'lost' | 'failed' | 'tooLarge' | 'installed'): unknown[] {
-    const heard: unknown[] = [];
-    (this.node(id) as AsyncPrimaryBackupNode).on(event, (value: unknown) => heard.push(value));
-    return heard;
+  collectEvents(id: NodeId, event: 'inSync' | 'promoted' | 'lost' | 'failed' | 'tooLarge' | 'installed'): unknown[] {
+    const events: unknown[] = [];
+    (this.node(id) as AsyncPrimaryBackupNode).on(event, (value: unknown) => events.push(value));
+    return events;
   }
 }
 
-async function start<Node extends AnyKind>(open: (options: Options) => Promise<Node>, setup: Setup) {
+async function start<Node extends AnyNode>(open: (options: Options) => Promise<Node>, setup: Setup) {
   const { ids = ['a', 'b'], store = memoryStore() } = setup;
-  const scene = new Scene<Node>(store);
+  const scene = new PrimaryBackupFixture<Node>(store);
   onTestFinished(() => store.close());
   const onError = (error: unknown): void => void scene.errors.push(error);
   const openLinked = (options: Options): Promise<Node> =>
@@ -136,7 +136,7 @@ export function errorLike(code: string, message: string | RegExp = ''): object {
 }
 
 /** Starts a cluster in which `a` wrote `two` alone and then stopped. Only `b` is running, and it lacks `two`. */
-export async function onlyStaleLeft() {
+export async function startWithStaleSurvivor() {
   const { scene, cluster } = await startSynchronous();
   await scene.write('a', 'one');
   await cluster.stop('b');

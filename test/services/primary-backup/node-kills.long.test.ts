@@ -7,12 +7,12 @@ import { connect } from '../../../src/entries/state/node.js';
 import { startEtcd } from '../../support/servers/etcd.js';
 import { isInstalled } from '../../support/servers/installed.js';
 import { administer, postgresUrl, startPostgres } from '../../support/servers/postgres.js';
-import { temporaryDirectory } from '../../io/storage/temporary-place.js';
+import { temporaryDirectory } from '../../io/storage/temporary-journal.js';
 import { bundledForTests } from '../../e2e/process/bundle.js';
 import { freePorts } from '../../e2e/process/free-ports.js';
 import { pause } from '../../e2e/process/pause.js';
 import { until } from '../../support/until.js';
-import { connectTo, KEY, tally, type ProcessSetup, type StorePlace } from './node-tally.js';
+import { connectTo, KEY, tally, type ProcessSetup, type TallyStoreLocation } from './node-tally.js';
 
 const programOf = bundledForTests(['test/services/primary-backup/node-process.ts']);
 
@@ -24,7 +24,7 @@ interface Store {
   pids(): Promise<number[]>;
 }
 
-const STORES: Record<StorePlace['engine'], () => Promise<Store>> = {
+const STORES: Record<TallyStoreLocation['engine'], () => Promise<Store>> = {
   async etcd() {
     const server = await startEtcd();
     onTestFinished(() => server.stop());
@@ -69,12 +69,12 @@ function processesOf(setup: ProcessSetup) {
 }
 
 /** Starts writers that each make sequential calls. Each result must be the previous result plus 1. */
-function load(add: (writer: string) => Promise<number>) {
+function startWriters(add: (writer: string) => Promise<number>) {
   const answers = new Map(['w1', 'w2', 'w3', 'w4'].map((writer) => [writer, [] as number[]]));
   let isOver = false;
   const writing = Promise.all(
-    Array.from(answers, async ([writer, own]) => {
-      while (!isOver) own.push(await add(writer));
+    Array.from(answers, async ([writer, results]) => {
+      while (!isOver) results.push(await add(writer));
     }),
   );
   writing.catch(() => {});
@@ -106,7 +106,7 @@ it.each(engines)(
     await Promise.all(['a', 'b'].map(start));
     await using store = await connectTo(setup.store);
     await using client = await connect({ members: setup.members, state: tally, callTimeoutMs: 120_000 });
-    const writers = load((writer) => client.state.add(writer));
+    const writers = startWriters((writer) => client.state.add(writer));
     const record = async () => JSON.parse((await store.get(KEY))!.text) as EpochRecord;
     const untilInSync = (ids: string) => until(async () => (await record()).inSync.join() === ids);
 
@@ -115,18 +115,18 @@ it.each(engines)(
         await writers.goesOn();
         await untilInSync('a,b');
         const [victim, other] = ((await record()).primary === 'a') === (role === 'primary') ? ['a', 'b'] : ['b', 'a'];
-        const goOn =
+        const resume =
           fault === 'kill'
             ? await kill(victim).then(() => () => start(victim))
             : await pause(children.get(victim)!.pid!);
         await untilInSync(other);
         await writers.goesOn();
-        await goOn();
+        await resume();
         await untilInSync('a,b');
       }
     }
     const thaw = await Promise.all((await server.pids()).map(pause));
-    await writers.goesOn().finally(() => Promise.all(thaw.map((goOn) => goOn())));
+    await writers.goesOn().finally(() => Promise.all(thaw.map((resume) => resume())));
     await server.restart();
     await untilInSync('a,b');
     await kill((await record()).primary); // a failover that uses the restarted store

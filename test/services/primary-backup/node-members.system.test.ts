@@ -109,7 +109,7 @@ describe('a member that has lost its disk', () => {
 
 describe('a cluster that is restored from a backup', () => {
   /** Restores a cluster from a backup that has `one` and lacks `two`. */
-  async function restored() {
+  async function restoreCluster() {
     const { scene, cluster } = await startSynchronous();
     await scene.write('a', 'one');
     const backup = await scene.copyOf('b');
@@ -125,7 +125,7 @@ describe('a cluster that is restored from a backup', () => {
   }
 
   it('allows only the member with the lowest id to become the first primary', async () => {
-    const { scene, cluster } = await restored();
+    const { scene, cluster } = await restoreCluster();
     scene.link('a').fault = 'silent';
     await cluster.run(500);
     expect(await cluster.failure(scene.node('b').promote({ force: true }))).toMatchObject({ code: 'not-promoted' });
@@ -135,7 +135,7 @@ describe('a cluster that is restored from a backup', () => {
   });
 
   it('needs a forced promotion if the store has also lost the epoch record', async () => {
-    const { scene, cluster } = await restored();
+    const { scene, cluster } = await restoreCluster();
     await scene.store.delete(KEY);
     expect(await cluster.failure(scene.node('a').ready({ timeoutMs: 500 }))).toMatchObject(
       errorLike('not-ready', 'force'),

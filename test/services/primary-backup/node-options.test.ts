@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { memoryStore } from '../../../src/entries/coordination.js';
 import { AsyncPrimaryBackupNode, PrimaryBackupNode } from '../../../src/entries/primary-backup.js';
 import { RaftNode } from '../../../src/entries/raft.js';
-import { forgetful, partsOf } from '../../replication/log/house-scenes.js';
+import { noopStateMachine, memoryNodeOptions } from '../../replication/log/house-scenes.js';
 import { VirtualTime } from '../../support/virtual-time.js';
 import { errorLike, KEY, startSynchronous } from './node-cluster.js';
 import { StoreLink } from './node-store.js';
@@ -12,8 +12,8 @@ function optionsOf(ids = ['a', 'b']) {
   const { store } = new StoreLink(memoryStore());
   const errors: unknown[] = [];
   const onError = (error: unknown): void => void errors.push(error);
-  const own = { stateMachine: forgetful, clock: time.clock, electionTimeoutMs: 100, store, key: KEY, onError };
-  return { time, errors, options: { ...partsOf(ids[0]!, ids), ...own } };
+  const own = { stateMachine: noopStateMachine, clock: time.clock, electionTimeoutMs: 100, store, key: KEY, onError };
+  return { time, errors, options: { ...memoryNodeOptions(ids[0]!, ids), ...own } };
 }
 
 describe.each([

@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
 import { initialState } from '../../../src/entries/primary-backup.js';
 import { AppliedPosition } from '../../../src/services/primary-backup/node-positions.js';
-import { line, many } from '../../replication/log/log-cluster.js';
+import { line, numberedLines } from '../../replication/log/log-cluster.js';
 import { startAsynchronous, startSynchronous, type Setup } from './node-cluster.js';
 
 describe('a read with a token', () => {
@@ -65,7 +65,7 @@ describe('after a failover that lost a write', () => {
     cluster.rejoin('a');
     await scene.untilLeads('b', ['b']);
     await cluster.run(100); // until then, b retains the log for a
-    await scene.write('b', ...many(12));
+    await scene.write('b', ...numberedLines(12));
     const outcomes = (id: string): Promise<unknown[]> => {
       const read = (token: string) => scene.sessions(id).run(token, () => 'read');
       const codeOf = (error: unknown) => (error as { code: string }).code;

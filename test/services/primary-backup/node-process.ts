@@ -4,8 +4,8 @@ import { openMemberOn } from '../../../src/entries/state/node.js';
 import { connectTo, KEY, tally, type ProcessSetup } from './node-tally.js';
 
 const [, , id, json] = process.argv as [string, string, string, string];
-const { members, folder, store: place } = JSON.parse(json) as ProcessSetup;
-const store = await connectTo(place);
+const { members, folder, store: storeLocation } = JSON.parse(json) as ProcessSetup;
+const store = await connectTo(storeLocation);
 const tuning = { electionTimeoutMs: 400, stalledWriteMs: 30_000, snapshotEveryEntries: 200, onError: () => {} };
 const member = await openMemberOn({ id, members, directory: `${folder}/${id}`, state: tally, ...tuning }, (parts) =>
   PrimaryBackupNode.open({ ...parts, store, key: KEY }),

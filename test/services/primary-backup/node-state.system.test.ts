@@ -9,9 +9,9 @@ import { openFileJournal } from '../../../src/entries/storage/file.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
 import { isInstalled } from '../../support/servers/installed.js';
 import { startRedis } from '../../support/servers/redis.js';
-import { temporaryDirectory } from '../../io/storage/temporary-place.js';
+import { temporaryDirectory } from '../../io/storage/temporary-journal.js';
 import { freePorts } from '../../e2e/process/free-ports.js';
-import { forgetful, partsOf } from '../../replication/log/house-scenes.js';
+import { noopStateMachine, memoryNodeOptions } from '../../replication/log/house-scenes.js';
 import { line, Notebook } from '../../replication/log/log-cluster.js';
 import { until } from '../../support/until.js';
 import { StoreLink } from './node-store.js';
@@ -102,7 +102,7 @@ it('an asynchronous primary rolls back to a snapshot in a file journal', async (
     const own = { journal, stateMachine: notebook, store: link.store, key: KEY, onError: () => {} };
     const patient = { failover: 'manual', maxLagMs: 60_000 } as const;
     const node = await AsyncPrimaryBackupNode.open({
-      ...partsOf(id, ['a', 'b'], network),
+      ...memoryNodeOptions(id, ['a', 'b'], network),
       ...own,
       ...TUNING,
       ...patient,
@@ -129,7 +129,12 @@ it.runIf(isInstalled('redis'))('Redis is refused as the store', async () => {
   const server = await startRedis();
   onTestFinished(() => server.stop());
   await using store = await connectRedis({ url: `redis://127.0.0.1:${server.port}` });
-  const opening = PrimaryBackupNode.open({ ...partsOf('a'), stateMachine: forgetful, store, key: KEY });
+  const opening = PrimaryBackupNode.open({
+    ...memoryNodeOptions('a'),
+    stateMachine: noopStateMachine,
+    store,
+    key: KEY,
+  });
   await expect(opening).rejects.toMatchObject({
     code: 'no-fencing',
     message: expect.stringContaining('Redis') as unknown,

@@ -23,7 +23,7 @@ export const tallyOf = (options: { version?: number; migrate?(): void }) =>
 
 export const tally = tallyOf({});
 
-export interface StorePlace {
+export interface TallyStoreLocation {
   readonly engine: 'etcd' | 'postgres' | 'embedded';
   readonly address: string;
 }
@@ -32,10 +32,10 @@ export interface StorePlace {
 export interface ProcessSetup {
   readonly members: Record<string, string>;
   readonly folder: string;
-  readonly store: StorePlace;
+  readonly store: TallyStoreLocation;
 }
 
-export function connectTo({ engine, address }: StorePlace): Promise<CoordinationStore> {
+export function connectTo({ engine, address }: TallyStoreLocation): Promise<CoordinationStore> {
   const onError = (): void => {};
   if (engine === 'etcd') return connectEtcd({ endpoints: address, onError });
   if (engine === 'postgres') return connectPostgres({ url: address, onError });

@@ -1,10 +1,10 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { inspect, type Parts } from '../../../src/entries/inspect.js';
 import { Metrics, primaryBackupMetrics } from '../../../src/entries/metrics.js';
-import { ask, bearer, command, TOKEN, type Answer } from '../../tools/inspect/ask.js';
+import { ask, bearer, command, TOKEN, type InspectionReply } from '../../tools/inspect/ask.js';
 import { startAsynchronous, startSynchronous } from './node-cluster.js';
 
-function inspected(node: Parts[string]) {
+function inspectNode(node: Parts[string]) {
   const inspection = inspect({ node }, { token: TOKEN });
   onTestFinished(() => inspection.close());
   const view = async (): Promise<unknown> => (await ask(inspection, '/cluster', { headers: bearer })).json[0];
@@ -29,11 +29,11 @@ it('primaryBackupMetrics shows a backup that has dropped out of the in-sync set'
 describe('an inspection', () => {
   it('reports that one of two members may fail, and warns once the other runs alone', async () => {
     const { scene, cluster } = await startSynchronous();
-    expect(await inspected(scene.node('a')).view()).toMatchObject({ level: 'well', mayFail: 1 });
+    expect(await inspectNode(scene.node('a')).view()).toMatchObject({ level: 'well', mayFail: 1 });
     await cluster.stop('b');
     await scene.untilLeads('a', ['a']);
     const verdict = 'The cluster works without b, but stops if one more fails.';
-    expect(await inspected(scene.node('a')).view()).toMatchObject({ level: 'warning', mayFail: 0, verdict });
+    expect(await inspectNode(scene.node('a')).view()).toMatchObject({ level: 'warning', mayFail: 0, verdict });
   });
 
   it('warns of a store that does not answer', async () => {
@@ -41,14 +41,14 @@ describe('an inspection', () => {
     scene.link('a').fault = 'refused';
     await cluster.run(200);
     const verdict = expect.stringContaining('without its store') as unknown;
-    expect(await inspected(scene.node('a')).view()).toMatchObject({ level: 'warning', mayFail: 0, verdict });
+    expect(await inspectNode(scene.node('a')).view()).toMatchObject({ level: 'warning', mayFail: 0, verdict });
   });
 
   it.each([startSynchronous, startAsynchronous])('promotes a backup, which then passes /readyz: %$', async (start) => {
     const { scene, cluster } = await start({ failover: 'manual' });
-    const { inspection } = inspected(scene.node('b'));
+    const { inspection } = inspectNode(scene.node('b'));
     await cluster.stop('a');
-    const answered = async (asking: Promise<Answer>): Promise<Answer> => {
+    const answered = async (asking: Promise<InspectionReply>): Promise<InspectionReply> => {
       let isAnswered = false;
       const answer = asking.finally(() => (isAnswered = true));
       while (!isAnswered) await new Promise(setImmediate).then(() => cluster.run(1)); // reading a body needs real event-loop turns

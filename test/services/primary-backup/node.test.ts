@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
 import { deferred } from '../../../src/base/waiting/index.js';
-import { line, many } from '../../replication/log/log-cluster.js';
-import { errorLike, onlyStaleLeft, startAsynchronous, startSynchronous } from './node-cluster.js';
+import { line, numberedLines } from '../../replication/log/log-cluster.js';
+import { errorLike, startWithStaleSurvivor, startAsynchronous, startSynchronous } from './node-cluster.js';
 
 const THREE = ['a', 'b', 'c'];
 
@@ -19,7 +19,7 @@ describe('a primary that waits for all in-sync backups', () => {
 
   it('drops a dead backup from the in-sync set, and adds it back once it has caught up', async () => {
     const { scene, cluster } = await startSynchronous();
-    const sets = scene.heard('a', 'inSync');
+    const sets = scene.collectEvents('a', 'inSync');
     await cluster.stop('b');
     await scene.write('a', 'one');
     expect(await scene.record()).toMatchObject({ primary: 'a', inSync: ['a'], copies: 1 });
@@ -111,7 +111,7 @@ it.each([
 describe('a failover', () => {
   it('promotes the backup, which emits `promoted` with the new epoch and its start position', async () => {
     const { scene, cluster } = await startSynchronous();
-    const promotions = scene.heard('b', 'promoted');
+    const promotions = scene.collectEvents('b', 'promoted');
     await scene.write('a', 'one');
     const { term, lastIndex } = scene.node('a').status();
     await cluster.stop('a');
@@ -169,10 +169,10 @@ describe('a failover', () => {
     await cluster.stop('a');
     await scene.untilLeads('b', ['b']);
     await cluster.run(100); // until then, b retains the log for a
-    await scene.write('b', ...many(12));
+    await scene.write('b', ...numberedLines(12));
     const { notebook } = await cluster.start('a');
     await scene.untilLeads('b', ['a', 'b']);
-    await scene.untilHas('a', many(12));
+    await scene.untilHas('a', numberedLines(12));
     expect(notebook.restored).toBe(1);
   });
 });
@@ -370,7 +370,7 @@ describe('promote', () => {
   });
 
   it('is refused on an out-of-sync member, and names the member to start instead', async () => {
-    const { scene, cluster } = await onlyStaleLeft();
+    const { scene, cluster } = await startWithStaleSurvivor();
     expect(scene.node('b').status().problems[0]).toMatchObject({
       reason: 'no-leader',
       message: expect.stringContaining('b is not in sync') as unknown,
@@ -384,7 +384,7 @@ describe('promote', () => {
   });
 
   it('makes a stale member the primary when forced, losing the writes that it lacks', async () => {
-    const { scene, cluster } = await onlyStaleLeft();
+    const { scene, cluster } = await startWithStaleSurvivor();
     await cluster.settled(scene.node('b').promote({ force: true }));
     await scene.write('b', 'three');
     expect(scene.lines('b')).toEqual(['one', 'three']);

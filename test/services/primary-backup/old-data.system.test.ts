@@ -1,17 +1,17 @@
 import { describe, expect, it } from 'vitest';
 import { deferred } from '../../../src/base/waiting/index.js';
 import { CLUSTER_ID_KEY } from '../../../src/replication/log/cluster-id.js';
-import { errorLike, KEY, onlyStaleLeft, startSynchronous } from './node-cluster.js';
+import { errorLike, KEY, startWithStaleSurvivor, startSynchronous } from './node-cluster.js';
 import { Cluster, HEARTBEAT, TIMEOUT } from './script.js';
 
 const AUTOMATIC = { failover: 'automatic' } as const;
 
 describe('a primary on an old copy of its journal', () => {
   function restartedOnOldCopy(options = {}): Cluster {
-    const cluster = Cluster.led('ab', options);
+    const cluster = Cluster.withPrimary('ab', options);
     const old = cluster.disk('a');
     cluster.propose('a');
-    cluster.pass(HEARTBEAT);
+    cluster.advance(HEARTBEAT);
     cluster.start('a', old);
     return cluster;
   }
@@ -21,14 +21,14 @@ describe('a primary on an old copy of its journal', () => {
     (options) => {
       const cluster = restartedOnOldCopy(options);
       cluster.withoutStore.add('b');
-      cluster.pass(10 * TIMEOUT);
+      cluster.advance(10 * TIMEOUT);
       expect([cluster.promote('a'), cluster.record.epoch]).toEqual(['behind', 2]);
     },
   );
 
   it('still needs `force` after the backup with the newer log has stopped', () => {
     const cluster = restartedOnOldCopy();
-    cluster.pass(3 * TIMEOUT);
+    cluster.advance(3 * TIMEOUT);
     cluster.stop('b');
     expect([cluster.promote('a'), cluster.promote('a', true)]).toEqual(['behind', 'promoted']);
   });
@@ -60,30 +60,30 @@ describe('a primary on an old copy of its journal', () => {
 
 describe('a rolled-back epoch record', () => {
   it('promotes no backup that saw the newer record, until all members have compared their logs', () => {
-    const cluster = Cluster.led('abc', AUTOMATIC);
+    const cluster = Cluster.withPrimary('abc', AUTOMATIC);
     const old = cluster.record;
     cluster.stop('b', 'c');
     cluster.until(cluster.propose('a'));
     cluster.stop('a');
     for (const id of 'bc') cluster.start(id);
     cluster.register.put(old);
-    cluster.pass(10 * TIMEOUT);
+    cluster.advance(10 * TIMEOUT);
     expect(cluster.promote('b')).toBe('noRecord');
     cluster.start('a');
-    cluster.pass(10 * TIMEOUT);
+    cluster.advance(10 * TIMEOUT);
     expect([cluster.primaries, cluster.epochs('b')]).toEqual(['a', [1, 2, 2, 3]]);
   });
 
   it('allows failovers again once the primary has repaired it', () => {
-    const cluster = Cluster.led('abc');
+    const cluster = Cluster.withPrimary('abc');
     const old = cluster.record;
     cluster.stop('c');
-    cluster.pass(3 * TIMEOUT);
+    cluster.advance(3 * TIMEOUT);
     cluster.register.put(old);
     cluster.withoutStore.add('a');
-    cluster.pass(TIMEOUT);
+    cluster.advance(TIMEOUT);
     cluster.heal();
-    cluster.pass(TIMEOUT);
+    cluster.advance(TIMEOUT);
     cluster.stop('a');
     expect(cluster.promote('b')).toBe('promoted');
   });
@@ -144,7 +144,7 @@ it('a backup does not mix the entries of two primaries that got the same epoch',
 
 describe('a member restarted after a forced promotion', () => {
   it('drops the abandoned commits even if the store responds later than the primary', async () => {
-    const { scene, cluster } = await onlyStaleLeft();
+    const { scene, cluster } = await startWithStaleSurvivor();
     await cluster.settled(scene.node('b').promote({ force: true }));
     await scene.write('b', 'three');
     const slowStore = deferred();
@@ -156,7 +156,7 @@ describe('a member restarted after a forced promotion', () => {
   });
 
   it('drops the abandoned commits even if it read the record before the promotion', async () => {
-    const { scene, cluster } = await onlyStaleLeft();
+    const { scene, cluster } = await startWithStaleSurvivor();
     await cluster.start('a');
     await cluster.settled(scene.node('b').promote({ force: true }));
     await scene.write('b', 'three');
@@ -164,7 +164,7 @@ describe('a member restarted after a forced promotion', () => {
   });
 
   it('keeps the abandoned commits and fails if it cannot read the record', async () => {
-    const { scene, cluster } = await onlyStaleLeft();
+    const { scene, cluster } = await startWithStaleSurvivor();
     await cluster.settled(scene.node('b').promote({ force: true }));
     scene.link('a').fault = 'silent';
     await cluster.start('a');
@@ -198,7 +198,7 @@ it.each([
 ])(
   'an epoch claim includes the cluster id only if the id can no longer change (id is %s)',
   (_, note, before, after) => {
-    const cluster = Cluster.led('ab');
+    const cluster = Cluster.withPrimary('ab');
     cluster.stop('a');
     cluster.register.put({ ...cluster.record, cluster: before });
     cluster.state('b').acquaintances[CLUSTER_ID_KEY] = note;

@@ -21,7 +21,7 @@ function holdClaim(cluster: Cluster, id: string): StoreRequest {
 
 /** Returns a cluster in which `a` committed an entry that `b` lacks, and then stopped. */
 function withStaleBackup(options = {}): Cluster {
-  const cluster = Cluster.led('ab', options);
+  const cluster = Cluster.withPrimary('ab', options);
   cluster.stop('b');
   cluster.until(cluster.propose('a'));
   cluster.stop('a');
@@ -32,7 +32,7 @@ function withStaleBackup(options = {}): Cluster {
 describe('a new cluster', () => {
   it('elects a primary with all initial members in sync, even with manual failover', () => {
     const cluster = new Cluster('abc');
-    cluster.pass(5 * TIMEOUT);
+    cluster.advance(5 * TIMEOUT);
     expect(cluster.record).toMatchObject({ epoch: 2, primary: cluster.primaries, inSync: ['a', 'b', 'c'], copies: 3 });
   });
 
@@ -49,69 +49,69 @@ describe('a new cluster', () => {
 
 describe('automatic failover', () => {
   it('promotes the survivor of two members, with every committed entry', () => {
-    const cluster = Cluster.led('ab', AUTOMATIC);
+    const cluster = Cluster.withPrimary('ab', AUTOMATIC);
     cluster.propose('a');
     cluster.stop('a');
     cluster.until(() => cluster.primaries === 'b');
-    cluster.pass(HEARTBEAT); // no wait for maxLagMs: the old primary is already known to be silent
+    cluster.advance(HEARTBEAT); // no wait for maxLagMs: the old primary is already known to be silent
     expect([cluster.propose('b')(), cluster.epochs('b')]).toEqual([true, [1, 2, 2, 3, 3]]);
   });
 
   it("does not start while another backup still receives the primary's heartbeats", () => {
-    const cluster = Cluster.led('abc', AUTOMATIC);
+    const cluster = Cluster.withPrimary('abc', AUTOMATIC);
     cluster.withoutStore.add('a');
     cluster.lose = ({ from, to }) => from === 'a' && to === 'b';
-    cluster.pass(2.5 * TIMEOUT);
+    cluster.advance(2.5 * TIMEOUT);
     expect(cluster.sent('b', 'poll')).not.toEqual([]);
     expect(cluster.record.epoch).toBe(2);
   });
 
   it('is cancelled when a heartbeat from the primary arrives', () => {
-    const cluster = Cluster.led('ab', AUTOMATIC);
+    const cluster = Cluster.withPrimary('ab', AUTOMATIC);
     cluster.isolate('a');
     cluster.until(() => cluster.state('b').promotion?.step === 'poll');
     cluster.receive('b', 'a', cluster.sent('a', 'appendEntries').at(-1)!);
-    cluster.pass(2 * HEARTBEAT);
+    cluster.advance(2 * HEARTBEAT);
     expect(cluster.record.epoch).toBe(2);
   });
 
   it('does not wait forever for a member that has a longer log but cannot reach the store', () => {
-    const cluster = Cluster.led('ab', AUTOMATIC);
+    const cluster = Cluster.withPrimary('ab', AUTOMATIC);
     cluster.isolate('a');
     cluster.propose('a');
     cluster.start('a');
     cluster.cut.clear();
-    cluster.pass(5 * TIMEOUT);
+    cluster.advance(5 * TIMEOUT);
     expect(cluster.primaries).toBe('b');
   });
 
   it('does not happen while the store is unreachable', () => {
-    const cluster = Cluster.led('ab', AUTOMATIC);
+    const cluster = Cluster.withPrimary('ab', AUTOMATIC);
     cluster.stop('a');
     cluster.withoutStore.add('b');
-    cluster.pass(5 * TIMEOUT);
+    cluster.advance(5 * TIMEOUT);
     expect([cluster.primaries, cluster.promote('b')]).toEqual(['', 'store']);
   });
 
   it('waits for the member that is in sync, when a stale one returns first', () => {
     const cluster = withStaleBackup(AUTOMATIC);
-    cluster.pass(10 * TIMEOUT);
+    cluster.advance(10 * TIMEOUT);
     expect([cluster.primaries, cluster.promote('b')]).toEqual(['', 'notInSync']);
     cluster.start('a');
-    cluster.pass(5 * TIMEOUT);
+    cluster.advance(5 * TIMEOUT);
     expect([cluster.primaries, cluster.inSync, cluster.epochs('b')]).toEqual(['a', 'ab', [1, 2, 2, 3]]);
   });
 
   it('makes a former primary truncate unacknowledged entries and rejoin as a backup', () => {
-    const cluster = Cluster.led('ab', AUTOMATIC);
+    const cluster = Cluster.withPrimary('ab', AUTOMATIC);
     cluster.isolate('a');
     cluster.propose('a', 3);
-    cluster.pass(5 * TIMEOUT);
+    cluster.advance(5 * TIMEOUT);
     cluster.start('a');
     cluster.heal();
-    cluster.pass(TIMEOUT);
+    cluster.advance(TIMEOUT);
     expect([cluster.primaries, cluster.inSync, cluster.epochs('a')]).toEqual(['b', 'ab', [1, 2, 3]]);
-    expect(cluster.said('a', 'lostRange')).toEqual([]);
+    expect(cluster.outputs('a', 'lostRange')).toEqual([]);
   });
 });
 
@@ -120,7 +120,7 @@ describe('a member on an old copy of its disk from the current epoch', () => {
    * Returns a cluster in which both members committed an entry. `a` is down, and `b` has restarted without the entry.
    */
   function withOldCopy(options = {}): Cluster {
-    const cluster = Cluster.led('ab', options);
+    const cluster = Cluster.withPrimary('ab', options);
     const old = cluster.disk('b');
     cluster.propose('a');
     cluster.stop('a');
@@ -130,7 +130,7 @@ describe('a member on an old copy of its disk from the current epoch', () => {
 
   it('defers to the member with the longer log, even if that member has only just started', () => {
     const cluster = withOldCopy(AUTOMATIC);
-    cluster.pass(cluster.state('b').timers.election - cluster.now - 1);
+    cluster.advance(cluster.state('b').timers.election - cluster.now - 1);
     cluster.start('a');
     cluster.until(() => cluster.primaries !== '');
     expect([cluster.primaries, cluster.epochs('a')]).toEqual(['a', [1, 2, 2, 3]]);
@@ -146,34 +146,34 @@ describe('a member on an old copy of its disk from the current epoch', () => {
 
 describe('manual failover', () => {
   it('elects no primary until promote is called', () => {
-    const cluster = Cluster.led('ab');
+    const cluster = Cluster.withPrimary('ab');
     cluster.stop('a');
-    cluster.pass(10 * TIMEOUT);
+    cluster.advance(10 * TIMEOUT);
     expect([cluster.primaries, cluster.promote('b'), cluster.primaries]).toEqual(['', 'promoted', 'b']);
   });
 
   it('lets a restarted primary resume in a new epoch', () => {
-    const cluster = Cluster.led('ab');
+    const cluster = Cluster.withPrimary('ab');
     cluster.start('a');
-    cluster.pass(5 * TIMEOUT);
+    cluster.advance(5 * TIMEOUT);
     expect([cluster.primaries, cluster.record.epoch]).toEqual(['a', 3]);
   });
 });
 
 describe('promote', () => {
   it('changes nothing when called on the primary, or while the primary is alive', () => {
-    const cluster = Cluster.led('ab');
+    const cluster = Cluster.withPrimary('ab');
     expect([cluster.promote('a'), cluster.promote('b'), cluster.writes]).toEqual(['promoted', 'primaryAlive', []]);
   });
 
   it('refuses a non-voter, even with force', () => {
-    const cluster = Cluster.led('ab');
+    const cluster = Cluster.withPrimary('ab');
     cluster.start('x');
     expect(cluster.promote('x', true)).toBe('notVoter');
   });
 
   it('refuses a member that runs on an old copy of its disk', () => {
-    const cluster = Cluster.led('ab');
+    const cluster = Cluster.withPrimary('ab');
     const old = cluster.disk('b');
     cluster.start('a');
     cluster.promote('a');
@@ -183,38 +183,38 @@ describe('promote', () => {
   });
 
   it('refuses a member whose disk hangs', () => {
-    const cluster = Cluster.led('ab', { stalledWriteMs: TIMEOUT });
+    const cluster = Cluster.withPrimary('ab', { stalledWriteMs: TIMEOUT });
     cluster.stalled.add('b');
     cluster.propose('a');
     cluster.stop('a');
-    cluster.pass(TIMEOUT);
+    cluster.advance(TIMEOUT);
     expect([cluster.promote('b'), cluster.record.epoch]).toEqual(['busy', 2]);
   });
 
   it('refuses a second call while the first is in progress', () => {
-    const cluster = Cluster.led('ab');
+    const cluster = Cluster.withPrimary('ab');
     cluster.stop('a');
     holdClaim(cluster, 'b');
     expect(cluster.promote('b')).toBe('busy');
   });
 
   it('refuses when fewer than `minInSync` members are running', () => {
-    const cluster = Cluster.led('ab', { minInSync: 2 });
+    const cluster = Cluster.withPrimary('ab', { minInSync: 2 });
     cluster.stop('a');
     expect([cluster.promote('b'), cluster.record.epoch]).toEqual(['tooFew', 2]);
   });
 
   it('fails if the primary drops the member from the in-sync set during the claim', () => {
-    const cluster = Cluster.led('ab');
+    const cluster = Cluster.withPrimary('ab');
     cluster.cut.add('b');
     const claim = holdClaim(cluster, 'b');
     cluster.until(cluster.propose('a'));
     cluster.command('b', cluster.register.run(claim));
-    expect([cluster.primaries, cluster.said('b', 'notPromoted')[0]?.obstacle]).toEqual(['a', 'notInSync']);
+    expect([cluster.primaries, cluster.outputs('b', 'notPromoted')[0]?.obstacle]).toEqual(['a', 'notInSync']);
   });
 
   it('grants an epoch to only one of two concurrent claimants', () => {
-    const cluster = Cluster.led('abc');
+    const cluster = Cluster.withPrimary('abc');
     cluster.stop('a');
     const claims = [holdClaim(cluster, 'b'), holdClaim(cluster, 'c')];
     cluster.command('b', cluster.register.run(claims[0]!));
@@ -223,16 +223,16 @@ describe('promote', () => {
   });
 
   it('fails if a later epoch begins before the store confirms the claim', () => {
-    const cluster = Cluster.led('abc');
+    const cluster = Cluster.withPrimary('abc');
     cluster.stop('a');
     const answer = cluster.register.run(holdClaim(cluster, 'b'));
     cluster.promote('c');
     cluster.command('b', answer);
-    expect([cluster.primaries, cluster.said('b', 'notPromoted')[0]?.obstacle]).toEqual(['c', 'overtaken']);
+    expect([cluster.primaries, cluster.outputs('b', 'notPromoted')[0]?.obstacle]).toEqual(['c', 'overtaken']);
   });
 
   it('does not act on a timed-out claim, and claims the next epoch on a retry', () => {
-    const cluster = Cluster.led('ab');
+    const cluster = Cluster.withPrimary('ab');
     cluster.stop('a');
     const claim = holdClaim(cluster, 'b');
     cluster.register.run(claim);
@@ -242,13 +242,13 @@ describe('promote', () => {
   });
 
   it('keeps the former primary from committing and from reading', () => {
-    const cluster = Cluster.led('ab');
+    const cluster = Cluster.withPrimary('ab');
     cluster.isolate('a');
     cluster.promote('b');
     cluster.cut.clear();
     cluster.lose = ({ message }) => message.type === 'appendEntries' && message.term === 3;
     cluster.command('a', { type: 'read', id: 1 });
-    expect([cluster.primaries, cluster.said('a', 'readable')]).toEqual(['b', []]);
+    expect([cluster.primaries, cluster.outputs('a', 'readable')]).toEqual(['b', []]);
   });
 });
 
@@ -258,7 +258,7 @@ describe('promote with force', () => {
     expect(cluster.promote('b', true)).toBe('promoted');
     expect(cluster.record).toMatchObject({ epoch: 3, inSync: ['b'], copies: 1, ends: [{ index: 1 }, { index: 2 }] });
     cluster.start('a');
-    cluster.pass(TIMEOUT);
+    cluster.advance(TIMEOUT);
     expect([cluster.inSync, cluster.epochs('a')]).toEqual(['ab', [1, 2, 3]]);
   });
 
@@ -279,7 +279,7 @@ describe('promote with force', () => {
   });
 
   it('recreates a record that the store has lost', () => {
-    const cluster = Cluster.led('ab');
+    const cluster = Cluster.withPrimary('ab');
     cluster.stop('a');
     cluster.register.put(null);
     expect([cluster.promote('b', true), cluster.record.epoch]).toEqual(['promoted', 3]);
@@ -288,10 +288,10 @@ describe('promote with force', () => {
 
 describe('a handover', () => {
   it('promotes a backup immediately, and keeps all members in sync', () => {
-    const cluster = Cluster.led('abc');
+    const cluster = Cluster.withPrimary('abc');
     cluster.command('a', { type: 'transfer', id: 1, to: 'c' });
-    expect(cluster.said('a', 'transferred')).toMatchObject([{ leader: 'c' }]);
-    cluster.pass(2 * TIMEOUT);
+    expect(cluster.outputs('a', 'transferred')).toMatchObject([{ leader: 'c' }]);
+    cluster.advance(2 * TIMEOUT);
     expect(cluster.writes.map(({ record }) => record.inSync.join(''))).toEqual(['abc', 'abc']);
   });
 
@@ -305,7 +305,7 @@ describe('a handover', () => {
 describe('failover with k of n', () => {
   /** Returns a cluster in which `a` and `b` committed an entry that `c` lacks. `a` is down. */
   function afterCommit(): Cluster {
-    const cluster = Cluster.led('abc', { acks: 1 });
+    const cluster = Cluster.withPrimary('abc', { acks: 1 });
     cluster.cut.add('c');
     cluster.propose('a');
     cluster.stop('a');
@@ -314,7 +314,7 @@ describe('failover with k of n', () => {
   }
 
   it('needs n - k + 1 members', () => {
-    const cluster = Cluster.led('abcd', { acks: 1 });
+    const cluster = Cluster.withPrimary('abcd', { acks: 1 });
     cluster.stop('a', 'b');
     expect(cluster.promote('c')).toBe('tooFew');
     cluster.start('b');
@@ -328,20 +328,20 @@ describe('failover with k of n', () => {
   });
 
   it('compares the logs again when it fences, since the primary may have committed after the poll', () => {
-    const cluster = Cluster.led('abc', { acks: 1 });
+    const cluster = Cluster.withPrimary('abc', { acks: 1 });
     cluster.lose = ({ from, to }) => from === 'a' && to === 'c';
     const claim = holdClaim(cluster, 'c');
     expect(cluster.propose('a')()).toBe(true);
     cluster.command('c', cluster.register.run(claim));
-    cluster.pass(TIMEOUT);
-    expect([cluster.primaries, cluster.said('c', 'promoted')]).toEqual(['', []]);
+    cluster.advance(TIMEOUT);
+    expect([cluster.primaries, cluster.outputs('c', 'promoted')]).toEqual(['', []]);
   });
 
   it('completes only once enough members have persisted the fence', () => {
     const cluster = afterCommit();
     cluster.stalled.add('c');
     cluster.command('b', { type: 'promote', id: 9, force: false });
-    cluster.pass(3 * HEARTBEAT);
+    cluster.advance(3 * HEARTBEAT);
     expect(cluster.state('b').role).toBe('candidate');
     cluster.heal();
     expect(cluster.primaries).toBe('b');
@@ -362,7 +362,7 @@ describe('failover with k of n', () => {
     cluster.command('b', { type: 'promote', id: 9, force: false });
     cluster.until(() => cluster.state('b').role === 'candidate');
     cluster.receive('b', 'c', { type: 'fenceReply', term: 4, granted: false });
-    expect(cluster.said('b', 'notPromoted')).toMatchObject([{ id: 9, obstacle: 'overtaken' }]);
+    expect(cluster.outputs('b', 'notPromoted')).toMatchObject([{ id: 9, obstacle: 'overtaken' }]);
   });
 
   it('a member in a later epoch rejects the fence request', () => {
@@ -383,7 +383,7 @@ describe('failover with k of n', () => {
 describe('a promotion in progress', () => {
   /** Returns a cluster in which `b` is waiting for a reply from `c` at this step of its promotion. */
   function waitingAt(step: 'poll' | 'fence'): Cluster {
-    const cluster = Cluster.led('abc', { acks: 1, ...AUTOMATIC });
+    const cluster = Cluster.withPrimary('abc', { acks: 1, ...AUTOMATIC });
     cluster.stop('a');
     cluster.withoutStore.add('c');
     cluster.lose = ({ message }) => message.type === step;
@@ -420,19 +420,19 @@ describe('a promotion in progress', () => {
   });
 
   it("fails if the member's disk stalls during the claim", () => {
-    const cluster = Cluster.led('ab', { stalledWriteMs: TIMEOUT });
+    const cluster = Cluster.withPrimary('ab', { stalledWriteMs: TIMEOUT });
     cluster.stalled.add('b');
     cluster.propose('a');
     cluster.stop('a');
     const claim = holdClaim(cluster, 'b');
-    cluster.pass(TIMEOUT);
+    cluster.advance(TIMEOUT);
     cluster.command('b', cluster.register.run(claim));
     cluster.heal();
-    expect(cluster.said('b', 'notPromoted')).toMatchObject([{ obstacle: 'busy' }]);
+    expect(cluster.outputs('b', 'notPromoted')).toMatchObject([{ obstacle: 'busy' }]);
   });
 });
 
 it('a new cluster with fewer members than `acks` requires commits once all members have an entry', () => {
-  const cluster = Cluster.led('ab', { acks: 3 });
+  const cluster = Cluster.withPrimary('ab', { acks: 3 });
   expect([cluster.record.copies, cluster.propose('a')()]).toEqual([2, true]);
 });

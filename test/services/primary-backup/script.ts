@@ -21,14 +21,14 @@ import { Register, type StoreRequest } from './simulated-store.js';
 type Output<T> = PrimaryBackupOutput & { readonly type: T };
 
 /** A message with its sender and recipient. */
-export interface Letter {
+export interface SentMessage {
   readonly from: NodeId;
   readonly to: NodeId;
   readonly message: PrimaryBackupMessage;
 }
 
 /** One run of a server, from start to stop. */
-interface Running {
+interface Incarnation {
   readonly machine: PrimaryBackupMachine;
   readonly outputs: PrimaryBackupOutput[];
   /** The records written so far. The first `stored` are durable. */
@@ -53,10 +53,10 @@ export class Cluster {
   readonly withoutStore = new Set<NodeId>();
   readonly stalled = new Set<NodeId>();
   /** Every message sent. `writes` likewise lists every write request to the store. */
-  readonly letters: Letter[] = [];
+  readonly letters: SentMessage[] = [];
   readonly writes: (StoreRequest & { readonly type: 'writeRecord' })[] = [];
   /** Selects additional messages to drop. */
-  lose: (letter: Letter) => boolean = () => false;
+  lose: (sent: SentMessage) => boolean = () => false;
   /**
    * Intercepts store requests. Returns a response, `null` if the test will respond later, or `undefined` to use the
    * store.
@@ -65,7 +65,7 @@ export class Cluster {
   now = 0;
   readonly #options: Omit<PrimaryBackupOptions, 'id'>;
   readonly #disks = new Map<NodeId, RaftRecord[]>();
-  readonly #running = new Map<NodeId, Running>();
+  readonly #running = new Map<NodeId, Incarnation>();
   readonly #queue: (() => void)[] = [];
   #calls = 0;
 
@@ -78,7 +78,7 @@ export class Cluster {
   /**
    * Creates a cluster whose first member is the primary of epoch 2, with all members in sync and the record up to date.
    */
-  static led(ids: string, options?: Omit<PrimaryBackupOptions, 'id'>): Cluster {
+  static withPrimary(ids: string, options?: Omit<PrimaryBackupOptions, 'id'>): Cluster {
     const cluster = new Cluster(ids, options);
     cluster.promote(ids[0]!);
     cluster.writes.length = 0;
@@ -109,7 +109,7 @@ export class Cluster {
   }
 
   /** The outputs of a type since the member was started. */
-  said<T extends PrimaryBackupOutput['type']>(id: NodeId, type: T): Output<T>[] {
+  outputs<T extends PrimaryBackupOutput['type']>(id: NodeId, type: T): Output<T>[] {
     return this.#running.get(id)!.outputs.filter((output): output is Output<T> => output.type === type);
   }
 
@@ -153,7 +153,7 @@ export class Cluster {
   }
 
   /** Advances time, waking each machine at its deadlines. */
-  pass(ms: number): void {
+  advance(ms: number): void {
     const end = this.now + ms;
     for (;;) {
       const [next] = [...this.#running].sort(([, a], [, b]) => a.machine.wakeAt - b.machine.wakeAt);
@@ -169,7 +169,7 @@ export class Cluster {
    * @throws Error if it does not hold within 20 election timeouts
    */
   until(holds: () => boolean): void {
-    for (const end = this.now + 20 * TIMEOUT; !holds(); this.pass(1))
+    for (const end = this.now + 20 * TIMEOUT; !holds(); this.advance(1))
       if (this.now > end) throw new Error(`waited in vain for ${holds.toString()}`);
   }
 
@@ -194,25 +194,25 @@ export class Cluster {
   promote(id: NodeId, force = false): Obstacle | 'promoted' {
     const call = ++this.#calls;
     const answer = (): Obstacle | 'promoted' | undefined =>
-      this.said(id, 'promoted').some((output) => output.id === call)
+      this.outputs(id, 'promoted').some((output) => output.id === call)
         ? 'promoted'
-        : this.said(id, 'notPromoted').find((output) => output.id === call)?.obstacle;
+        : this.outputs(id, 'notPromoted').find((output) => output.id === call)?.obstacle;
     this.command(id, { type: 'promote', id: call, force });
     this.until(() => answer() !== undefined);
-    if (answer() === 'promoted') this.pass(3 * HEARTBEAT);
+    if (answer() === 'promoted') this.advance(3 * HEARTBEAT);
     return answer()!;
   }
 
   /** Feeds an input to a member, and runs the cluster until it is idle. */
   step(id: NodeId, input: Input<PrimaryBackupMessage, PrimaryBackupCommand>): void {
-    this.#give(id, input);
+    this.#enqueue(id, input);
     for (let steps = 0; this.#queue.length > 0; steps++) {
       if (steps > 10_000) throw new Error('the members talk for ever');
       this.#queue.shift()!();
     }
   }
 
-  #give(id: NodeId, input: Input<PrimaryBackupMessage, PrimaryBackupCommand>): void {
+  #enqueue(id: NodeId, input: Input<PrimaryBackupMessage, PrimaryBackupCommand>): void {
     this.#queue.push(() => {
       const server = this.#running.get(id);
       if (server === undefined) return;
@@ -226,24 +226,24 @@ export class Cluster {
       }
       if (writes.length > server.stored && !this.stalled.has(id)) {
         this.#disks.get(id)!.push(...writes.slice(server.stored));
-        this.#give(id, { type: 'stored', upTo: (server.stored = writes.length) });
+        this.#enqueue(id, { type: 'stored', upTo: (server.stored = writes.length) });
       }
       server.held = held.filter(({ after }) => after > server.stored);
       for (const { after, happen } of held) if (after <= server.stored) happen();
     });
   }
 
-  #send(letter: Letter): void {
-    const { from, to, message } = letter;
-    this.letters.push(letter);
-    if (!this.cut.has(from) && !this.cut.has(to) && !this.lose(letter))
-      this.#give(to, { type: 'message', from, message });
+  #send(sent: SentMessage): void {
+    const { from, to, message } = sent;
+    this.letters.push(sent);
+    if (!this.cut.has(from) && !this.cut.has(to) && !this.lose(sent))
+      this.#enqueue(to, { type: 'message', from, message });
   }
 
   #deliver(id: NodeId, output: PrimaryBackupOutput): void {
     this.#running.get(id)!.outputs.push(output);
     const command = this.#answer(id, output);
-    if (command !== null) this.#give(id, { type: 'command', command });
+    if (command !== null) this.#enqueue(id, { type: 'command', command });
   }
 
   /** Returns the host's response to an output. Snapshots hold no real data and leave the disk unchanged. */

@@ -58,16 +58,16 @@ export class SimulatedStore {
   hiddenWrites = 0;
   #conditions: StoreConditions;
   readonly #world: World;
-  readonly #written: (record: EpochRecord, before: EpochRecord | null) => void;
+  readonly #onWrite: (record: EpochRecord, before: EpochRecord | null) => void;
 
   constructor(
     world: World,
     conditions: StoreConditions,
-    written: (record: EpochRecord, before: EpochRecord | null) => void,
+    onWrite: (record: EpochRecord, before: EpochRecord | null) => void,
   ) {
     this.#world = world;
     this.#conditions = conditions;
-    this.#written = written;
+    this.#onWrite = onWrite;
   }
 
   /** Removes all faults for new requests. Delayed writes may still arrive. */
@@ -90,28 +90,28 @@ export class SimulatedStore {
     const { latencyMs, trouble, cuts } = this.#conditions;
     const fail = (ms: number, outcome: 'conflict' | 'failed' | 'unknown'): void =>
       world.after(ms, () => answer({ type: 'recordFailed', id: request.id, outcome }));
-    const [there, back] = [latencyMs * world.random(), latencyMs * world.random()];
+    const [requestMs, responseMs] = [latencyMs * world.random(), latencyMs * world.random()];
     const isCut = cuts.some(({ from, to, members }) => from <= world.now && world.now < to && members.includes(member));
     if (!isCut && world.random() >= trouble) {
-      return world.after(there, () => {
+      return world.after(requestMs, () => {
         const result = this.#run(request);
-        world.after(back, () => answer(result));
+        world.after(responseMs, () => answer(result));
       });
     }
-    const dice = world.random();
-    if (dice < 0.2) return fail(there, 'failed');
-    if (isCut || dice < 0.3 || request.type === 'readRecord') return fail(TIMEOUT_MS, 'unknown');
-    const arrivesMs = dice < 0.7 ? there : LATEST_WRITE_MS * world.random();
+    const roll = world.random();
+    if (roll < 0.2) return fail(requestMs, 'failed');
+    if (isCut || roll < 0.3 || request.type === 'readRecord') return fail(TIMEOUT_MS, 'unknown');
+    const arrivesMs = roll < 0.7 ? requestMs : LATEST_WRITE_MS * world.random();
     world.after(arrivesMs, () => (this.hiddenWrites += Number(this.#run(request).type === 'record')));
     // A client that retries a write after a lost response conflicts with its own first attempt.
-    if (dice < 0.5) fail(there + back, 'conflict');
+    if (roll < 0.5) fail(requestMs + responseMs, 'conflict');
     else fail(TIMEOUT_MS, 'unknown');
   }
 
   #run(request: StoreRequest): FailoverCommand {
     const before = this.register.record;
     const result = this.register.run(request);
-    if (this.register.record !== before) this.#written(this.register.record!, before);
+    if (this.register.record !== before) this.#onWrite(this.register.record!, before);
     return result;
   }
 }

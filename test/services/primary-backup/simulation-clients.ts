@@ -9,7 +9,7 @@ import {
 } from '../../../src/entries/testing.js';
 import type { LeaderLogOutput } from '../../../src/replication/consensus/leader-log/commands.js';
 import type { Application, Host } from '../../replication/raft/raft-simulation.js';
-import type { Request } from '../../replication/raft/request-book.js';
+import type { Request } from '../../replication/raft/request-tracker.js';
 
 /** The part of a simulated cluster that clients use. */
 export interface Service {
@@ -50,10 +50,10 @@ export class RegisterClients {
   /** Starts the clients. Each makes sequential calls until `untilMs`. */
   start(untilMs: number): void {
     this.#untilMs = untilMs;
-    for (let client = 0; client < CLIENTS; client++) this.#think(client);
+    for (let client = 0; client < CLIENTS; client++) this.#scheduleCall(client);
   }
 
-  #think(client: number): void {
+  #scheduleCall(client: number): void {
     const { simulation } = this.#service;
     if (simulation.now < this.#untilMs) simulation.after(80 * simulation.random(), () => this.#call(client));
   }
@@ -67,7 +67,7 @@ export class RegisterClients {
       this.#writes.set(payload, id);
       return { type: 'propose', id, payloads: [payload] };
     });
-    if (sent === null) return this.#think(client);
+    if (sent === null) return this.#scheduleCall(client);
     const { host, id } = sent;
     const recorded = this.#recorder.call(client, isRead ? { op: 'get', key: 'x' } : { op: 'put', key: 'x', value: id });
     this.#calls.set(id, { client, recorded, application: host.application, index: Infinity });
@@ -79,7 +79,7 @@ export class RegisterClients {
     if (call === undefined) return;
     this.#calls.delete(id);
     record(call.recorded);
-    this.#think(call.client);
+    this.#scheduleCall(call.client);
   }
 
   #answer(id: number, output: KeyValueOutput): void {
@@ -88,14 +88,14 @@ export class RegisterClients {
   }
 
   /** Called when a state machine applies an entry. */
-  applied(host: Host, { index, data }: Entry, before: number, after: number): void {
+  onApplied(host: Host, { index, data }: Entry, before: number, after: number): void {
     const id = this.#writes.get(data);
     (this.#values[index] ??= new Map()).set(after, id ?? this.#values[index - 1]?.get(before));
     if (id !== undefined && this.#calls.get(id)?.application === host.application) this.#answer(id, undefined);
   }
 
   /** Called after a host has handled an output of its machine. */
-  heard({ application }: Host, output: LeaderLogOutput): void {
+  onOutput({ application }: Host, output: LeaderLogOutput): void {
     if (output.type === 'refused') this.#end(output.id, (recorded) => this.#recorder.failed(recorded));
     for (const [id, call] of this.#calls) {
       if (output.type === 'readable' && output.id === id) call.index = output.index;

@@ -71,7 +71,7 @@ export class PrimaryBackupInvariants extends RaftInvariants {
   }
 
   /** Checks a record that the store has just accepted. */
-  recorded(record: EpochRecord, before: EpochRecord | null): void {
+  checkRecord(record: EpochRecord, before: EpochRecord | null): void {
     const { epoch, primary, start, ends } = (this.#record = record);
     const violated = (what: string): Error => new InvariantViolation(`${what}: ${formatRecord(record)}`);
     if (epoch < (before?.epoch ?? 0)) throw violated('the epoch went back');
@@ -121,7 +121,7 @@ export class PrimaryBackupInvariants extends RaftInvariants {
   }
 
   /** Checks that a reported range is permanently lost, and that the reporting member wrote it as primary. */
-  reported(host: Host, range: LostRange): void {
+  checkLostRange(host: Host, range: LostRange): void {
     this.check(host);
     const epoch = this.#epochs.get(range.epoch);
     const isOver = this.#last.term > range.epoch;

@@ -10,35 +10,35 @@ import { KEY, startSynchronous } from './node-cluster.js';
  */
 async function startRun(seed: number) {
   const random = seededRandom(seed);
-  const one = <T>(choices: readonly T[]): T => choices[Math.floor(random() * choices.length)]!;
-  const ids = Array.from(one(['ab', 'abc']));
+  const pick = <T>(choices: readonly T[]): T => choices[Math.floor(random() * choices.length)]!;
+  const ids = Array.from(pick(['ab', 'abc']));
   const { scene, cluster } = await startSynchronous({
     ids,
     seed,
-    acks: one(['all', 'all', 1] as const),
-    failover: one(['automatic', 'automatic', 'manual'] as const),
-    snapshotEveryEntries: one([4, 1000]),
+    acks: pick(['all', 'all', 1] as const),
+    failover: pick(['automatic', 'automatic', 'manual'] as const),
+    snapshotEveryEntries: pick([4, 1000]),
     trailingEntries: 0,
   });
   let written = 0;
   const primaries = (): string[] => [...cluster.running.keys()].filter((id) => scene.node(id).status().leader === id);
   async function work(): Promise<void> {
-    await cluster.run(one([0, 400, 400]));
+    await cluster.run(pick([0, 400, 400]));
     for (const id of primaries()) {
-      const lines = Array.from({ length: one([1, 3, 9]) }, () => line(`line ${++written}`));
+      const lines = Array.from({ length: pick([1, 3, 9]) }, () => line(`line ${++written}`));
       void Promise.allSettled(lines.map((command) => scene.node(id).propose(command)));
     }
     await cluster.run(30);
   }
-  return { scene, cluster, ids, one, primaries, work };
+  return { scene, cluster, ids, one: pick, primaries, work };
 }
 
 describe.each(['record', 'journal'])('when an operator restores an old %s', (mistake) => {
   it.each(seedsFor(2, 100))(
     'writes applied by an intact member survive, or their loss is reported: seed %i',
     async (seed) => {
-      const { scene, cluster, ids, one, primaries, work } = await startRun(seed);
-      const victim = mistake === 'journal' ? one(ids) : null;
+      const { scene, cluster, ids, one: pick, primaries, work } = await startRun(seed);
+      const victim = mistake === 'journal' ? pick(ids) : null;
       const journal = await scene.copyOf(victim ?? 'a');
       const record = await scene.store.get(KEY);
       const applied = new Set<string>();
@@ -47,7 +47,7 @@ describe.each(['record', 'journal'])('when an operator restores an old %s', (mis
         return cluster.stop(id);
       };
       for (let step = 0; step < 4; step++) {
-        const id = one(ids);
+        const id = pick(ids);
         await (cluster.running.has(id) ? stop(id) : cluster.start(id));
         await work();
       }
@@ -56,7 +56,7 @@ describe.each(['record', 'journal'])('when an operator restores an old %s', (mis
 
       if (mistake === 'record') await scene.store.put(KEY, record!.text);
       while (cluster.running.size < ids.length) {
-        const id = one(ids.filter((other) => !cluster.running.has(other)));
+        const id = pick(ids.filter((other) => !cluster.running.has(other)));
         await cluster.start(id, id === victim ? { journal } : {});
         await work();
       }

@@ -9,7 +9,7 @@ import {
 import type { StoreConditions } from './simulated-store.js';
 
 /** An operator's command to one member. */
-export interface Order {
+export interface OperatorCommand {
   readonly type: 'promote' | 'leave';
   readonly at: number;
   readonly node: NodeId;
@@ -19,19 +19,19 @@ export interface Order {
 export interface Scenario extends LogScenario {
   readonly options: LogScenario['options'] & Omit<PrimaryBackupOptions, 'id'>;
   readonly store: StoreConditions;
-  readonly orders: readonly Order[];
+  readonly orders: readonly OperatorCommand[];
   /** When the primary is isolated, and for how long. */
   readonly isolations: readonly { readonly at: number; readonly ms: number }[];
 }
 
 type Random = () => number;
-const one = <T>(random: Random, ...choices: readonly T[]): T => choices[Math.floor(random() * choices.length)]!;
+const pick = <T>(random: Random, ...choices: readonly T[]): T => choices[Math.floor(random() * choices.length)]!;
 
 /** Generates a scenario. Each seed has its own replication mode and mix of faults. */
-export function scenarioOf(given: ScenarioOptions): Scenario {
-  const { seed, faultyMs = 3000, entriesPerSecond = 80, moderate = false } = given;
+export function scenarioOf(options: ScenarioOptions): Scenario {
+  const { seed, faultyMs = 3000, entriesPerSecond = 80, moderate = false } = options;
   const random = seededRandom(seed, 4);
-  const nodes = given.nodes ?? one(random, 2, 2, 3, 3, 3, 4, 5);
+  const nodes = options.nodes ?? pick(random, 2, 2, 3, 3, 3, 4, 5);
   const log = logScenarioOf({ seed, nodes, faultyMs, entriesPerSecond, moderate });
   const servers = [...log.ids, ...log.spares];
   const { preVote: _preVote, checkQuorum: _check, leaseReads: _lease, maxClockDrift: _drift, ...tuning } = log.options;
@@ -48,31 +48,34 @@ export function scenarioOf(given: ScenarioOptions): Scenario {
     options: {
       ...tuning,
       ...mode,
-      failover: one(random, 'automatic', 'automatic', 'automatic', 'manual'),
-      maxUncommittedBytes: one(random, 500, 1_000_000),
+      failover: pick(random, 'automatic', 'automatic', 'automatic', 'manual'),
+      maxUncommittedBytes: pick(random, 500, 1_000_000),
     },
     store: {
-      latencyMs: one(random, 2, 10, 60),
-      trouble: one(random, 0, 0.1, 0.4),
-      cuts: times(random, one(random, 300, 1000, Infinity), faultyMs).map((from) => {
+      latencyMs: pick(random, 2, 10, 60),
+      trouble: pick(random, 0, 0.1, 0.4),
+      cuts: randomTimes(random, pick(random, 300, 1000, Infinity), faultyMs).map((from) => {
         return { from, to: from + 800 * random(), members: servers.filter(() => random() < 0.5) };
       }),
     },
-    isolations: times(random, one(random, 400, 1000, Infinity), faultyMs).map((at) => ({ at, ms: 600 * random() })),
-    orders: times(random, one(random, 100, 500, Infinity), faultyMs).map((at) => {
-      return { type: one(random, 'promote', 'promote', 'leave'), at, node: one(random, ...servers) };
+    isolations: randomTimes(random, pick(random, 400, 1000, Infinity), faultyMs).map((at) => ({
+      at,
+      ms: 600 * random(),
+    })),
+    orders: randomTimes(random, pick(random, 100, 500, Infinity), faultyMs).map((at) => {
+      return { type: pick(random, 'promote', 'promote', 'leave'), at, node: pick(random, ...servers) };
     }),
   };
 }
 
 function drawMode(random: Random, nodes: number): Pick<PrimaryBackupOptions, 'acks' | 'minInSync'> {
-  const some = 1 + Math.floor(random() * (nodes - 1));
-  return one<ReturnType<typeof drawMode>>(
+  const backups = 1 + Math.floor(random() * (nodes - 1));
+  return pick<ReturnType<typeof drawMode>>(
     random,
     { acks: 'all' },
-    { acks: 'all', minInSync: some + 1 },
-    { acks: some },
-    { acks: 0, minInSync: one(random, 1, 1, 1, 2) },
+    { acks: 'all', minInSync: backups + 1 },
+    { acks: backups },
+    { acks: 0, minInSync: pick(random, 1, 1, 1, 2) },
   );
 }
 
@@ -81,11 +84,11 @@ function drawMode(random: Random, nodes: number): Pick<PrimaryBackupOptions, 'ac
  * only one disk.
  */
 function drawWipe(random: Random, ids: readonly NodeId[], untilMs: number): TimedFault[] {
-  const fault = { type: 'wipe', node: one(random, ...ids), downMs: 300 * random() } as const;
+  const fault = { type: 'wipe', node: pick(random, ...ids), downMs: 300 * random() } as const;
   return random() < 0.2 ? [{ at: untilMs * random(), fault }] : [];
 }
 
-function times(random: Random, everyMs: number, untilMs: number): number[] {
+function randomTimes(random: Random, everyMs: number, untilMs: number): number[] {
   const all: number[] = [];
   for (let at = everyMs * random(); at < untilMs; at += 2 * everyMs * random()) all.push(at);
   return all;

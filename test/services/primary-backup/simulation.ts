@@ -11,11 +11,11 @@ import {
   type LogModule,
   type RunResult,
 } from '../../replication/raft/raft-simulation.js';
-import type { Request } from '../../replication/raft/request-book.js';
+import type { Request } from '../../replication/raft/request-tracker.js';
 import { SimulatedStore } from './simulated-store.js';
 import { RegisterClients } from './simulation-clients.js';
 import { PrimaryBackupInvariants } from './simulation-invariants.js';
-import type { Order, Scenario } from './simulation-scenario.js';
+import type { OperatorCommand, Scenario } from './simulation-scenario.js';
 
 /** The statistics of a run, in addition to Raft's. */
 export interface PrimaryBackupResult extends RunResult {
@@ -41,7 +41,7 @@ export function runScenario(scenario: Scenario, onEvent?: (event: TraceEvent) =>
 const stateOf = (host: Host): primaryBackup.PrimaryBackupState => host.state() as primaryBackup.PrimaryBackupState;
 
 /** Casts a failover command: `LogCluster` is typed for log commands only, but forwards any command. */
-const passed = (command: primaryBackup.FailoverCommand): Request => command as unknown as Request;
+const asRequest = (command: primaryBackup.FailoverCommand): Request => command as unknown as Request;
 
 class PrimaryBackupCluster extends LogCluster {
   readonly #scenario: Scenario;
@@ -57,20 +57,20 @@ class PrimaryBackupCluster extends LogCluster {
     this.#invariants = invariants;
     this.#store = new SimulatedStore(this.simulation, scenario.store, (record, before) => {
       onEvent?.({ at: this.simulation.now, node: 'store', what: { type: 'written', ...record } });
-      invariants.recorded(record, before);
+      invariants.checkRecord(record, before);
     });
     invariants.watch(this.simulation.nodes, (host) => !this.living().includes(host) || host.disk.records.length === 0);
-    invariants.onApplied = (...what) => this.#clients.applied(...what);
+    invariants.onApplied = (...what) => this.#clients.onApplied(...what);
   }
 
   override run(): void {
     const { orders, isolations, faultyMs, inOrder, options } = this.#scenario;
-    for (const order of orders) this.simulation.after(order.at, () => this.#order(order));
+    for (const order of orders) this.simulation.after(order.at, () => this.#sendCommand(order));
     for (const { at, ms } of isolations) this.simulation.after(at, () => this.#isolatePrimary(ms));
     if (!inOrder && options.acks !== 0) this.#clients.start(faultyMs + 300);
     this.simulation.after(faultyMs, () => {
       this.#store.heal();
-      if (options.failover === 'manual') this.#operate();
+      if (options.failover === 'manual') this.#runOperator();
     });
     super.run();
     this.#clients.requireLinearizable();
@@ -87,17 +87,17 @@ class PrimaryBackupCluster extends LogCluster {
   submit(request: (id: number) => Request): { host: Host; id: number } | null {
     const hosts = [...this.simulation.nodes.values()].filter(({ up }) => up);
     const leaders = hosts.filter((host) => host.state().role === 'leader');
-    const host = this.#one(leaders.length > 0 && this.simulation.random() < 0.8 ? leaders : hosts);
+    const host = this.#pick(leaders.length > 0 && this.simulation.random() < 0.8 ? leaders : hosts);
     return host === undefined ? null : { host, id: this.request(host, request) };
   }
 
-  #one(hosts: readonly Host[]): Host | undefined {
+  #pick(hosts: readonly Host[]): Host | undefined {
     return hosts[Math.floor(hosts.length * this.simulation.random())];
   }
 
-  #order({ type, node }: Omit<Order, 'at'>): void {
+  #sendCommand({ type, node }: Omit<OperatorCommand, 'at'>): void {
     const host = this.simulation.nodes.get(node)!;
-    if (host.up) this.request(host, (id) => passed(type === 'leave' ? { type, id } : { type, id, force: false }));
+    if (host.up) this.request(host, (id) => asRequest(type === 'leave' ? { type, id } : { type, id, force: false }));
   }
 
   /** Cuts the primary off from the store too, so that it can neither continue alone nor learn of its successor. */
@@ -113,11 +113,11 @@ class PrimaryBackupCluster extends LogCluster {
   }
 
   /** Simulates an operator under manual failover: promotes random members while there is no primary. */
-  #operate(): void {
+  #runOperator(): void {
     const living = this.living();
-    const host = living.some((one) => one.state().role === 'leader') ? undefined : this.#one(living);
-    if (host !== undefined) this.#order({ type: 'promote', node: host.id });
-    this.simulation.after(300, () => this.#operate());
+    const host = living.some((one) => one.state().role === 'leader') ? undefined : this.#pick(living);
+    if (host !== undefined) this.#sendCommand({ type: 'promote', node: host.id });
+    this.simulation.after(300, () => this.#runOperator());
   }
 
   override deliver(host: Host, output: primaryBackup.PrimaryBackupOutput | LeaderLogOutput): void {
@@ -126,11 +126,11 @@ class PrimaryBackupCluster extends LogCluster {
       case 'writeRecord': {
         const { application } = host;
         return this.#store.send(host.id, output, (answer) => {
-          if (host.up && host.application === application) host.command(passed(answer));
+          if (host.up && host.application === application) host.command(asRequest(answer));
         });
       }
       case 'lostRange':
-        return this.#invariants.reported(host, output.range);
+        return this.#invariants.checkLostRange(host, output.range);
       case 'rewind':
         this.#rewinds++;
         return this.#restart(host, 0, 1);
@@ -146,7 +146,7 @@ class PrimaryBackupCluster extends LogCluster {
       default:
     }
     super.deliver(host, output as LeaderLogOutput);
-    this.#clients.heard(host, output as LeaderLogOutput);
+    this.#clients.onOutput(host, output as LeaderLogOutput);
   }
 
   /** Restarts a host. This does not count as a fault, so it also happens after healing. */

@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import { pause, QuorateError } from '../../../src/entries/core.js';
-import { openWorld } from './world.js';
+import { openRouterFixture } from './router-fixture.js';
 
 /**
  * Session `kept` makes a write that reaches `b`, and session `lost` a write that does not. Then `b` is promoted and
  * accepts more writes, unknown to `a`.
  */
 async function afterLossyFailover() {
-  const world = await openWorld();
+  const world = await openRouterFixture();
   const { a, b, router, write, polled } = world;
   const [kept, lost] = [router.session(), router.session()];
   await write(kept);
@@ -29,7 +29,7 @@ describe('after a failover', () => {
   });
 
   it('a former primary is reported when it returns from an outage', async () => {
-    const { a, b, errors, polled } = await openWorld();
+    const { a, b, errors, polled } = await openRouterFixture();
     a.state = 'refusing';
     b.promote();
     await polled();
@@ -109,7 +109,7 @@ describe('after a failover', () => {
 
 describe('during a failover', () => {
   it('reads continue, and a write waits for the new primary', async () => {
-    const { a, b, router, clock, time, serversOf } = await openWorld();
+    const { a, b, router, clock, time, serversOf } = await openRouterFixture();
     a.state = 'refusing';
     const written = router.write((query, server) => query('WRITE').then(() => server));
     await clock.run(1000);
@@ -119,13 +119,13 @@ describe('during a failover', () => {
   });
 
   it('a write whose commit got no answer is not run again', async () => {
-    const { a, write } = await openWorld();
+    const { a, write } = await openRouterFixture();
     a.onStatement = (text) => void (text === 'WRITE' && (a.state = 'refusing'));
     await expect(write()).rejects.toMatchObject({ code: 'commit-unknown' });
   });
 
   it('a write whose callback has already committed part of its work is not retried', async () => {
-    const { a, b, router, time } = await openWorld();
+    const { a, b, router, time } = await openRouterFixture();
     const written = router.write(async (query, server) => {
       await query('WRITE');
       await query('COMMIT');
@@ -138,7 +138,7 @@ describe('during a failover', () => {
   });
 
   it('a session can still read after a write that reached no server', async () => {
-    const { a, router, read, write } = await openWorld();
+    const { a, router, read, write } = await openRouterFixture();
     const session = router.session();
     a.state = 'refusing';
     await expect(write(session)).rejects.toMatchObject({ code: 'no-primary' });
@@ -146,7 +146,7 @@ describe('during a failover', () => {
   });
 
   it('a write that was held up on the former primary runs on the new one', async () => {
-    const { a, b, router, time, polled } = await openWorld();
+    const { a, b, router, time, polled } = await openRouterFixture();
     a.state = 'frozen';
     const written = router.write((query, server) => query('WRITE').then(() => server));
     b.promote();
@@ -157,7 +157,7 @@ describe('during a failover', () => {
   });
 
   it('a transaction that is open on the former primary is rolled back, and runs on the new one', async () => {
-    const { a, b, router, clock, time } = await openWorld();
+    const { a, b, router, clock, time } = await openRouterFixture();
     const written = router.write(async (query, server) => {
       await query('WRITE');
       if (server === 'a') b.promote();
@@ -169,7 +169,7 @@ describe('during a failover', () => {
   });
 
   it('reads stuck on the former primary do not count against `maxFallbacks` on the new primary', async () => {
-    const { a, b, c, router, startRead, read, polled } = await openWorld({ maxFallbacks: 1, waitMs: 0 });
+    const { a, b, c, router, startRead, read, polled } = await openRouterFixture({ maxFallbacks: 1, waitMs: 0 });
     b.state = c.state = 'refusing';
     await polled();
     a.state = 'frozen';
@@ -181,7 +181,7 @@ describe('during a failover', () => {
   });
 
   it('a token from a newer timeline makes the router poll immediately', async () => {
-    const { b, router, open, write, read } = await openWorld({ pollMs: 60_000 });
+    const { b, router, open, write, read } = await openRouterFixture({ pollMs: 60_000 });
     b.promote();
     const session = router.session();
     await write(session, await open());
@@ -189,7 +189,7 @@ describe('during a failover', () => {
   });
 
   it('writes are refused when two primaries share a timeline', async () => {
-    const { b, c, write, polled, errors } = await openWorld();
+    const { b, c, write, polled, errors } = await openRouterFixture();
     b.promote();
     c.promote();
     await polled();
@@ -198,7 +198,7 @@ describe('during a failover', () => {
   });
 
   it('a promoted server is ignored if it is in `replicaOnly` or belongs to another cluster', async () => {
-    const { b, c, write, polled } = await openWorld({ replicaOnly: ['b'] });
+    const { b, c, write, polled } = await openRouterFixture({ replicaOnly: ['b'] });
     b.promote();
     c.cluster = '7002';
     c.promote(9);
@@ -207,7 +207,7 @@ describe('during a failover', () => {
   });
 
   it('the router adopts a new cluster id when all servers have been replaced', async () => {
-    const { a, b, c, polled, serversOf } = await openWorld();
+    const { a, b, c, polled, serversOf } = await openRouterFixture();
     for (const server of [a, b, c]) server.cluster = '7002';
     await polled();
     expect(await serversOf('')).toEqual(['b', 'c']);
@@ -216,7 +216,7 @@ describe('during a failover', () => {
 
 describe("the router's polls", () => {
   it('do not pile up on a frozen server, which is left out until it thaws', async () => {
-    const { b, clock, polled, serversOf, errors } = await openWorld();
+    const { b, clock, polled, serversOf, errors } = await openRouterFixture();
     b.state = 'frozen';
     await clock.run(20_000);
     expect(b.connections).toBe(1);
@@ -228,7 +228,7 @@ describe("the router's polls", () => {
   });
 
   it('discard a connection whose statement times out', async () => {
-    const { a, router, time } = await openWorld();
+    const { a, router, time } = await openRouterFixture();
     const noted = router.noteWrite(router.session());
     a.state = 'frozen';
     await time.settled(noted);
@@ -237,21 +237,21 @@ describe("the router's polls", () => {
   });
 
   it('do not block writes when they time out waiting for a connection', async () => {
-    const { a, router, clock } = await openWorld();
+    const { a, router, clock } = await openRouterFixture();
     a.state = 'frozen';
     await clock.run(3000);
     expect(await router.writeOn((server) => server)).toBe('a');
   });
 
   it('do not hammer a server that refuses them while calls wait', async () => {
-    const { a, router, time } = await openWorld();
+    const { a, router, time } = await openRouterFixture();
     a.state = 'refusing';
     await time.rejection(router.write(() => {}, { timeoutMs: 1000 }));
     expect(a.refusals).toBeLessThan(15);
   });
 
   it('stop when the router is closed', async () => {
-    const { a, router, polled } = await openWorld();
+    const { a, router, polled } = await openRouterFixture();
     const { polls } = a;
     await router.close();
     await polled();
@@ -262,7 +262,7 @@ describe("the router's polls", () => {
 it.each([new QuorateError('database-unavailable', 'gone'), Object.assign(new Error('reset'), { code: 'ECONNRESET' })])(
   'writeOn is not retried after $code, and its server is no longer used',
   async (error) => {
-    const { router } = await openWorld();
+    const { router } = await openRouterFixture();
     await expect(router.writeOn(() => Promise.reject(error), { timeoutMs: 0 })).rejects.toBe(error);
     expect(router.status().primary).toBeNull();
   },
@@ -271,7 +271,7 @@ it.each([new QuorateError('database-unavailable', 'gone'), Object.assign(new Err
 it.each(['is down', 'has just become a standby'])(
   'noteWrite keeps a session off stale replicas when the primary %s',
   async (how) => {
-    const { a, router, time, polled, read } = await openWorld();
+    const { a, router, time, polled, read } = await openRouterFixture();
     if (how === 'is down') {
       a.state = 'refusing';
       await polled();
@@ -283,7 +283,7 @@ it.each(['is down', 'has just become a standby'])(
 );
 
 it('opening waits for a primary whose first poll has timed out', async () => {
-  const { a, clock, open } = await openWorld();
+  const { a, clock, open } = await openRouterFixture();
   a.state = 'frozen';
   clock.after(100, () => a.thaw());
   expect((await open({ pollTimeoutMs: 20 })).status().primary).toBe('a');

@@ -9,11 +9,11 @@ import { MAX_SAMPLES, Topology } from '../../../src/services/replicas/topology.j
 
 const [FIRST, SECOND] = ['3e11fa47-71ca-11e1-9e33-c80aa9429562', '8a94f357-aab4-11df-86ab-c80aa9429563'];
 
-const ask = (row: Row) => mysqlProbe()(() => Promise.resolve([{ time: 1, ...row }]));
-const askMysql = (row: Row) => ask({ version: '9.6.0', uuid: SECOND, mode: 'ON', ordered: 1, readonly: 1, ...row });
+const probe = (row: Row) => mysqlProbe()(() => Promise.resolve([{ time: 1, ...row }]));
+const probeMysql = (row: Row) => probe({ version: '9.6.0', uuid: SECOND, mode: 'ON', ordered: 1, readonly: 1, ...row });
 
 /** Creates a topology, and a function that feeds it MariaDB poll results one millisecond apart. */
-function mariadb() {
+function mariadbTopology() {
   const topology = new Topology(['a', 'b', 'c']);
   let now = 0;
   const see = async (name: string, role: 'writable' | 'read-only', gtids: string): Promise<void> => {
@@ -24,7 +24,7 @@ function mariadb() {
       binlog: 1,
       readonly: role === 'writable' ? 'OFF' : 'ON',
     };
-    const sample: Sample = { ...(await ask({ ...row, ...positions })), sentAt: ++now, answeredAt: now };
+    const sample: Sample = { ...(await probe({ ...row, ...positions })), sentAt: ++now, answeredAt: now };
     topology.observe(name, sample);
   };
   return { topology, see, followers: () => topology.followers.map(({ server }) => server.name) };
@@ -32,7 +32,7 @@ function mariadb() {
 
 describe('a MySQL position', () => {
   it('has a mark for each server and tag', async () => {
-    const { position } = await askMysql({ executed: `${FIRST}:1-5:7:etl:1-3,\n${SECOND}:1` });
+    const { position } = await probeMysql({ executed: `${FIRST}:1-5:7:etl:1-3,\n${SECOND}:1` });
     expect(position.map(({ log, index }) => [log, index])).toEqual([
       [FIRST, 7],
       [`${FIRST}_etl`, 3],
@@ -41,24 +41,24 @@ describe('a MySQL position', () => {
   });
 
   it('ends at the first gap on a replica that commits out of order', async () => {
-    expect((await askMysql({ executed: `${FIRST}:1-5:7`, ordered: 0 })).position).toMatchObject([{ index: 5 }]);
+    expect((await probeMysql({ executed: `${FIRST}:1-5:7`, ordered: 0 })).position).toMatchObject([{ index: 5 }]);
   });
 
   it('distinguishes servers whose UUIDs differ only at the end, such as hand-edited clones', async () => {
     const [one, other] = await Promise.all(
-      ['a', 'b'].map((end) => askMysql({ uuid: FIRST.slice(0, -1) + end, executed: '' })),
+      ['a', 'b'].map((end) => probeMysql({ uuid: FIRST.slice(0, -1) + end, executed: '' })),
     );
     expect(one!.writer).not.toBe(other!.writer);
   });
 
   it('is refused without GTIDs', async () => {
-    await expect(askMysql({ executed: '', mode: 'OFF' })).rejects.toThrow('turn on gtid_mode');
+    await expect(probeMysql({ executed: '', mode: 'OFF' })).rejects.toThrow('turn on gtid_mode');
   });
 });
 
 describe('a MariaDB cluster', () => {
   it('does not return to a former primary when the new one fails', async () => {
-    const { topology, see } = mariadb();
+    const { topology, see } = mariadbTopology();
     await see('a', 'writable', '0-1-5');
     await see('b', 'read-only', '0-1-5');
     topology.fail('a', new Error('it is down'));
@@ -76,7 +76,7 @@ describe('a MariaDB cluster', () => {
     ['read-only', 'no-primary'], // it may have been promoted since
     ['writable', 'session-lost'],
   ] as const)('rejects a token written on an unreachable, formerly %s server with %s', async (role, code) => {
-    const { topology, see } = mariadb();
+    const { topology, see } = mariadbTopology();
     await see('b', role, '0-1-5');
     topology.fail('b', new Error('it is out of reach'));
     await see('a', 'writable', '0-1-5');
@@ -89,7 +89,7 @@ describe('a MariaDB cluster', () => {
   });
 
   it('recovers its primary when an accidentally writable replica is stopped', async () => {
-    const { topology, see } = mariadb();
+    const { topology, see } = mariadbTopology();
     await see('a', 'writable', '0-1-5');
     await see('b', 'writable', '0-1-5');
     topology.fail('b', new Error('it is down'));
@@ -97,7 +97,7 @@ describe('a MariaDB cluster', () => {
   });
 
   it('excludes a replica whose higher sequence number came from another server', async () => {
-    const { see, followers } = mariadb();
+    const { see, followers } = mariadbTopology();
     await see('b', 'writable', '0-1-850,0-2-860');
     await see('c', 'read-only', '0-1-900');
     expect(followers()).toEqual([]);
@@ -106,7 +106,7 @@ describe('a MariaDB cluster', () => {
   });
 
   it('tolerates a replica that is ahead of the primary only until the primary is polled again', async () => {
-    const { see, followers } = mariadb();
+    const { see, followers } = mariadbTopology();
     await see('a', 'writable', '0-1-5');
     await see('b', 'read-only', '0-1-6');
     await see('c', 'read-only', '0-1-900');
@@ -117,7 +117,7 @@ describe('a MariaDB cluster', () => {
   });
 
   it('keeps at most MAX_SAMPLES samples, and overstates the lag of older positions', async () => {
-    const { topology, see } = mariadb();
+    const { topology, see } = mariadbTopology();
     const count = 2 * MAX_SAMPLES;
     for (let index = 1; index <= count; index++) await see('a', 'writable', `0-1-${index}`);
     await see('b', 'read-only', '0-1-2');
@@ -127,7 +127,7 @@ describe('a MariaDB cluster', () => {
 });
 
 it("a MySQL primary's history includes GTIDs after a gap, and its own log before the first write", async () => {
-  const { history } = await askMysql({ executed: `${FIRST}:1-5:7`, ordered: 0, readonly: 0 });
+  const { history } = await probeMysql({ executed: `${FIRST}:1-5:7`, ordered: 0, readonly: 0 });
   expect(history).toMatchObject([
     { log: FIRST, index: 7 },
     { log: SECOND, index: 0 },
@@ -136,8 +136,8 @@ it("a MySQL primary's history includes GTIDs after a gap, and its own log before
 
 it('MariaDB needs a binary log only on a writable server', async () => {
   const row = { version: 'MariaDB', id: 1, binlog: 0, applied: '', copied: '', logged: '' };
-  await expect(ask({ ...row, readonly: 0 })).rejects.toThrow('log_bin');
-  expect(await ask({ ...row, readonly: 1 })).toMatchObject({ isWritable: false });
+  await expect(probe({ ...row, readonly: 0 })).rejects.toThrow('log_bin');
+  expect(await probe({ ...row, readonly: 1 })).toMatchObject({ isWritable: false });
 });
 
 it.each([
@@ -145,7 +145,7 @@ it.each([
   ['ON', 5],
 ])('with read_only %s, a GTID that MariaDB logged but did not apply yields position %i', async (readonly, index) => {
   const gtids = { applied: '0-1-5,1-1-3', copied: '0-1-5,1-1-3', logged: '0-2-9' };
-  const { position } = await ask({ version: 'MariaDB', id: 2, binlog: 1, readonly, ...gtids });
+  const { position } = await probe({ version: 'MariaDB', id: 2, binlog: 1, readonly, ...gtids });
   expect(position).toMatchObject([
     { log: '1', index: 3 },
     { log: '0', index },
@@ -156,14 +156,14 @@ it.each([
   ['', '0-1-1'],
   ['0-1-1', ''],
 ])('a primary at "%s" and a replica at "%s" may belong to the same cluster', async (primary, replica) => {
-  const { topology, see } = mariadb();
+  const { topology, see } = mariadbTopology();
   await see('a', 'writable', primary);
   await see('b', 'read-only', replica);
   expect(topology.problemOf(topology.servers.get('b')!)).toBeUndefined();
 });
 
 it('a write is reported lost once all servers were polled, even if an unrelated replica is down', async () => {
-  const { topology, see } = mariadb();
+  const { topology, see } = mariadbTopology();
   await see('a', 'writable', '0-1-5');
   await see('c', 'read-only', '0-1-5');
   topology.fail('c', new Error('it is down'));

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { openWorld } from './world.js';
+import { openRouterFixture } from './router-fixture.js';
 
 describe('openReplicaRouter', () => {
   it('waits for a primary that is slow to connect', async () => {
-    const { a, clock, open } = await openWorld();
+    const { a, clock, open } = await openRouterFixture();
     a.state = 'frozen';
     clock.after(3000, () => a.thaw());
     expect((await open()).status().primary).toBe('a');

@@ -2,33 +2,36 @@ import { describe, expect, it } from 'vitest';
 import { RoundRobin } from '../../../src/entries/balancer.js';
 import { Metrics, replicaRouterMetrics } from '../../../src/entries/metrics.js';
 import { Database, type SqlDialect } from '../../../src/entries/sql.js';
-import { openWorld } from './world.js';
+import { openRouterFixture } from './router-fixture.js';
 
-const of = (dialect: SqlDialect, rows: unknown = []): Database =>
+const fakeDatabase = (dialect: SqlDialect, rows: unknown = []): Database =>
   new Database({ dialect, connect: () => ({ query: () => rows, release: () => {} }) });
-const many = Object.fromEntries(Array.from({ length: 33 }, (_, at) => [`s${at}`, of('postgres')]));
+const tooManyServers = Object.fromEntries(Array.from({ length: 33 }, (_, at) => [`s${at}`, fakeDatabase('postgres')]));
 
 describe('openReplicaRouter', () => {
   it.each([
-    [{ servers: { a: of('sqlite') } }, 'SQLite has no replicas'],
-    [{ servers: { a: of('mysql'), b: of('postgres') } }, 'the dialect of servers is "mysql and postgres"'],
+    [{ servers: { a: fakeDatabase('sqlite') } }, 'SQLite has no replicas'],
+    [
+      { servers: { a: fakeDatabase('mysql'), b: fakeDatabase('postgres') } },
+      'the dialect of servers is "mysql and postgres"',
+    ],
     [{ servers: {} }, 'the number of servers is 0'],
-    [{ servers: many }, 'the number of servers is 33'],
+    [{ servers: tooManyServers }, 'the number of servers is 33'],
     [{ servers: { a: {} } }, 'servers.a is an object; it must be a Database'],
-    [{ servers: { 'a;b': of('postgres') } }, 'a name in servers is "a;b"'],
-    [{ servers: { a: of('postgres', { rows: [['false']] }) } }, 'rows without their column names'],
+    [{ servers: { 'a;b': fakeDatabase('postgres') } }, 'a name in servers is "a;b"'],
+    [{ servers: { a: fakeDatabase('postgres', { rows: [['false']] }) } }, 'rows without their column names'],
     [{ replicaOnly: ['d'] }, 'a name in replicaOnly is "d"; it must be one of a, b, c'],
     [{ replicaOnly: ['a'] }, 'a takes writes, though it is in replicaOnly'],
-    [{ monitors: { d: of('postgres') } }, 'a name in monitors is "d"'],
+    [{ monitors: { d: fakeDatabase('postgres') } }, 'a name in monitors is "d"'],
     [{ balancer: new RoundRobin(['d']) }, 'a name in balancer is "d"'],
     [{ prefix: 'a.b' }, 'prefix is "a.b"'],
     [{ pollMs: 0 }, 'pollMs is 0'],
-  ])('refuses wrong options: %#', async (options, words) => {
-    await expect(openWorld(options as never)).rejects.toThrow(words);
+  ])('refuses wrong options: %#', async (options, message) => {
+    await expect(openRouterFixture(options as never)).rejects.toThrow(message);
   });
 
   it('fails without a primary, names the reason, and leaves no poll running', async () => {
-    const { a, b, router, open, polled } = await openWorld();
+    const { a, b, router, open, polled } = await openRouterFixture();
     await router.close();
     a.state = 'refusing';
     await expect(open()).rejects.toMatchObject({
@@ -41,7 +44,7 @@ describe('openReplicaRouter', () => {
   });
 
   it('starts without a replica that is down, and reports it', async () => {
-    const { c, open, errors } = await openWorld();
+    const { c, open, errors } = await openRouterFixture();
     c.state = 'refusing';
     expect((await open()).status().servers[2]).toMatchObject({
       role: 'unused',
@@ -51,7 +54,7 @@ describe('openReplicaRouter', () => {
   });
 
   it('refuses a replica of another cluster', async () => {
-    const { c, open } = await openWorld();
+    const { c, open } = await openRouterFixture();
     c.cluster = '7002';
     await expect(open()).rejects.toMatchObject({
       code: 'wrong-server',
@@ -64,13 +67,13 @@ it.each([
   [{ session: '1:' }, 'session is "1:"; it must be a Session'],
   [{ maxAgeMs: -1 }, 'maxAgeMs is -1'],
   [{ timeoutMs: NaN }, 'timeoutMs is NaN'],
-])('a read refuses %o', async (options, words) => {
-  const { read } = await openWorld();
-  await expect(read(options as never)).rejects.toThrow(words);
+])('a read refuses %o', async (options, message) => {
+  const { read } = await openRouterFixture();
+  await expect(read(options as never)).rejects.toThrow(message);
 });
 
 it('replicaRouterMetrics reports roles, lags and routes', async () => {
-  const { a, b, router, clock, read, write } = await openWorld();
+  const { a, b, router, clock, read, write } = await openRouterFixture();
   await write();
   b.catchUp(a);
   await clock.run(1500);

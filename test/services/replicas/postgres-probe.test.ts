@@ -8,7 +8,7 @@ const PRIMARY = {
 };
 
 /** Creates a probe, and collects the statements that it sends besides its poll. */
-function probing(historyFile?: string) {
+function createProbe(historyFile?: string) {
   const [probe, others] = [postgresProbe(new Map()), [] as string[]];
   const ask = (row: Row) =>
     probe((text) => {
@@ -27,11 +27,11 @@ describe('the PostgreSQL probe', () => {
     ['0/4002028', 0x4002028],
     ['16/B374D848', 0x16b374d848],
   ])('excludes the header of an empty page from the insert position %s', async (inserted, index) => {
-    expect((await probing().ask({ inserted })).position).toMatchObject([{ index }]);
+    expect((await createProbe().ask({ inserted })).position).toMatchObject([{ index }]);
   });
 
   it('forces one WAL flush if WAL stays unflushed, and none while the server is flushing', async () => {
-    const { ask, others } = probing();
+    const { ask, others } = createProbe();
     await ask({ time: 0, inserted: '0/200', flushed: '0/100' });
     await ask({ time: 100, inserted: '0/300', flushed: '0/200' });
     expect(others).toEqual([]);
@@ -40,7 +40,9 @@ describe('the PostgreSQL probe', () => {
   });
 
   it('reads the ends of timelines from the history file, once', async () => {
-    const { ask, others } = probing('1\t0/40\tno recovery target specified\n\n9\t0/80\tno recovery target specified\n');
+    const { ask, others } = createProbe(
+      '1\t0/40\tno recovery target specified\n\n9\t0/80\tno recovery target specified\n',
+    );
     await ask({ timeline: 10 });
     const { history } = await ask({ timeline: 10 });
     expect(history.map(({ writer, index }) => `${writer}:${index}`)).toEqual(['10:256', '1:64', '9:128']);
@@ -53,7 +55,7 @@ describe('the PostgreSQL probe', () => {
     ['reports no end for a timeline if the promoted server may have skipped one', [1], ['3:256']],
     ['reports no end for the previous timeline if it did not observe the promotion', [], ['3:256']],
   ])('%s', async (_, shown, ends) => {
-    const { ask } = probing();
+    const { ask } = createProbe();
     const promoted = { replayed: '0/F0', received: '0/F0' };
     for (const timeline of shown) await ask({ ...promoted, standby: 'true', timeline });
     const { history } = await ask({ ...promoted, timeline: 3 });
@@ -61,12 +63,12 @@ describe('the PostgreSQL probe', () => {
   });
 
   it('does not mistake the end of crash recovery for the promotion LSN', async () => {
-    expect((await probing().ask({ timeline: 2, replayed: '0/F0' })).history).toHaveLength(1);
+    expect((await createProbe().ask({ timeline: 2, replayed: '0/F0' })).history).toHaveLength(1);
   });
 });
 
 it('no earlier timeline ends after the promotion LSN', async () => {
-  const { ask } = probing();
+  const { ask } = createProbe();
   await ask({ timeline: 2, replayed: '0/F0', received: '0/F0' });
   const { history } = await ask({ timeline: 3, replayed: '0/80', received: '0/80' });
   expect(history.map(({ index }) => index)).toEqual([256, 128, 128]);

@@ -1,13 +1,13 @@
 import { expect, it } from 'vitest';
 import { seededRandom } from '../../../src/entries/core.js';
 import { seedsFor } from '../../support/budget.js';
-import { openWorld } from './world.js';
+import { openRouterFixture } from './router-fixture.js';
 
 /** Sessions write and read through two routers, while replicas advance, stall and fail at random. */
 async function run(seed: number): Promise<{ wentBack: number; onReplicas: number }> {
   const random = seededRandom(seed);
   const below = (limit: number): number => Math.floor(random() * limit);
-  const { a, b, c, clock, open, router, read, write } = await openWorld({ random, waitMs: below(2) * 20 });
+  const { a, b, c, clock, open, router, read, write } = await openRouterFixture({ random, waitMs: below(2) * 20 });
   a.skewMs = below(100_000); // only the primary's clock matters, and it may only jump forwards
   await clock.run(100 + below(100));
   const routers = [router, await open()];

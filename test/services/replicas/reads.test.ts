@@ -3,17 +3,17 @@ import { deferred } from '../../../src/base/waiting/index.js';
 import { RoundRobin } from '../../../src/entries/balancer.js';
 import { budget } from '../../support/budget.js';
 import { fakeCluster } from './fake-cluster.js';
-import { openWorld } from './world.js';
+import { openRouterFixture } from './router-fixture.js';
 
 describe('a read', () => {
   it('goes to the primary unless it opts in to replicas', async () => {
-    const { read, serversOf } = await openWorld();
+    const { read, serversOf } = await openRouterFixture();
     expect(await read()).toMatchObject({ server: 'a' });
     expect(await serversOf('')).toEqual(['b', 'c']);
   });
 
   it('goes only to replicas that have the writes of its session', async () => {
-    const { a, c, router, write, polled, serversOf } = await openWorld();
+    const { a, c, router, write, polled, serversOf } = await openRouterFixture();
     const session = router.session();
     await write(session);
     expect(await serversOf(session.token)).toEqual(['a']);
@@ -23,7 +23,7 @@ describe('a read', () => {
   });
 
   it('waits briefly for a replica that has nearly caught up, but not for one that is far behind', async () => {
-    const { a, b, router, clock, time, write, startRead } = await openWorld();
+    const { a, b, router, clock, time, write, startRead } = await openRouterFixture();
     const session = router.session();
     await write(session);
     const waiting = startRead({ session });
@@ -36,7 +36,7 @@ describe('a read', () => {
   });
 
   it('causes no extra queries, however many reads there are', async () => {
-    const { a, b, c, router, startRead } = await openWorld();
+    const { a, b, c, router, startRead } = await openRouterFixture();
     const polls = [a.polls, b.polls, c.polls];
     const session = router.session();
     for (let count = 0; count < 100; count++) await startRead({ session });
@@ -45,7 +45,7 @@ describe('a read', () => {
   });
 
   it('uses a replica only if it has reached a primary position newer than `maxAgeMs`', async () => {
-    const { read, write, clock } = await openWorld();
+    const { read, write, clock } = await openRouterFixture();
     await clock.run(budget(5000, 60_000));
     expect(await read({ maxAgeMs: 150 })).not.toMatchObject({ server: 'a' });
     await write();
@@ -55,14 +55,14 @@ describe('a read', () => {
   });
 
   it('obeys both its session and maxAgeMs', async () => {
-    const { router, write, serversOf } = await openWorld();
+    const { router, write, serversOf } = await openRouterFixture();
     const session = router.session();
     await write(session);
     expect(await serversOf(session.token, { maxAgeMs: 60_000 })).toEqual(['a']);
   });
 
   it('avoids a replica beyond maxLagMs, even with an empty session', async () => {
-    const { a, b, router, write, clock, serversOf } = await openWorld({ maxLagMs: 1000 });
+    const { a, b, router, write, clock, serversOf } = await openRouterFixture({ maxLagMs: 1000 });
     await write();
     b.catchUp(a);
     await clock.run(1200);
@@ -72,21 +72,21 @@ describe('a read', () => {
 
   it('follows the weights of a custom balancer', async () => {
     const balancer = new RoundRobin([['b', 0]]);
-    const { serversOf } = await openWorld({ balancer });
+    const { serversOf } = await openRouterFixture({ balancer });
     expect(await serversOf('')).toEqual(['c']);
     balancer.add('c', 0);
     expect(await serversOf('')).toEqual(['a']);
   });
 
   it('runs again on another server when its replica fails', async () => {
-    const { b, serversOf, errors } = await openWorld();
+    const { b, serversOf, errors } = await openRouterFixture();
     b.state = 'refusing';
     expect(await serversOf('')).toEqual(['c']);
     expect(errors).toMatchObject([{ code: 'database-unavailable' }]);
   });
 
   it('is tried three times by read() and once by readOn() when standbys cancel it', async () => {
-    const { router } = await openWorld();
+    const { router } = await openRouterFixture();
     const conflict = Object.assign(new Error('canceling statement due to conflict with recovery'), { code: '40001' });
     let runs = 0;
     const work = (): Promise<never> => (runs++, Promise.reject(conflict));
@@ -96,7 +96,7 @@ describe('a read', () => {
   });
 
   it('is refused if it writes on a replica, and is not sent on to the primary', async () => {
-    const { a, router } = await openWorld();
+    const { a, router } = await openRouterFixture();
     await expect(router.read((query) => query('WRITE'), { maxAgeMs: 1000 })).rejects.toMatchObject({
       code: 'read-only',
     });
@@ -107,7 +107,7 @@ describe('a read', () => {
 describe('the reads of a session', () => {
   /** Sets up a session that has read data on `b` that no poll has observed yet. */
   async function readAheadOfPolls() {
-    const world = await openWorld();
+    const world = await openRouterFixture();
     const { a, b, router, read } = world;
     b.writes = ++a.writes;
     let session = router.session();
@@ -133,7 +133,7 @@ describe('the reads of a session', () => {
   });
 
   it('return from the primary to a replica, even when made back to back', async () => {
-    const { a, b, router, write, read } = await openWorld();
+    const { a, b, router, write, read } = await openRouterFixture();
     const session = router.session();
     await write(session);
     expect(await read({ session })).toMatchObject({ server: 'a' });
@@ -142,7 +142,7 @@ describe('the reads of a session', () => {
   });
 
   it('go to the primary after a writeOn() that threw', async () => {
-    const { a, router, serversOf } = await openWorld();
+    const { a, router, serversOf } = await openRouterFixture();
     const session = router.session();
     a.writes++;
     await expect(router.writeOn(() => Promise.reject(new Error('a duplicate')), { session })).rejects.toThrow(
@@ -154,7 +154,7 @@ describe('the reads of a session', () => {
 
 describe("the router's limits", () => {
   async function withoutReplicas(options: object) {
-    const world = await openWorld({ waitMs: 0, ...options });
+    const world = await openRouterFixture({ waitMs: 0, ...options });
     const session = world.router.session();
     await world.write(session);
     const gate = deferred();
@@ -223,14 +223,14 @@ describe("the router's limits", () => {
   });
 
   it('`maxFallbacks` does not apply when there is only one server', async () => {
-    const { servers, open, read } = await openWorld();
+    const { servers, open, read } = await openRouterFixture();
     const alone = await open({ servers: { a: servers.a }, maxFallbacks: 0 });
     expect(await read({ session: alone.session() }, alone)).toMatchObject({ server: 'a' });
   });
 });
 
 it('a read waits for a replica no longer than its timeoutMs, and then uses the primary', async () => {
-  const { router, clock, write, startRead, a } = await openWorld({ waitMs: 1000 });
+  const { router, clock, write, startRead, a } = await openRouterFixture({ waitMs: 1000 });
   const session = router.session();
   await write(session);
   const reading = startRead({ session, timeoutMs: 10 });
@@ -240,14 +240,14 @@ it('a read waits for a replica no longer than its timeoutMs, and then uses the p
 });
 
 it('a read whose callback throws on a replica is not retried', async () => {
-  const { router } = await openWorld();
+  const { router } = await openRouterFixture();
   const work = vi.fn(() => Promise.reject(new Error('a bug')));
   await expect(router.read(work, { maxAgeMs: 1000 })).rejects.toThrow('a bug');
   expect(work).toHaveBeenCalledOnce();
 });
 
 it('a pool in monitors gets the polls of its server, and no read', async () => {
-  const { clock, open, read } = await openWorld();
+  const { clock, open, read } = await openRouterFixture();
   const monitor = fakeCluster(clock).a;
   await read({}, await open({ monitors: { a: monitor.database } }));
   expect(monitor.polls).toBeGreaterThan(0);
@@ -255,7 +255,7 @@ it('a pool in monitors gets the polls of its server, and no read', async () => {
 });
 
 it('a fallback read that throws releases its slot', async () => {
-  const { router, write, read } = await openWorld({ maxFallbacks: 1 });
+  const { router, write, read } = await openRouterFixture({ maxFallbacks: 1 });
   const options = { session: router.session(), timeoutMs: 0 };
   await write(options.session);
   await expect(router.read(() => Promise.reject(new Error('a bug')), options)).rejects.toThrow('a bug');

@@ -7,13 +7,13 @@ import { mysqlDatabase, postgresDatabase, type Database, type Query } from '../.
 import { startReplicaSet, type ReplicaSet, type ReplicatingEngine } from '../../support/servers/replica-set.js';
 import { until } from '../../support/until.js';
 
-export type Name = 'a' | 'b' | 'c';
+export type ServerName = 'a' | 'b' | 'c';
 
 /** `app` may only use the table `notes`. In PostgreSQL, `watcher` has pg_read_all_stats too. */
 type User = 'app' | 'watcher' | 'postgres' | 'root';
 
 /** Generous timeouts, so that a busy machine does not look like a failure. */
-const PATIENT = { pollMs: 20, pollTimeoutMs: 30_000, timeoutMs: 30_000, maxLagMs: 60_000 };
+const LONG_TIMEOUTS = { pollMs: 20, pollTimeoutMs: 30_000, timeoutMs: 30_000, maxLagMs: 60_000 };
 
 /** Options that stop reads from falling back to the primary. */
 export const REPLICAS_ONLY = { maxFallbacks: 0 };
@@ -75,7 +75,9 @@ export function realCluster(engine: ReplicatingEngine) {
     return mysqlDatabase(pool);
   };
   const databases = (names = 'abc', user?: User, size?: number): Record<string, Database> =>
-    Object.fromEntries(names.split('').map((name) => [name, connect(set![name as Name].server.port, user, size)]));
+    Object.fromEntries(
+      names.split('').map((name) => [name, connect(set![name as ServerName].server.port, user, size)]),
+    );
 
   return {
     get set(): ReplicaSet {
@@ -85,7 +87,7 @@ export function realCluster(engine: ReplicatingEngine) {
     databases,
     async open(options: Partial<ReplicaRouterOptions> = {}): Promise<ReplicaRouter> {
       const router = await openReplicaRouter({
-        ...PATIENT,
+        ...LONG_TIMEOUTS,
         onError: () => {},
         ...options,
         servers: options.servers ?? databases(),
@@ -94,7 +96,7 @@ export function realCluster(engine: ReplicatingEngine) {
       return router;
     },
     /** Pauses replication on the replicas until the test finishes. */
-    async holdBack(...names: readonly Name[]): Promise<void> {
+    async holdBack(...names: readonly ServerName[]): Promise<void> {
       for (const name of names) await set![name].holdBack();
       onTestFinished(async () => void (await Promise.all(names.map((name) => set![name].resume()))));
     },

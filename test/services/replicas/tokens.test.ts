@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import { Session } from '../../../src/entries/session-token.js';
 import { MAX_ENTRIES } from '../../../src/services/replicas/session-entries.js';
-import { openWorld } from './world.js';
+import { openRouterFixture } from './router-fixture.js';
 
 const entries = (count: number): string => `1:${Array.from({ length: count }, (_, at) => `db.r.s${at}=0.1`).join(';')}`;
 
 describe('the token of a write', () => {
   it('contains the cluster, timeline and position, and leaves other shards unchanged', async () => {
-    const { router, write } = await openWorld();
+    const { router, write } = await openRouterFixture();
     const session = new Session();
     session.receive('1:state=0.4');
     await write(session);
@@ -16,7 +16,7 @@ describe('the token of a write', () => {
   });
 
   it('costs two queries in total for concurrent writes, and none for a write without a session', async () => {
-    const { a, router, write } = await openWorld();
+    const { a, router, write } = await openRouterFixture();
     const { polls } = a;
     await write();
     expect(a.polls).toBe(polls);
@@ -27,14 +27,14 @@ describe('the token of a write', () => {
   });
 
   it('is accepted by a router whose last poll predates the write', async () => {
-    const { router, open, write, read } = await openWorld({ waitMs: 0 });
+    const { router, open, write, read } = await openRouterFixture({ waitMs: 0 });
     const [other, session] = [await open(), router.session()];
     await write(session);
     expect(await read({ session }, other)).toEqual({ server: 'a', writes: 2 });
   });
 
   it('stays short over many calls and servers', async () => {
-    const { a, b, c, router, write, read, polled } = await openWorld();
+    const { a, b, c, router, write, read, polled } = await openRouterFixture();
     const session = router.session();
     for (let round = 0; round < 12; round++) {
       await write(session);
@@ -47,7 +47,7 @@ describe('the token of a write', () => {
 
   describe.each(['refusing', 'frozen'] as const)('on a primary that is %s after the commit', (state) => {
     async function writeWithoutPosition() {
-      const world = await openWorld();
+      const world = await openRouterFixture();
       const session = world.router.session();
       world.a.onStatement = (text) => void (text === 'COMMIT' && (world.a.state = state));
       expect(await world.write(session)).toBe('a');
@@ -96,12 +96,12 @@ describe('an untrusted token', () => {
     ['too many characters', `1:${'x'.repeat(4091)}=0.1`],
     ['an array', ['1:'] as never],
   ])('is refused as malformed: %s', async (_, token) => {
-    const { router } = await openWorld();
+    const { router } = await openRouterFixture();
     expect(() => router.session(token)).toThrow(expect.objectContaining({ code: 'malformed' }));
   });
 
   it('shrinks with the next read if it names servers that do not exist', async () => {
-    const { router, read } = await openWorld();
+    const { router, read } = await openRouterFixture();
     const session = router.session(entries(MAX_ENTRIES));
     await read({ session });
     expect(session.token.split(';')).toHaveLength(2);
@@ -112,7 +112,7 @@ describe('an untrusted token', () => {
     ['a future timeline', '1:db.p.7001.9=0.1', 'session-lost'],
     ['another cluster', '1:db.p.7002.1=0.1', 'wrong-cluster'],
   ])('is refused after one shared poll, and never reaches the primary: %s', async (_, token, code) => {
-    const { a, router, time, startRead, write } = await openWorld({ waitMs: 0 });
+    const { a, router, time, startRead, write } = await openRouterFixture({ waitMs: 0 });
     const { polls } = a;
     const reads = Array.from({ length: 100 }, () =>
       startRead({ session: router.session(token) }).catch((error: unknown) => error),
@@ -124,12 +124,12 @@ describe('an untrusted token', () => {
   });
 
   it('cannot force reads onto the primary with a future timestamp', async () => {
-    const { serversOf } = await openWorld();
+    const { serversOf } = await openRouterFixture();
     expect(await serversOf('1:db.r.a=0.9000000000000000;db.w.1=0.9000000000000000')).not.toContain('a');
   });
 
   it('is ignored by a router with another prefix', async () => {
-    const { serversOf } = await openWorld({ prefix: 'users' });
+    const { serversOf } = await openRouterFixture({ prefix: 'users' });
     expect(await serversOf('1:db.p.7002.1=0.999')).toEqual(['b', 'c']);
   });
 });

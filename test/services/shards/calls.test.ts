@@ -31,15 +31,15 @@ class Rooms extends World {
 }
 
 describe.each(['a', 'gateway'])('a call from %s', (from) => {
-  async function scene() {
+  async function setUp() {
     const world = new Rooms();
     const a = await world.start('a');
-    await world.has(a.shards, 4);
+    await world.untilOwns(a.shards, 4);
     return { world, a, ...(from === 'a' ? a : await world.gateway()) };
   }
 
   it('reaches the owner with its key, its shard and copies of the values', async () => {
-    const { world, a, rooms } = await scene();
+    const { world, a, rooms } = await setUp();
     const [key, lines] = ['café\n100%', ['hello']];
     world.handle = (input, call) => {
       expect(call).toMatchObject({ key, context: { from, metadata: { user: 'ann' } } });
@@ -52,13 +52,13 @@ describe.each(['a', 'gateway'])('a call from %s', (from) => {
   });
 
   it('a running call delays a handover, and the next call waits for the new owner', async () => {
-    const { world, rooms, key } = await scene();
+    const { world, rooms, key } = await setUp();
     const done = deferred<string>();
     world.handle = (_, __, id) => (id === 'a' ? done.promise : id);
     const first = rooms.say(key, 1);
     await world.until(() => world.handled.length === 1);
     const b = await world.start('b');
-    await world.has(b.shards, 1);
+    await world.untilOwns(b.shards, 1);
     const second = rooms.say(key, 2);
     await world.run(500);
     expect(b.shards.owned(3)).toBeUndefined();
@@ -68,7 +68,7 @@ describe.each(['a', 'gateway'])('a call from %s', (from) => {
   });
 
   it('a call interrupted by a move is retried if idempotent, and otherwise has an unknown outcome', async () => {
-    const { world, rooms, key } = await scene();
+    const { world, rooms, key } = await setUp();
     world.handle = (_, __, id) => (id === 'a' ? never() : id);
     const calls = Promise.allSettled([rooms.say(key, 1), rooms.read(key, 2)]);
     await world.until(() => world.handled.length === 2);
@@ -79,7 +79,7 @@ describe.each(['a', 'gateway'])('a call from %s', (from) => {
   });
 
   it('a call is not retried after its handler throws', async () => {
-    const { world, a, rooms, key } = await scene();
+    const { world, a, rooms, key } = await setUp();
     const elsewhere = await world.join('other', { name: 'other', owns: false });
     const failures = [
       [() => Promise.reject(new RequestError('full', 'the room is full')), 'full', 'failed'],
@@ -94,7 +94,7 @@ describe.each(['a', 'gateway'])('a call from %s', (from) => {
   });
 
   it("a timeout or abort rejects the call and aborts the handler's signal", async () => {
-    const { world, rooms, key } = await scene();
+    const { world, rooms, key } = await setUp();
     const [signals, controller] = [[] as AbortSignal[], new AbortController()];
     world.handle = (_, { context }) => (signals.push(context.signal), never());
     const timeout = { code: 'timeout', outcome: 'unknown' };
@@ -125,7 +125,7 @@ describe('calls routed by key', () => {
     await world.run(10);
     behind.cut();
     const b = await world.start('b');
-    await world.has(b.shards, 2);
+    await world.untilOwns(b.shards, 2);
     const refused = { code: 'timeout', outcome: 'failed', cause: { code: 'not-owner' } };
     expect(await world.rejection(rooms.say(key, 1, { timeoutMs: 2000 }))).toMatchObject(refused);
     expect(transport.status().peers.find(({ id }) => id === 'a')!.sent).toBeLessThan(20);
@@ -164,9 +164,9 @@ describe('calls routed by key', () => {
 
   it('runOwned discards the result if the process was frozen during the call', async () => {
     const world = new Rooms();
-    const frozen = world.openPausing();
+    const frozen = world.openPausable();
     const { shards } = await world.start('a', frozen.store);
-    await world.has(shards, 4);
+    await world.untilOwns(shards, 4);
     const call = shards.runOwned('key', () => (frozen.pause(), world.clock.advance(2990), 'stale'));
     await expect(call).rejects.toMatchObject({ code: 'shard-moved', outcome: 'unknown' });
   });
@@ -183,7 +183,7 @@ describe('calls routed by key', () => {
     const during = rooms.say(key, ['B', key]);
     await world.until(() => world.handled.length === 1);
     await world.start('b');
-    await world.has(shards, 2);
+    await world.untilOwns(shards, 2);
     begin.resolve();
     expect(await world.rejection(during)).toMatchObject({ code: 'shard-moved' });
     expect(await world.settled(rooms.say(key, ['B', key]))).toBe('end');
@@ -208,7 +208,7 @@ describe('calls routed by key', () => {
     };
     const { rooms, key } = await world.start('a');
     await world.settled(Promise.allSettled(['1', '2', 'bad', '3'].map((line) => rooms.say(key, line))));
-    await world.has((await world.start('b')).shards, 2);
+    await world.untilOwns((await world.start('b')).shards, 2);
     await world.settled(Promise.all(['4', '5'].map((line) => rooms.say(key, line))));
     expect([(await store.get(`rooms/${key}`))!.text, loads]).toEqual(['["1","2","3","4","5"]', 3]);
   });

@@ -13,13 +13,16 @@ import { isInstalled, type EngineName } from '../../support/servers/installed.js
 import { startNats } from '../../support/servers/nats.js';
 import { postgresUrl, startPostgres } from '../../support/servers/postgres.js';
 import { startRedis } from '../../support/servers/redis.js';
-import { embeddedPlace } from '../coordination/embedded/place.js';
+import { embeddedFixture } from '../coordination/embedded/store-fixture.js';
 
 const COUNT = budget(48, 1024);
 
 type Open = () => CoordinationStore | Promise<CoordinationStore>;
 
-async function on(starting: Promise<{ port: number; stop(): unknown }>, connect: (port: number) => ReturnType<Open>) {
+async function withServer(
+  starting: Promise<{ port: number; stop(): unknown }>,
+  connect: (port: number) => ReturnType<Open>,
+) {
   const server = await starting;
   onTestFinished(async () => void (await server.stop()));
   return () => connect(server.port);
@@ -27,14 +30,14 @@ async function on(starting: Promise<{ port: number; stop(): unknown }>, connect:
 
 const engines: Readonly<Record<string, () => Promise<Open>>> = {
   async embedded() {
-    const place = await embeddedPlace(['a', 'b', 'c']);
+    const place = await embeddedFixture(['a', 'b', 'c']);
     onTestFinished(async () => void (await place.remove!()));
     return () => place.open();
   },
-  etcd: () => on(startEtcd(), (port) => connectEtcd({ endpoints: `http://127.0.0.1:${port}` })),
-  postgres: () => on(startPostgres(), (port) => connectPostgres({ url: postgresUrl(port) })),
-  redis: () => on(startRedis(), (port) => connectRedis({ url: `redis://127.0.0.1:${port}` })),
-  nats: () => on(startNats(), (port) => connectNats({ servers: `nats://127.0.0.1:${port}` })),
+  etcd: () => withServer(startEtcd(), (port) => connectEtcd({ endpoints: `http://127.0.0.1:${port}` })),
+  postgres: () => withServer(startPostgres(), (port) => connectPostgres({ url: postgresUrl(port) })),
+  redis: () => withServer(startRedis(), (port) => connectRedis({ url: `redis://127.0.0.1:${port}` })),
+  nats: () => withServer(startNats(), (port) => connectNats({ servers: `nats://127.0.0.1:${port}` })),
 };
 
 async function untilOwned(shards: Shards, count: number): Promise<void> {

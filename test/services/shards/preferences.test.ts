@@ -92,10 +92,10 @@ describe('shards', () => {
       const next = await world.join('next', options);
       await world.run(900, 100);
       await shards.close();
-      await world.has(next, 10);
+      await world.untilOwns(next, 10);
     }
     expect(moves).toBe(40);
-    await world.has(await world.join('fifth', options), 8);
+    await world.untilOwns(await world.join('fifth', options), 8);
   });
 });
 

@@ -27,14 +27,14 @@ describe('openShards', () => {
     const world = new World();
     const done = deferred();
     const a = await world.join('a', { run: () => done.promise });
-    await world.has(a, 4);
+    await world.untilOwns(a, 4);
     const old = a.owned(3)!;
     const b = await world.join('b');
     await world.run(900);
     expect([old.releasing.aborted, old.signal.aborted, b.status().owned]).toEqual([true, false, []]);
     await world.open().put('last', 'words', { guard: old });
     done.resolve();
-    await world.has(b, 2);
+    await world.untilOwns(b, 2);
     expect(b.owned(3)!.token).toBeGreaterThan(old.token);
     await expect(world.open().put('late', '', { guard: old })).rejects.toMatchObject({ code: 'not-held' });
     expect(world.errors).toEqual([]);
@@ -43,10 +43,10 @@ describe('openShards', () => {
   it('moves a shard after drainMs if `run` hangs, and reports a timeout', async () => {
     const world = new World();
     const a = await world.join('a', { run: never, count: 1 });
-    await world.has(a, 1);
+    await world.untilOwns(a, 1);
     const [old, b] = [a.owned(0)!, await world.join('b', { count: 1 })];
     await world.settled(a.close());
-    await world.has(b, 1);
+    await world.untilOwns(b, 1);
     expect(old.signal.aborted).toBe(true);
     expect(world.errors).toMatchObject([{ code: 'timeout' }]);
   });
@@ -68,7 +68,7 @@ describe('openShards', () => {
     const run = ({ shard, releasing }: OwnedShard) =>
       pause(world.clock, Infinity, releasing).catch(shard === 0 ? wrapped : undefined);
     const a = await world.join('a', { run });
-    await world.has(a, 4);
+    await world.untilOwns(a, 4);
     await a.close();
     expect(world.errors).toEqual([]);
   });
@@ -77,33 +77,33 @@ describe('openShards', () => {
     const world = new World();
     const done = deferred();
     const a = await world.join('a', { run: () => done.promise });
-    await world.has(a, 4);
+    await world.untilOwns(a, 4);
     const crashing = world.openCuttable();
     await world.join('b', {}, crashing.store);
-    await world.has(a, 2);
+    await world.untilOwns(a, 2);
     crashing.cut();
     done.resolve();
-    await world.has(a, 4);
+    await world.untilOwns(a, 4);
   });
 
   it('rejects work after a process freeze, before any timer has fired', async () => {
     const world = new World();
-    const frozen = world.openPausing();
+    const frozen = world.openPausable();
     const a = await world.join('a', {}, frozen.store);
-    await world.has(a, 4);
+    await world.untilOwns(a, 4);
     const old = a.owned(0)!;
     frozen.pause();
     world.clock.advance(2990);
     expect(old.signal.aborted).toBe(false);
     await expect(a.runOwned('key', () => 1)).rejects.toMatchObject({ code: 'not-owner', outcome: 'failed' });
     frozen.resume();
-    await world.has(a, 4);
+    await world.untilOwns(a, 4);
   });
 
   it('loses a shard immediately when its owner key is deleted', async () => {
     const world = new World();
     const a = await world.join('a');
-    await world.has(a, 4);
+    await world.untilOwns(a, 4);
     const old = a.owned(1)!;
     await world.open().delete(old.key);
     await world.until(() => (a.owned(1)?.token ?? 0n) > old.token);
@@ -136,7 +136,7 @@ describe('openShards', () => {
     await world.run(100);
     expect(a.owned(1)).toBeUndefined();
     isDelayed = false;
-    await world.has(a, 2);
+    await world.untilOwns(a, 2);
   });
 
   it('distinguishes processes that have the same id and the same random numbers', async () => {
@@ -150,7 +150,7 @@ describe('openShards', () => {
   it('ignores a malformed member key', async () => {
     const world = new World();
     await world.open().put('shards/rooms/members/x', 'null');
-    await world.has(await world.join('a'), 4);
+    await world.untilOwns(await world.join('a'), 4);
   });
 
   it('stops its shards and rejects waiting calls when the store closes', async () => {
@@ -158,7 +158,7 @@ describe('openShards', () => {
     const store = world.open();
     const a = await world.join('a', {}, store);
     const gateway = await world.join('g', { name: 'others', owns: false }, store);
-    await world.has(a, 4);
+    await world.untilOwns(a, 4);
     const [old, waiting] = [a.owned(0)!, world.rejection(gateway.ownerOf('key'))];
     await store.close();
     expect(await waiting).toMatchObject({ code: 'closed' });
@@ -188,9 +188,9 @@ describe('the shard layout', () => {
   it('a running member stops when the layout is replaced', async () => {
     const world = new World();
     const a = await world.join('a');
-    await world.has(a, 4);
+    await world.untilOwns(a, 4);
     await world.open().delete('shards/rooms/layout');
-    await world.has(await world.join('b', { count: 8 }), 8);
+    await world.untilOwns(await world.join('b', { count: 8 }), 8);
     expect(a.status().owned).toEqual([]);
     expect(world.errors[0]).toMatchObject({ code: 'layout-differs' });
   });
@@ -217,7 +217,7 @@ describe('the shard layout', () => {
     const world = new World();
     const store = world.open({ caps: { ...world.client().caps, fencing: 'none' } });
     await expect(world.join('a', {}, store)).rejects.toMatchObject({ code: 'no-fencing' });
-    await world.has(await world.join('a', { unsafe: true }, store), 4);
+    await world.untilOwns(await world.join('a', { unsafe: true }, store), 4);
   });
 });
 
@@ -237,16 +237,16 @@ describe('ownerOf', () => {
   it('does not return this process while it is handing the shard over', async () => {
     const world = new World();
     const a = await world.join('a', { run: never });
-    await world.has(a, 4);
+    await world.untilOwns(a, 4);
     await world.join('b');
-    await world.has(a, 2);
+    await world.untilOwns(a, 2);
     expect(await world.settled(a.ownerOf(keyIn(a, 3)))).toMatchObject({ id: 'b' });
   });
 
   it('does not return a crashed process that had the same address', async () => {
     const world = new World();
     const crashing = world.openCuttable();
-    await world.has(await world.join('old', { address: 'host:1' }, crashing.store), 4);
+    await world.untilOwns(await world.join('old', { address: 'host:1' }, crashing.store), 4);
     crashing.cut();
     const restarted = await world.join('new', { address: 'host:1' });
     expect(await world.settled(restarted.ownerOf('key'))).toMatchObject({ id: 'new', isLocal: true });
@@ -256,7 +256,7 @@ describe('ownerOf', () => {
 it('a shard is released only after all running calls finish, and accepts no new calls meanwhile', async () => {
   const world = new World();
   const a = await world.join('a', { count: 1 });
-  await world.has(a, 1);
+  await world.untilOwns(a, 1);
   const b = await world.join('b', { count: 1 });
   await a.runOwned('key', () => {});
   const calls = [100, 500, 300].map((ms) => a.runOwned('key', () => pause(world.clock, ms).then(() => ms)));
@@ -302,8 +302,8 @@ it.each(['put', 'delete'] as const)('a delayed %s of an owner key does not affec
     put: (key, value, conditions) => noted('put', key, () => client.put(key, value, conditions)),
     delete: (key, conditions) => noted('delete', key, () => client.delete(key, conditions)),
   });
-  await world.has(await world.join('a', {}, store), 4);
-  await world.has(await world.join('b'), 2);
+  await world.untilOwns(await world.join('a', {}, store), 4);
+  await world.untilOwns(await world.join('b'), 2);
   const before = await client.list('');
   expect(late[call].length).toBeGreaterThanOrEqual(2);
   await Promise.allSettled(late[call].map((send) => send()));
@@ -319,7 +319,7 @@ it('each of three watches sees a change, and ends on close', async () => {
     return last;
   });
   await world.run(50);
-  await world.has(await world.join('a'), 4);
+  await world.untilOwns(await world.join('a'), 4);
   await world.run(50);
   await gateway.close();
   expect(await world.settled(Promise.all(watches))).toEqual(['a', 'a', 'a']);

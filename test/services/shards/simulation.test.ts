@@ -39,7 +39,7 @@ class Simulation extends Owners {
     this.members.at(-1)!.shards.catch(() => {}); // it may crash while it opens
   }
 
-  fault(): void {
+  injectFault(): void {
     const at = Math.floor(this.random() * this.members.length);
     const [dice, ms] = [this.random(), 2 * TTL_MS * this.random()];
     if (this.members.length < 2 || (dice < 0.4 && this.members.length < 5)) return this.join();
@@ -121,7 +121,7 @@ it.each(seedsFor(1, 100))(
   async (seed) => {
     const simulation = new Simulation(seed);
     for (let step = 0; step < 60; step++) {
-      simulation.fault();
+      simulation.injectFault();
       await simulation.clock.run(600 * simulation.random());
     }
     simulation.isCalm = true;

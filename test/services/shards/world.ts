@@ -14,7 +14,7 @@ export class World extends Owners {
   }
 
   /** Advances the clock until the process owns `count` shards. */
-  has(shards: Shards, count: number): Promise<void> {
+  untilOwns(shards: Shards, count: number): Promise<void> {
     return this.until(() => shards.status().owned.length === count);
   }
 }

@@ -2,7 +2,7 @@ import { expect, it, vi } from 'vitest';
 import { deferred, type Deferred } from '../../../src/base/waiting/index.js';
 import { QuorateError } from '../../../src/entries/core.js';
 import type { StreamEngine } from '../../../src/entries/stream.js';
-import { away, never, range } from '../jobs/world.js';
+import { unavailable, never, range } from '../jobs/world.js';
 import { recordOf } from './samples.js';
 import { World } from './world.js';
 
@@ -35,7 +35,7 @@ it('reports outcome `unknown` when the retry of a multi-partition append is refu
   const refused = new QuorateError('stream-full', 'full');
   const append = vi
     .fn<StreamEngine['append']>(async (_, all) => all.map(() => ({ refused })))
-    .mockRejectedValueOnce(away('unknown'));
+    .mockRejectedValueOnce(unavailable('unknown'));
   const stream = world.open({ append }).stream('s', { partitions: 3 });
   const records = range(9).map((data) => ({ key: `${data}`, data }));
   for (const outcome of ['unknown', 'failed'])
@@ -57,13 +57,13 @@ it('queues at most 100,000 unsent records, and accepts more once they settle', a
  * A stream whose keys start with their partition number. The engine treats keys in `held` as locked, and fails for
  * partitions in `down`.
  */
-function troubled() {
+function faultyStream() {
   const world = new World();
   const held = new Map<string | null, Deferred<void>>();
   const down = new Set<number>();
   const written: string[] = [];
   const append = vi.fn<StreamEngine['append']>(async (_, all) => {
-    if (all.some(({ partition }) => down.has(partition))) throw away('failed');
+    if (all.some(({ partition }) => down.has(partition))) throw unavailable('failed');
     return all.map(({ records }) => {
       const hold = records.map(({ key }) => held.get(key)).find(Boolean);
       if (hold) return { refused: new QuorateError('conflict', 'held'), untilFree: () => hold.promise };
@@ -85,7 +85,7 @@ function troubled() {
 }
 
 it('resends an append once its key is unlocked, without blocking other keys', async () => {
-  const { world, streams, held, written, append, add, free } = troubled();
+  const { world, streams, held, written, append, add, free } = faultyStream();
   held.set('0a', deferred());
   const first = add('0a1');
   await world.run(5);
@@ -101,7 +101,7 @@ it('resends an append once its key is unlocked, without blocking other keys', as
 });
 
 it('rejects with `conflict` once a key has been locked for one second in total', async () => {
-  const { world, held, add, free } = troubled();
+  const { world, held, add, free } = faultyStream();
   held.set('0a', deferred());
   const ends = add('0a1');
   await world.run(600);
@@ -114,7 +114,7 @@ it('rejects with `conflict` once a key has been locked for one second in total',
 });
 
 it.each([0, 5])('does not let writes issued %i ms later overtake a slow append', async (ms) => {
-  const { world, down, written, add, command } = troubled();
+  const { world, down, written, add, command } = faultyStream();
   down.add(0);
   void add('0a');
   if (ms > 0) await world.run(ms);
@@ -127,7 +127,7 @@ it.each([0, 5])('does not let writes issued %i ms later overtake a slow append',
 });
 
 it('lets other partitions overtake a slow command after 1 s, until an append queues behind it', async () => {
-  const { world, down, written, add, command } = troubled();
+  const { world, down, written, add, command } = faultyStream();
   down.add(0);
   void command('0a');
   await world.run(5);
@@ -142,7 +142,7 @@ it('lets other partitions overtake a slow command after 1 s, until an append que
 });
 
 it('does not split a slow request that contains a multi-partition append', async () => {
-  const { world, down, written, add } = troubled();
+  const { world, down, written, add } = faultyStream();
   down.add(0);
   const ends = Promise.all([add('0a', '1a'), add('1b')]);
   await world.run(5000);

@@ -2,9 +2,9 @@ import { describe, expect, it, vi } from 'vitest';
 import { deferred } from '../../../src/base/waiting/index.js';
 import { FinalError } from '../../../src/entries/stream.js';
 import { never, range } from '../jobs/world.js';
-import { counted } from './counted.js';
+import { spiedStream } from './spied-stream.js';
 import { bankOf } from './events/accounts.js';
-import { filled } from './filled.js';
+import { numberStream } from './number-stream.js';
 import { World } from './world.js';
 
 describe('appending', () => {
@@ -48,7 +48,7 @@ describe('aggregate commands for one key', () => {
 
 describe('a consumer', () => {
   it('reads at most 10,000 records ahead of a record whose handler hangs', async () => {
-    const { world, seen, consume } = await filled(12_000, 1000);
+    const { world, seen, consume } = await numberStream(12_000, 1000);
     consume((n, signal) => n === 0 && world.sleep(Infinity, signal));
     await world.run(100);
     expect(seen).toHaveLength(10_000 - 10);
@@ -56,8 +56,8 @@ describe('a consumer', () => {
 });
 
 /** 64 partitions, each with a page of 1 MiB. */
-async function large() {
-  const counts = counted(64);
+async function largeBacklog() {
+  const counts = spiedStream(64);
   const { world, stream } = counts;
   const [{ engine }, data] = [world, JSON.stringify('x'.repeat(2 ** 19 - 100))];
   const info = await world.end(stream.status());
@@ -70,7 +70,7 @@ async function large() {
 
 describe('consuming a large backlog', () => {
   it('limits read-ahead when a slow consumer owns many partitions', async () => {
-    const { world, stream, read } = await large();
+    const { world, stream, read } = await largeBacklog();
     const { group } = stream.consume('g', () => world.sleep(2000), { concurrency: 4 });
     await world.run(1000);
     expect(read.mock.calls.length).toBeLessThanOrEqual(32);
@@ -78,7 +78,7 @@ describe('consuming a large backlog', () => {
   });
 
   it('limits read-ahead while dead-letter writes are stalled', async () => {
-    const { world, read } = await large();
+    const { world, read } = await largeBacklog();
     const stream = world.open({ read, append: never }, { timeoutMs: 2000 }).stream('s');
     stream.consume('g', () => Promise.reject(new FinalError('refused')));
     await world.run(1000);
@@ -86,7 +86,7 @@ describe('consuming a large backlog', () => {
   });
 
   it('starts on every partition while other partitions are retrying', async () => {
-    const { world, stream } = await large();
+    const { world, stream } = await largeBacklog();
     const tried = new Set<number>();
     stream.consume('g', ({ partition }) => (tried.add(partition), Promise.reject(new Error('a bug'))));
     await world.run(500);

@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
 import { countBetween } from '../../../src/services/stream/count.js';
 import { countStreams } from '../../../src/services/stream/operate.js';
-import { away } from '../jobs/world.js';
+import { unavailable } from '../jobs/world.js';
 import { infoOf } from './samples.js';
 import { World } from './world.js';
 
@@ -41,7 +41,7 @@ describe('countStreams', () => {
 
   it('does not mistake an outage for a deleted stream', async () => {
     const { bounds, count } = await threeStreams();
-    bounds.mockRejectedValueOnce(away());
+    bounds.mockRejectedValueOnce(unavailable());
     await expect(count()).rejects.toMatchObject({ code: 'unavailable' });
   });
 });

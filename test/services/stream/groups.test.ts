@@ -3,14 +3,14 @@ import { ClosedError, type Clock } from '../../../src/entries/core.js';
 import { FinalError, storeGroups, type StreamEngine } from '../../../src/entries/stream.js';
 import { resolveConsumerRules } from '../../../src/services/stream/groups/rules.js';
 import { Owners } from '../coordination/owners.js';
-import { away, never, range } from '../jobs/world.js';
-import { failing, filled } from './filled.js';
+import { unavailable, never, range } from '../jobs/world.js';
+import { failWhen, numberStream } from './number-stream.js';
 import { infoOf, recordOf } from './samples.js';
 import { overlay, World } from './world.js';
 
 describe('consumer ordering', () => {
   it("handles each key's records in order, and different keys concurrently", async () => {
-    const { world, seen, consume, caughtUp } = await filled(60, 6, 2);
+    const { world, seen, consume, caughtUp } = await numberStream(60, 6, 2);
     let [running, most] = [0, 0];
     consume(async (n) => ((most = Math.max(most, ++running)), await world.sleep(100 - n), running--), {
       concurrency: 4,
@@ -21,7 +21,7 @@ describe('consumer ordering', () => {
   });
 
   it('delivers every record to each group', async () => {
-    const { world, stream, seen, consume, caughtUp } = await filled(5, 1);
+    const { world, stream, seen, consume, caughtUp } = await numberStream(5, 1);
     const other = vi.fn();
     consume();
     await world.end(stream.consume('other', other).group.untilCaughtUp());
@@ -30,7 +30,7 @@ describe('consumer ordering', () => {
   });
 
   it.each([1, 5])('does not let %d busy key(s) starve a rare key', async (keys) => {
-    const { world, stream, seen, consume } = await filled(500, keys);
+    const { world, stream, seen, consume } = await numberStream(500, keys);
     await world.end(stream.append({ key: 'rare', data: -1 }));
     consume(() => world.sleep(10), { concurrency: 2 });
     await world.run(100);
@@ -38,7 +38,7 @@ describe('consumer ordering', () => {
   });
 
   it('handles a backlog in log order with `concurrency: 1`', async () => {
-    const { world, stream, seen, consume, caughtUp } = await filled(0, 1);
+    const { world, stream, seen, consume, caughtUp } = await numberStream(0, 1);
     await world.end(stream.append(Array.from('aabacbbad', (key, data) => ({ key, data }))));
     consume(undefined, { concurrency: 1 });
     await caughtUp();
@@ -46,7 +46,7 @@ describe('consumer ordering', () => {
   });
 
   it('commits its offset only up to the first unfinished record', async () => {
-    const { world, seen, consume, offset } = await filled(10, 10);
+    const { world, seen, consume, offset } = await numberStream(10, 10);
     consume((n, signal) => n === 3 && world.sleep(Infinity, signal));
     await world.run(1000);
     expect([seen.length, await offset()]).toEqual([9, 3]);
@@ -63,9 +63,9 @@ describe('consumer ordering', () => {
 
 describe('consumer failures', () => {
   it("blocks a record's key during retry backoff, but frees the concurrency slot", async () => {
-    const { world, seen, consume, caughtUp } = await filled(6, 2);
+    const { world, seen, consume, caughtUp } = await numberStream(6, 2);
     consume(
-      failing((n) => n === 0 && world.clock.now() < 5000),
+      failWhen((n) => n === 0 && world.clock.now() < 5000),
       { concurrency: 1 },
     );
     await caughtUp();
@@ -74,7 +74,7 @@ describe('consumer failures', () => {
   });
 
   it('dead-letters a record after `maxAttempts`, and continues with its key', async () => {
-    const { world, stream, group, seen, consume, caughtUp } = await filled(0, 1);
+    const { world, stream, group, seen, consume, caughtUp } = await numberStream(0, 1);
     await world.end(
       stream.append([
         { id: 'a', key: 'k', data: 0, headers: { h: 'v' } },
@@ -82,7 +82,7 @@ describe('consumer failures', () => {
       ]),
     );
     consume(
-      failing((n) => n === 0),
+      failWhen((n) => n === 0),
       { maxAttempts: 3 },
     );
     await caughtUp();
@@ -103,7 +103,7 @@ describe('consumer failures', () => {
   });
 
   it('dead-letters at once on a `FinalError`, and counts a timeout as a failed attempt', async () => {
-    const { world, group, consume, caughtUp } = await filled(2, 2);
+    const { world, group, consume, caughtUp } = await numberStream(2, 2);
     consume((n) => (n === 0 ? Promise.reject(new FinalError('no')) : never()), { timeoutMs: 50, maxAttempts: 2 });
     await world.end(world.sleep(2 * 600_000), 2000); // each attempt blocks its key for the default maxStuckMs
     await caughtUp();
@@ -115,21 +115,21 @@ describe('consumer failures', () => {
   });
 
   it('does not advance past a record whose dead letter cannot be written', async () => {
-    const { world, consume, offset } = await filled(2, 2);
+    const { world, consume, offset } = await numberStream(2, 2);
     consume(
-      failing((n) => n === 0),
+      failWhen((n) => n === 0),
       { maxAttempts: 1 },
-      { append: () => Promise.reject(away()) },
+      { append: () => Promise.reject(unavailable()) },
     );
     await world.run(100_000);
     expect(await offset()).toBe(0);
   });
 
   it('replays dead letters once, and keeps those that fail again', async () => {
-    const { world, group, seen, consume, caughtUp } = await filled(4, 1);
+    const { world, group, seen, consume, caughtUp } = await numberStream(4, 1);
     let bad = [0, 2];
     const consumer = consume(
-      failing((n) => bad.includes(n)),
+      failWhen((n) => bad.includes(n)),
       { maxAttempts: 1 },
     );
     await caughtUp();
@@ -140,9 +140,9 @@ describe('consumer failures', () => {
   });
 
   it('tries a dead letter only once in one replay', async () => {
-    const { world, consume, caughtUp } = await filled(1, 1);
+    const { world, consume, caughtUp } = await numberStream(1, 1);
     const consumer = consume(
-      failing(() => true),
+      failWhen(() => true),
       { maxAttempts: 1 },
     );
     await caughtUp();
@@ -151,7 +151,7 @@ describe('consumer failures', () => {
   });
 
   it('stops a partition whose unread records were trimmed, until a seek', async () => {
-    const { world, stream, group, seen, append, consume, caughtUp } = await filled(2, 1);
+    const { world, stream, group, seen, append, consume, caughtUp } = await numberStream(2, 1);
     await world.end(group.seek('start').then(() => stream.trim('end')));
     await append(2, 3);
     const consumer = consume();
@@ -164,7 +164,7 @@ describe('consumer failures', () => {
   });
 
   it("skips and reports trimmed records with `whenTrimmed: 'skip'`", async () => {
-    const { world, stream, group, seen, append, consume, caughtUp } = await filled(2, 1);
+    const { world, stream, group, seen, append, consume, caughtUp } = await numberStream(2, 1);
     await world.end(group.seek('start').then(() => stream.trim('end')));
     await append(2, 3);
     consume(() => {}, { whenTrimmed: 'skip' });
@@ -173,7 +173,7 @@ describe('consumer failures', () => {
   });
 
   it('starts over when the stream is deleted and recreated', async () => {
-    const { world, stream, seen, consume, caughtUp } = await filled(2, 1);
+    const { world, stream, seen, consume, caughtUp } = await numberStream(2, 1);
     consume();
     await caughtUp();
     await world.engine.delete(await world.end(stream.status()));
@@ -183,7 +183,7 @@ describe('consumer failures', () => {
   });
 
   it('keeps consuming when a handler mutates record headers', async () => {
-    const { world, stream, caughtUp } = await filled(0, 1);
+    const { world, stream, caughtUp } = await numberStream(0, 1);
     for (const _ of range(2))
       await world.end(stream.append(range(300).map((data) => ({ data, headers: { h: 'x'.repeat(8000) } }))));
     const consumer = stream.consume('g', ({ headers }) => Reflect.deleteProperty(headers, 'h'));
@@ -193,7 +193,7 @@ describe('consumer failures', () => {
   });
 
   it('reports in `stalledMs` how long a partition has made no progress', async () => {
-    const { world, consume } = await filled(3, 1);
+    const { world, consume } = await numberStream(3, 1);
     const consumer = consume((n, signal) => n === 1 && world.sleep(Infinity, signal));
     await world.run(60_000);
     const { partitions, ...counts } = consumer.status();
@@ -205,7 +205,7 @@ describe('consumer failures', () => {
   });
 
   it('aborts the signal of each timed-out attempt, and counts retries and dead letters', async () => {
-    const { world, consume, caughtUp } = await filled(1, 1);
+    const { world, consume, caughtUp } = await numberStream(1, 1);
     const signals: AbortSignal[] = [];
     const consumer = consume((_, signal) => (signals.push(signal), world.sleep(3000)), {
       timeoutMs: 50,
@@ -220,7 +220,7 @@ describe('consumer failures', () => {
 
 describe('partition ownership', () => {
   it('redelivers no records when partitions move between live consumers', async () => {
-    const { world, seen, consume, caughtUp } = await filled(400, 20, 4);
+    const { world, seen, consume, caughtUp } = await numberStream(400, 20, 4);
     const work = (n: number) => world.sleep(20 + ((n * 37) % 50));
     const first = consume(work, { concurrency: 4 });
     await world.run(500);
@@ -233,7 +233,7 @@ describe('partition ownership', () => {
   });
 
   it('retries an offset commit when the store does not respond', async () => {
-    const { world, consume, offset } = await filled(3, 1);
+    const { world, consume, offset } = await numberStream(3, 1);
     let isLost = true;
     const put: typeof world.store.put = (key, text, options) =>
       isLost && String(text).includes('"offset":3') ? ((isLost = false), never()) : world.store.put(key, text, options);
@@ -243,9 +243,9 @@ describe('partition ownership', () => {
   });
 
   it('does not redeliver records finished ahead of a retrying record after a handover', async () => {
-    const { world, seen, append, consume, offset, caughtUp } = await filled(20, 10);
+    const { world, seen, append, consume, offset, caughtUp } = await numberStream(20, 10);
     for (const more of [20, 30]) {
-      const consumer = consume(failing((n) => n === 3));
+      const consumer = consume(failWhen((n) => n === 3));
       await append(more, more + 10);
       await world.run(500);
       await world.end(consumer.close());
@@ -257,8 +257,8 @@ describe('partition ownership', () => {
   });
 
   it('preserves out-of-order progress across an owner that has not read that far', async () => {
-    const { world, seen, consume, caughtUp } = await filled(2000, 1000);
-    const bad = failing((n) => n % 1000 === 3);
+    const { world, seen, consume, caughtUp } = await numberStream(2000, 1000);
+    const bad = failWhen((n) => n % 1000 === 3);
     const first = consume(bad);
     await world.run(500);
     await world.end(first.close());
@@ -278,9 +278,9 @@ describe('partition ownership', () => {
     [1000, 0],
     [1001, 0],
   ])('with %i unfinished records at a handover, redelivers %i later finished records', async (count, repeated) => {
-    const { world, stream, seen, consume, caughtUp } = await filled(count, 1);
+    const { world, stream, seen, consume, caughtUp } = await numberStream(count, 1);
     await world.end(stream.append({ key: 'other', data: -1 }));
-    const first = consume(failing((n) => n === 0));
+    const first = consume(failWhen((n) => n === 0));
     await world.run(500);
     await world.end(first.close());
     consume();
@@ -289,8 +289,8 @@ describe('partition ownership', () => {
   });
 
   it('does not skip a new record that reuses the offset of a lost, already handled record', async () => {
-    const { world, seen, consume, caughtUp } = await filled(10, 10);
-    const first = consume(failing((n) => n === 0));
+    const { world, seen, consume, caughtUp } = await numberStream(10, 10);
+    const first = consume(failWhen((n) => n === 0));
     await world.run(500);
     await world.end(first.close());
     const read: StreamEngine['read'] = async (info, partition, from) => {
@@ -303,8 +303,8 @@ describe('partition ownership', () => {
   });
 
   it('discards out-of-order progress on a seek', async () => {
-    const { world, group, seen, consume, caughtUp } = await filled(10, 10);
-    const first = consume(failing((n) => n === 0));
+    const { world, group, seen, consume, caughtUp } = await numberStream(10, 10);
+    const first = consume(failWhen((n) => n === 0));
     await world.run(500);
     await world.end(first.close());
     await world.end(group.seek('start'));
@@ -314,7 +314,7 @@ describe('partition ownership', () => {
   });
 
   it('finishes the records that another key has overtaken before it closes', async () => {
-    const { world, stream, consume, offset } = await filled(5, 1);
+    const { world, stream, consume, offset } = await numberStream(5, 1);
     await world.end(stream.append({ key: 'quick', data: -1 }));
     const consumer = consume((n) => n >= 0 && world.sleep(100));
     await world.run(150);
@@ -323,14 +323,14 @@ describe('partition ownership', () => {
   });
 
   it('keeps its partition while a handler runs for minutes', async () => {
-    const { world, seen, consume } = await filled(1, 1);
+    const { world, seen, consume } = await numberStream(1, 1);
     for (const _ of range(2)) await world.run(100).then(() => consume(() => world.sleep(120_000)));
     await world.run(300_000);
     expect(seen).toEqual([0]);
   });
 
   it('yields to the event loop between synchronous handlers, so that the lease is renewed', async () => {
-    const { world } = await filled(50, 5);
+    const { world } = await numberStream(50, 5);
     let [busyMs, turns] = [0, 0];
     const soon = (callback: () => void) => void setImmediate(() => (turns++, callback()));
     const clock = overlay<Clock>(world.clock, { now: () => world.clock.now() + busyMs, soon });
@@ -341,7 +341,7 @@ describe('partition ownership', () => {
   });
 
   it('closes without a drain timeout when one key is far behind another', async () => {
-    const { world, stream, consume } = await filled(900, 1);
+    const { world, stream, consume } = await numberStream(900, 1);
     await world.end(stream.append({ key: 'rare', data: -1 }));
     const consumer = consume(() => world.sleep(100), { drainMs: 1000 });
     await world.run(500);
@@ -350,7 +350,7 @@ describe('partition ownership', () => {
   });
 
   it('aborts handlers after drainMs, and leaves their records to the next owner', async () => {
-    const { world, consume, offset } = await filled(2, 1);
+    const { world, consume, offset } = await numberStream(2, 1);
     const consumer = consume((n, signal) => n === 1 && world.sleep(Infinity, signal), { drainMs: 500 });
     await world.run(200);
     await world.end(consumer.close());
@@ -372,7 +372,7 @@ describe('partition ownership', () => {
           report: () => {},
           run: (one) => (commits.push(one.commit), never()),
         });
-      const deaf = owners.openOver(
+      const deaf = owners.openIntercepted(
         (call) => call(),
         (prefix, push) =>
           owners.client().subscribe!(
@@ -398,7 +398,7 @@ describe('partition ownership', () => {
 
 describe('consumer group operations', () => {
   it("starts a new group at the end with `from: 'end'`, and resumes there after a restart", async () => {
-    const { world, seen, append, consume, caughtUp } = await filled(3, 1);
+    const { world, seen, append, consume, caughtUp } = await numberStream(3, 1);
     const first = consume(() => {}, { from: 'end' });
     await caughtUp();
     await world.end(first.close());
@@ -409,7 +409,7 @@ describe('consumer group operations', () => {
   });
 
   it("starts every partition at the end offset that the group's first consumer saw", async () => {
-    const { world, group, seen, append, consume, caughtUp } = await filled(8, 8, 4);
+    const { world, group, seen, append, consume, caughtUp } = await numberStream(8, 8, 4);
     await world.end(group.pause());
     const first = consume(() => {}, { from: 'end' });
     await world.run(1000);
@@ -422,7 +422,7 @@ describe('consumer group operations', () => {
   });
 
   it('seeks past a handler that never returns, and frees its concurrency slot', async () => {
-    const { world, group, seen, append, consume } = await filled(1, 1);
+    const { world, group, seen, append, consume } = await numberStream(1, 1);
     let hanging: AbortSignal | undefined;
     consume((n, signal) => n === 0 && ((hanging = signal), never()), { concurrency: 1, drainMs: 500 });
     await world.run(1000);
@@ -433,7 +433,7 @@ describe('consumer group operations', () => {
   });
 
   it('stops handling records after a pause, even if one key is far behind another', async () => {
-    const { world, stream, group, seen, consume } = await filled(900, 1);
+    const { world, stream, group, seen, consume } = await numberStream(900, 1);
     await world.end(stream.append({ key: 'rare', data: -1 }));
     consume(() => world.sleep(100), { drainMs: 1000 });
     await world.run(500);
@@ -445,14 +445,14 @@ describe('consumer group operations', () => {
   });
 
   it('applies a seek only once when its response is lost', async () => {
-    const { world, seen, consume, caughtUp } = await filled(1, 1);
+    const { world, seen, consume, caughtUp } = await numberStream(1, 1);
     consume();
     await caughtUp();
     const { groups } = world.engine;
     const seek = vi.fn(groups.seek).mockImplementationOnce(async (...values) => {
       await groups.seek(...values);
       await world.sleep(1000);
-      throw away();
+      throw unavailable();
     });
     const operator = world.open({ groups: { ...groups, seek } });
     await world.end(operator.stream('s').group('g').seek('start'));
@@ -461,7 +461,7 @@ describe('consumer group operations', () => {
   });
 
   it('pauses current and future consumers, and reports the lag', async () => {
-    const { world, group, seen, append, consume, caughtUp } = await filled(0, 4, 2);
+    const { world, group, seen, append, consume, caughtUp } = await numberStream(0, 4, 2);
     consume();
     await world.end(group.pause());
     consume();
@@ -475,7 +475,7 @@ describe('consumer group operations', () => {
   });
 
   it('replays records when a running group seeks to an earlier position', async () => {
-    const { world, group, seen, append, consume, caughtUp } = await filled(0, 1);
+    const { world, group, seen, append, consume, caughtUp } = await numberStream(0, 1);
     const { position } = await append(0, 2);
     await append(2, 4);
     consume();
@@ -486,7 +486,7 @@ describe('consumer group operations', () => {
   });
 
   it('`waitFor` resolves once the group has handled a position, or times out', async () => {
-    const { world, group, seen, append, consume } = await filled(0, 1);
+    const { world, group, seen, append, consume } = await numberStream(0, 1);
     const { position } = await append(0, 1);
     await expect(world.end(group.waitFor(position), 1000)).rejects.toMatchObject({
       code: 'timeout',
@@ -498,9 +498,9 @@ describe('consumer group operations', () => {
   });
 
   it('deletes a stream with its groups and dead letters, once it has no consumers', async () => {
-    const { world, stream, consume, caughtUp } = await filled(1, 1);
+    const { world, stream, consume, caughtUp } = await numberStream(1, 1);
     const consumer = consume(
-      failing(() => true),
+      failWhen(() => true),
       { maxAttempts: 1 },
     );
     await caughtUp();
@@ -541,7 +541,7 @@ describe('consumer group operations', () => {
   });
 
   it('drains running handlers on `Symbol.asyncDispose`', async () => {
-    const { world, seen, consume } = await filled(1, 1);
+    const { world, seen, consume } = await numberStream(1, 1);
     const consumer = consume(() => world.sleep(500));
     await world.end(world.sleep(200));
     const closed = consumer[Symbol.asyncDispose]();
@@ -551,9 +551,9 @@ describe('consumer group operations', () => {
   });
 
   it('ignores the pause of another group whose name has the same prefix', async () => {
-    const { world, stream, consume } = await filled(1, 1);
+    const { world, stream, consume } = await numberStream(1, 1);
     consume(
-      failing(() => true),
+      failWhen(() => true),
       { backoffMs: 1e9 },
     );
     await world.end(world.sleep(200));
@@ -563,7 +563,7 @@ describe('consumer group operations', () => {
   });
 
   it('honours a resume that arrives before a stale "paused" response', async () => {
-    const { world, group, seen, consume } = await filled(1, 1);
+    const { world, group, seen, consume } = await numberStream(1, 1);
     await world.end(group.pause());
     let reads = 0;
     const get: typeof world.store.get = async (key, options) => {
@@ -578,7 +578,7 @@ describe('consumer group operations', () => {
   });
 
   it('ignores a stale seek when the stored position reflects a newer seek', async () => {
-    const { world, stream, group, consume, caughtUp } = await filled(3, 1);
+    const { world, stream, group, consume, caughtUp } = await numberStream(3, 1);
     const { id } = await world.end(stream.status());
     await world.end(group.seek('start'));
     const earlier = await world.store.get(`stream/${id}/groups/g`);
@@ -594,7 +594,7 @@ describe('consumer group operations', () => {
   });
 
   it("aligns a busy group's offset commits to 100 ms boundaries", async () => {
-    const { world, consume, caughtUp } = await filled(60, 1);
+    const { world, consume, caughtUp } = await numberStream(60, 1);
     const times: number[] = [];
     const put: typeof world.store.put = (key, text, options) => {
       if (key.includes('/positions/')) times.push(world.clock.now());
@@ -607,13 +607,13 @@ describe('consumer group operations', () => {
   });
 
   it('reports a corrupt position as `state-damaged` instead of treating it as missing', async () => {
-    const { world, stream, offset } = await filled(1, 1);
+    const { world, stream, offset } = await numberStream(1, 1);
     await world.store.put(`stream/${(await world.end(stream.status())).id}/positions/g/0`, '{');
     await expect(offset()).rejects.toMatchObject({ code: 'state-damaged' });
   });
 
   it('reports the error and closes the consumer when its engine is closed', async () => {
-    const { world, consume } = await filled(0, 1);
+    const { world, consume } = await numberStream(0, 1);
     const consumer = consume(undefined, {}, { open: () => Promise.reject(new ClosedError('the engine')) });
     await world.run();
     expect([consumer.status().state, world.reports]).toMatchObject(['closed', [{ code: 'closed' }]]);
@@ -623,7 +623,7 @@ describe('consumer group operations', () => {
 describe('dead letters', () => {
   /** Writes three dead letters directly, as a third-party producer would. */
   async function withLetters(data = '1') {
-    const all = await filled(0, 1);
+    const all = await numberStream(0, 1);
     const { world } = all;
     const dead = await world.end(world.open().stream('s.g.dead').status());
     for (const id of 'abc')
@@ -632,7 +632,7 @@ describe('dead letters', () => {
   }
 
   it('`dropDead` and `replayDead` return 0 without creating a dead-letter stream', async () => {
-    const { world, group, consume } = await filled(0, 1);
+    const { world, group, consume } = await numberStream(0, 1);
     expect([await world.end(group.dropDead()), await world.end(consume().replayDead())]).toEqual([0, 0]);
     expect(await world.engine.list()).toHaveLength(1);
   });

@@ -9,17 +9,17 @@ import type { KillSetup } from '../../e2e/process/replicas.js';
 import { GROUPS, LAYOUT, openReplica } from './kill-setup.js';
 
 const [id, setup] = [process.argv[2]!, JSON.parse(process.argv[3]!) as KillSetup];
-const note = (...words: unknown[]): void => appendFileSync(setup.history, `${words.join(' ')}\n`);
+const logEvent = (...words: unknown[]): void => appendFileSync(setup.history, `${words.join(' ')}\n`);
 const stream = (await openReplica(setup, id)).stream('orders', LAYOUT);
 
 for (const group of GROUPS) {
   stream.consume(
     group,
     async (record) => {
-      note('started', record.id, group);
+      logEvent('started', record.id, group);
       await pause(systemClock, 40 * Math.random());
       if (Math.random() < 0.05) throw new Error('by chance');
-      note('finished', record.id, group);
+      logEvent('finished', record.id, group);
     },
     { ttlMs: 1000, drainMs: 500, maxAttempts: Infinity, backoffMs: 10, maxBackoffMs: 50 },
   );
@@ -28,7 +28,7 @@ for (const group of GROUPS) {
 const name = crypto.randomUUID().slice(0, 8);
 for (let n = 0; n < 60; n++) {
   const key = `${name}-${n % 3}`;
-  note('appended', `${key}/${n}`, (await stream.append({ id: `${key}/${n}`, key, data: n })).position);
+  logEvent('appended', `${key}/${n}`, (await stream.append({ id: `${key}/${n}`, key, data: n })).position);
   if (n === 0) console.log('ready');
   await pause(systemClock, 20);
 }

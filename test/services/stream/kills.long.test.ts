@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import type { StreamRecord } from '../../../src/entries/stream.js';
 import { bundledForTests } from '../../e2e/process/bundle.js';
-import { enginesHere, FAULTS, startReplicas } from '../../e2e/process/replicas.js';
+import { installedEngines, FAULTS, startReplicas } from '../../e2e/process/replicas.js';
 import { toArray } from '../../support/to-array.js';
 import { GROUPS, LAYOUT, openReplica } from './kill-setup.js';
 
@@ -39,7 +39,7 @@ it('the history checker detects each kind of anomaly', () => {
   ]);
 });
 
-describe.each(enginesHere('embedded', 'postgres', 'mariadb', 'redis', 'nats'))(
+describe.each(installedEngines('embedded', 'postgres', 'mariadb', 'redis', 'nats'))(
   `after ${FAULTS} kills and freezes on %s`,
   (name) => {
     it(

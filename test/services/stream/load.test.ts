@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { range } from '../jobs/world.js';
-import { counted } from './counted.js';
+import { spiedStream } from './spied-stream.js';
 
 describe('many readers in one process', () => {
   it('shares engine requests among 100 following readers', async () => {
-    const { world, stream, read, bounds } = counted(2);
+    const { world, stream, read, bounds } = spiedStream(2);
     await world.end(stream.status());
     const readers = range(100).map(() => stream.read({ follow: true }));
     const firsts = Promise.all(readers.map((reader) => reader.next()));
@@ -15,7 +15,7 @@ describe('many readers in one process', () => {
   });
 
   it('never serves a reader from a request that started before its call', async () => {
-    const { world, stream } = counted(1);
+    const { world, stream } = spiedStream(1);
     await world.end(stream.status());
     const early = stream.read().next();
     await world.run(1);
@@ -25,7 +25,7 @@ describe('many readers in one process', () => {
   });
 
   it('keeps a shared request running when one caller aborts', async () => {
-    const { world, stream } = counted(1);
+    const { world, stream } = spiedStream(1);
     await world.end(stream.append({ data: 1 }));
     const leaving = new AbortController();
     const [left, stayed] = [stream.read({ signal: leaving.signal }).next(), stream.read().next()];
@@ -36,7 +36,7 @@ describe('many readers in one process', () => {
   });
 
   it('shares status polls among concurrent `waitFor` calls', async () => {
-    const { world, stream, get } = counted(1);
+    const { world, stream, get } = spiedStream(1);
     const { position } = await world.end(stream.append({ data: 1 }));
     const waits = [];
     while (waits.length < 30) {
@@ -52,7 +52,7 @@ describe('many readers in one process', () => {
   });
 
   it("shares bounds requests among a consumer's partitions", async () => {
-    const { world, stream, bounds } = counted(32);
+    const { world, stream, bounds } = spiedStream(32);
     await world.end(stream.consume('g', () => {}).group.untilCaughtUp());
     expect(bounds.mock.calls.length).toBeLessThan(10);
   });
@@ -60,7 +60,7 @@ describe('many readers in one process', () => {
 
 describe('reading a backlog', () => {
   it('prefetches the next page while the reader processes the current page', async () => {
-    const { world, stream, read } = counted(1);
+    const { world, stream, read } = spiedStream(1);
     for (let pages = 0; pages < 3; pages++) await world.end(stream.append(range(1000).map((data) => ({ data }))));
     const batches = stream.readBatches();
     await world.end(batches.next());

@@ -2,7 +2,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { z } from 'zod';
 import { Streams, type StreamEngine, type Stream } from '../../../src/entries/stream.js';
 import { toArray } from '../../support/to-array.js';
-import { away, never, range } from '../jobs/world.js';
+import { unavailable, never, range } from '../jobs/world.js';
 import { dataIn, World } from './world.js';
 
 const numbers = (count: number, keys = 4) => range(count).map((data) => ({ key: `k${data % keys}`, data }));
@@ -33,7 +33,7 @@ describe('appending', () => {
     let lost = 2;
     const append: StreamEngine['append'] = async (stream, appends) => {
       const answers = await world.engine.append(stream, appends);
-      if (lost-- > 0) throw away();
+      if (lost-- > 0) throw unavailable();
       return answers;
     };
     const stream = world.open({ append }).stream('s', { versioned: true });
@@ -322,7 +322,7 @@ describe('reading with `follow: true`', () => {
   it('reports a long outage and continues after it', async () => {
     const world = new World();
     const read: StreamEngine['read'] = (stream, partition, from) =>
-      world.clock.now() < 60_000 ? Promise.reject(away()) : world.engine.read(stream, partition, from);
+      world.clock.now() < 60_000 ? Promise.reject(unavailable()) : world.engine.read(stream, partition, from);
     const { seen } = await follow(world, { read });
     await world.end(world.open().stream('s').append({ data: 1 }));
     await world.run(70_000);

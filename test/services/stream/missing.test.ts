@@ -43,7 +43,7 @@ describe('a stream that does not exist', () => {
 
 describe('starting at a timestamp in a trimmed stream', () => {
   /** Creates records at 0, 10, 20 and 30 ms, and trims the ones earlier than `before`. */
-  async function trimmed(changes: Partial<StreamEngine> = {}, before = 15) {
+  async function trimmedStream(changes: Partial<StreamEngine> = {}, before = 15) {
     const world = new World();
     const stream = world.open(changes).stream('s');
     const start = world.clock.wall();
@@ -60,7 +60,7 @@ describe('starting at a timestamp in a trimmed stream', () => {
     [10, 1],
     [11, 0],
   ])('reading from %i ms reports %i error(s) if the record at 10 ms was trimmed', async (ms, count) => {
-    const { world, stream, at } = await trimmed();
+    const { world, stream, at } = await trimmedStream();
     expect(await dataIn(stream.read({ from: at(ms) }))).toEqual([20, 30]);
     expect(world.reports).toHaveLength(count);
   });
@@ -72,14 +72,14 @@ describe('starting at a timestamp in a trimmed stream', () => {
   ])(
     'without a stored trim time, reading from %i ms after a trim at %i ms reports %i error(s)',
     async (ms, before, count) => {
-      const { world, stream, at } = await trimmed({ trimmedTime: async () => null }, before);
+      const { world, stream, at } = await trimmedStream({ trimmedTime: async () => null }, before);
       await toArray(stream.read({ from: at(ms) }));
       expect(world.reports).toHaveLength(count);
     },
   );
 
   it('reports `trimmed` when a seek or a new group starts at a trimmed time', async () => {
-    const { world, stream, at } = await trimmed();
+    const { world, stream, at } = await trimmedStream();
     await world.end(stream.group('a').seek(at(5)));
     await world.end(stream.consume('b', () => {}, { from: at(5) }).group.untilCaughtUp());
     expect(world.reports).toMatchObject([{ code: 'trimmed' }, { code: 'trimmed' }]);
@@ -104,7 +104,7 @@ it.each([
 );
 
 describe('a retention limit set by another process', () => {
-  async function limited() {
+  async function limitedStream() {
     const world = new World();
     const stream = world.open().stream('s');
     const add = (length: number) => stream.append([1, 2, 3].map(() => ({ data: 'x'.repeat(length) })));
@@ -115,7 +115,7 @@ describe('a retention limit set by another process', () => {
   }
 
   it('takes effect within a minute', async () => {
-    const { world, stream } = await limited();
+    const { world, stream } = await limitedStream();
     await world.clock.run(60_000);
     expect(await stream.status()).toMatchObject({ maxBytes: 500, bounds: [{ start: 2 }] });
   });
@@ -124,14 +124,14 @@ describe('a retention limit set by another process', () => {
     [300_000, 0],
     [400_000, 5],
   ])('is reloaded after 1 MiB of appends: three %i-byte records move the start to %i', async (length, start) => {
-    const { world, stream, add } = await limited();
+    const { world, stream, add } = await limitedStream();
     await add(length);
     await world.clock.run(10);
     expect((await stream.status()).bounds).toMatchObject([{ start }]);
   });
 
   it('is no longer polled once the stream is deleted', async () => {
-    const { world, stream } = await limited();
+    const { world, stream } = await limitedStream();
     await world.engine.delete(await stream.status());
     const find = vi.spyOn(world.engine, 'find');
     await world.clock.run(200_000);

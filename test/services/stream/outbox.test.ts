@@ -20,7 +20,7 @@ const add = (...messages: readonly OutboxMessage[]): Promise<void> =>
     for (const message of messages) await outbox.add(query, message);
   });
 
-async function relayed(options = {}): Promise<StreamRecord[]> {
+async function relayAll(options = {}): Promise<StreamRecord[]> {
   await using relay = outbox.relay(toStream(orders), options);
   await relay.idle();
   const records: StreamRecord[] = [];
@@ -33,7 +33,7 @@ it('relays an outbox message as a record with its id, key, body and trace', asyn
   await add({ id: 'traced', key: 'a', body: { total: 20 } });
   await outbox.database.transaction((query) => query('UPDATE quorate_outbox SET traceparent = $1', [traceparent]));
   await add({ id: 'plain', key: 'a', body: null });
-  expect((await relayed()).map(({ id, key, data, headers }) => ({ id, key, data, headers }))).toEqual([
+  expect((await relayAll()).map(({ id, key, data, headers }) => ({ id, key, data, headers }))).toEqual([
     { id: 'traced', key: 'a', data: { total: 20 }, headers: { traceparent } },
     { id: 'plain', key: 'a', data: null, headers: {} },
   ]);
@@ -42,15 +42,15 @@ it('relays an outbox message as a record with its id, key, body and trace', asyn
 it('deduplicates an outbox message that is relayed twice', async () => {
   const message = { id: 'once', key: 'a', body: 1 };
   await add(message);
-  await relayed();
+  await relayAll();
   await add(message, { key: 'a', body: 2 });
-  expect((await relayed()).map(({ data }) => data)).toEqual([1, 2]);
+  expect((await relayAll()).map(({ data }) => data)).toEqual([1, 2]);
 });
 
 it('keeps per-key order while batching many keys into one request', async () => {
   const append = vi.spyOn(streams.engine, 'append');
   await add(...Array.from({ length: 300 }, (_, n) => ({ key: `${n % 100}`, body: n })));
-  const records = await relayed();
+  const records = await relayAll();
   for (let n = 0; n < 100; n++)
     expect(records.filter(({ key }) => key === `${n}`).map(({ data }) => data)).toEqual([n, n + 100, n + 200]);
   expect(append.mock.calls.length).toBeLessThan(10);
@@ -58,7 +58,7 @@ it('keeps per-key order while batching many keys into one request', async () => 
 
 it('an oversized outbox message fails and blocks only its own key', async () => {
   await add({ key: 'a', body: 'a'.repeat(600_000) }, { key: 'a', body: 1 }, { key: 'b', body: 2 });
-  expect(await relayed({ onError() {} })).toMatchObject([{ data: 2 }]);
+  expect(await relayAll({ onError() {} })).toMatchObject([{ data: 2 }]);
   expect(await outbox.failing()).toMatchObject([{ key: 'a', reason: expect.stringContaining('bytes') }]);
 });
 

@@ -3,7 +3,7 @@ import { pause } from '../../../src/base/waiting/index.js';
 import { QuorateError } from '../../../src/entries/core.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { PartitionRun } from '../../../src/services/stream/groups/partition-run.js';
-import { away, range } from '../jobs/world.js';
+import { unavailable, range } from '../jobs/world.js';
 
 function open(until = Infinity) {
   const clock = new VirtualClock();
@@ -87,7 +87,7 @@ it('`serverHas` is false for a moved or out-of-range record, and rejects during 
     .mockResolvedValueOnce({ records: [{ offset: 4, id: 'a' }] })
     .mockRejectedValueOnce(new QuorateError('trimmed', 'gone'))
     .mockRejectedValueOnce(new QuorateError('foreign-position', 'gone'))
-    .mockRejectedValueOnce(away());
+    .mockRejectedValueOnce(unavailable());
   expect([await has(), await has(), await has()]).toEqual([false, false, false]);
   await expect(has()).rejects.toThrow('no route');
 });

@@ -3,7 +3,7 @@ import { VirtualClock } from '../../../src/entries/testing.js';
 import { Link } from '../../../src/services/engine-client/link.js';
 import { Log } from '../../../src/services/stream/log.js';
 import { ReadAhead } from '../../../src/services/stream/read-ahead.js';
-import { away, range } from '../jobs/world.js';
+import { unavailable, range } from '../jobs/world.js';
 import { infoOf } from './samples.js';
 
 /** A reader of partitions with 5,000 records. */
@@ -52,7 +52,7 @@ it('drops prefetched pages when the reader jumps to another offset', async () =>
 });
 
 it.each([
-  ['failed', () => Promise.reject(away())],
+  ['failed', () => Promise.reject(unavailable())],
   ['reached the end', async () => ({ records: [], next: 5000, end: 5000 })],
 ])('refetches a prefetched page that %s', async (_, answer) => {
   const { read, request, pageAt } = open();

@@ -7,12 +7,12 @@ import { CrashDetector } from '../../../src/services/stream/groups/crash-detecto
 import type { CommitMetadata } from '../../../src/services/stream/groups/offset-committer.js';
 import { resume } from '../../../src/services/stream/groups/resume.js';
 import { never, range } from '../jobs/world.js';
-import { filled } from './filled.js';
+import { numberStream } from './number-stream.js';
 import { overlay, World } from './world.js';
 
 /** A stream with three records, and a consumer database that can be backed up, restored and wiped. */
-async function ledger() {
-  const all = await filled(3, 1);
+async function setUpLedger() {
+  const all = await numberStream(3, 1);
   const { world, stream } = all;
   const sqlite = new Sqlite(':memory:');
   sqlite.exec('CREATE TABLE seen (n int)');
@@ -38,7 +38,7 @@ it.each([
   ['transaction', 500],
   ['connection', 1500],
 ] as const)("`untilCaughtUp` resolves while its caller holds the database's only %s", async (hold, timeoutMs) => {
-  const { world, group, options, start, caughtUp } = await ledger();
+  const { world, group, options, start, caughtUp } = await setUpLedger();
   start();
   await caughtUp();
   await expect(world.end(options.database[hold](() => group.untilCaughtUp({ timeoutMs })))).resolves.toBeUndefined();
@@ -48,32 +48,32 @@ describe('a consumer database that was restored or wiped', () => {
   it.each(['restore', 'wipe'] as const)(
     'redelivers lost records after a %s, except records that a seek skipped',
     async (loss) => {
-      const books = await ledger();
+      const ledger = await setUpLedger();
       const work = async () => {
-        const consumer = books.start();
-        await books.world.run(1);
-        await books.caughtUp();
-        await books.world.end(consumer.close());
+        const consumer = ledger.start();
+        await ledger.world.run(1);
+        await ledger.caughtUp();
+        await ledger.world.end(consumer.close());
       };
       await work();
-      books.backUp();
+      ledger.backUp();
       for (const from of [3, 6]) {
-        await books.append(from, from + 2);
+        await ledger.append(from, from + 2);
         await work();
-        await books.append(from + 2, from + 3);
-        await books.seek(from + 3);
+        await ledger.append(from + 2, from + 3);
+        await ledger.seek(from + 3);
         await work();
       }
-      expect(books.options.log).not.toHaveBeenCalled();
-      books[loss]();
+      expect(ledger.options.log).not.toHaveBeenCalled();
+      ledger[loss]();
       await work();
-      expect(books.rows()).toEqual([0, 1, 2, 3, 4, 6, 7]);
-      expect(books.options.log).toHaveBeenCalledOnce();
+      expect(ledger.rows()).toEqual([0, 1, 2, 3, 4, 6, 7]);
+      expect(ledger.options.log).toHaveBeenCalledOnce();
     },
   );
 
   it.each(['write', 'wait', 'timer'])('a running consumer detects the restore on its next %s', async (by) => {
-    const { world, start, caughtUp, append, backUp, restore, rows } = await ledger();
+    const { world, start, caughtUp, append, backUp, restore, rows } = await setUpLedger();
     start();
     await caughtUp();
     backUp();
@@ -86,7 +86,7 @@ describe('a consumer database that was restored or wiped', () => {
   });
 
   it('marks a projection as not ready in all processes until it has caught up', async () => {
-    const { world, stream, add, options, wipe, rows } = await ledger();
+    const { world, stream, add, options, wipe, rows } = await setUpLedger();
     const totals = new Projection(stream, 'p');
     const reader = new Projection(world.open().stream('s'), 'p');
     const stopped = await world.end(totals.run(1, () => {}));
@@ -104,7 +104,7 @@ describe('a consumer database that was restored or wiped', () => {
   });
 
   it('a read-only process detects the restore if it is given the database', async () => {
-    const { world, stream, add, options, append, backUp, restore } = await ledger();
+    const { world, stream, add, options, append, backUp, restore } = await setUpLedger();
     const given = { database: options.database };
     const elsewhere = world.open().stream('s');
     const group = elsewhere.group('p-v1', given);
@@ -130,7 +130,7 @@ describe('a consumer database that was restored or wiped', () => {
   });
 
   it('`status` reads lag from the database, and falls back to the engine if the database hangs', async () => {
-    const { world, start, caughtUp, wipe, options, stream } = await ledger();
+    const { world, start, caughtUp, wipe, options, stream } = await setUpLedger();
     const { group } = start();
     await caughtUp();
     await world.end(group.pause());
@@ -143,7 +143,7 @@ describe('a consumer database that was restored or wiped', () => {
   });
 
   it('warns once when a restore undoes a dead-letter replay', async () => {
-    const { world, stream, start, caughtUp, options, backUp, restore } = await ledger();
+    const { world, stream, start, caughtUp, options, backUp, restore } = await setUpLedger();
     const broken = stream.consume('g', () => Promise.reject(new Error('bug')), {
       database: options.database,
       maxAttempts: 1,
@@ -164,19 +164,19 @@ describe('a consumer database that was restored or wiped', () => {
   describe('a backup older than some dead letters', () => {
     /** Records 0 to 2 are dead-lettered before the backup, and records 3 to 5 after it. */
     async function restored() {
-      const books = await ledger();
-      const { world, stream, options } = books;
+      const ledger = await setUpLedger();
+      const { world, stream, options } = ledger;
       const fail = async () => {
         const broken = stream.consume('g', () => Promise.reject(new Error('bug')), { ...options, maxAttempts: 1 });
-        await books.caughtUp();
+        await ledger.caughtUp();
         await world.end(broken.close());
       };
       await fail();
-      books.backUp();
-      await books.append(3, 6);
+      ledger.backUp();
+      await ledger.append(3, 6);
       await fail();
-      books.restore();
-      return { ...books, fail };
+      ledger.restore();
+      return { ...ledger, fail };
     }
 
     it('does not replay dead letters whose records were handled after the restore', async () => {
@@ -234,14 +234,14 @@ describe('a consumer database that was restored or wiped', () => {
       [[0, 1]],
     ],
     [1, { at: 1, seek: 's' }, 3, []],
-  ])('from offset 3, a seek to %i with metadata %j resumes at %i and skips %j', (to, note, offset, skips) => {
-    const told = { offset: to, isCopy: true, seek: { id: 's', offset: to } };
-    expect(resume({ offset: 3, seek: '' }, told, note)).toEqual({ offset, skips });
+  ])('from offset 3, a seek to %i with metadata %j resumes at %i and skips %j', (to, metadata, offset, skips) => {
+    const assignment = { offset: to, isCopy: true, seek: { id: 's', offset: to } };
+    expect(resume({ offset: 3, seek: '' }, assignment, metadata)).toEqual({ offset, skips });
   });
 });
 
 it('persists which records finished ahead of a failing record, while still running', async () => {
-  const { world, stream, consume } = await filled(9, 9, 1);
+  const { world, stream, consume } = await numberStream(9, 9, 1);
   consume((n) => (n === 0 ? Promise.reject(new Error('down')) : Promise.resolve()));
   await world.run(5000);
   const { id } = await world.end(stream.status());
@@ -250,7 +250,7 @@ it('persists which records finished ahead of a failing record, while still runni
 });
 
 it.each([false, true])('does not count a `RetryLaterError` as an attempt (database: %s)', async (hasDatabase) => {
-  const { stream, options, caughtUp } = await ledger();
+  const { stream, options, caughtUp } = await setUpLedger();
   const attempts: number[] = [];
   const handle = (_: unknown, { attempt }: { attempt: number }) => {
     if (attempts.push(attempt) <= 12) throw new RetryLaterError({ delayMs: 10 });
@@ -270,7 +270,7 @@ describe('a record that crashes its process', () => {
   ])(
     'with database %s and maxAttempts %s, dead-letters only that record after %i crashes',
     async (hasDatabase, maxAttempts, expected) => {
-      const { world, group, seen, consume } = await filled(9, 9, 2);
+      const { world, group, seen, consume } = await numberStream(9, 9, 2);
       const database = sqliteDatabase(new Sqlite(':memory:'), { clock: world.clock });
       let crashes = 0;
       let isDown = false;
@@ -306,10 +306,10 @@ describe('a record that crashes its process', () => {
     },
   );
 
-  function open(note: CommitMetadata) {
+  function open(metadata: CommitMetadata) {
     const { clock } = new World();
     const save = vi.fn(async () => {});
-    const crashes = new CrashDetector({ clock } as never, note, save);
+    const crashes = new CrashDetector({ clock } as never, metadata, save);
     const begin = (ageMs: number) => crashes.begin({ records: [{ time: clock.wall() - ageMs }], end: 9 } as never);
     return { clock, save, crashes, begin };
   }
@@ -323,24 +323,24 @@ describe('a record that crashes its process', () => {
   ])(
     'after %i crashes, %i ms of uptime and %i of 9 records, the crash count is %s',
     async (before, ms, offset, after) => {
-      const note = { crashes: before, strikes: { 7: 1, 9: 1 } };
-      const { clock, crashes, begin } = open(note);
+      const metadata = { crashes: before, strikes: { 7: 1, 9: 1 } };
+      const { clock, crashes, begin } = open(metadata);
       await begin(1);
       await begin(1);
       clock.advance(ms);
       crashes.advance(offset);
-      expect(note).toEqual({ crashes: after, strikes: { 9: 1 } });
+      expect(metadata).toEqual({ crashes: after, strikes: { 9: 1 } });
     },
   );
 
   it('does not reset the crash count while the offset has not advanced', async () => {
-    const note = {};
-    const { clock, crashes, begin } = open(note);
+    const metadata = {};
+    const { clock, crashes, begin } = open(metadata);
     crashes.advance(0);
     await begin(1);
     clock.advance(5000);
     crashes.advance(0);
-    expect(note).toEqual({ crashes: 1 });
+    expect(metadata).toEqual({ crashes: 1 });
   });
 
   it('writes no crash marker when there is no backlog', async () => {
@@ -350,13 +350,13 @@ describe('a record that crashes its process', () => {
   });
 
   it('runs a suspect record after waiting 30 s for a hung one, and clears it if it succeeds', async () => {
-    const note = { strikes: { 5: 1 } };
-    const { clock, crashes } = open(note);
+    const metadata = { strikes: { 5: 1 } };
+    const { clock, crashes } = open(metadata);
     const { signal } = new AbortController();
     void crashes.watch(3, signal, never);
     const startedAt = crashes.watch(5, signal, async () => clock.now());
     await clock.run(31_000);
-    expect([await startedAt, note.strikes]).toEqual([30_000, { 3: 1 }]);
+    expect([await startedAt, metadata.strikes]).toEqual([30_000, { 3: 1 }]);
   });
 });
 
@@ -364,7 +364,7 @@ it.each([
   ['a commit', true],
   ['only a seek', false],
 ])("with `from: 'end'` and %s, reads an uncommitted partition from the start: %s", async (_, commits) => {
-  const { world, stream, seen, consume, caughtUp } = await filled(9, 9, 2);
+  const { world, stream, seen, consume, caughtUp } = await numberStream(9, 9, 2);
   const info = await world.end(stream.status());
   const offset = info.bounds[0]!.end;
   const progress = JSON.stringify({ token: '0', offset, isCopy: false, seek: null });

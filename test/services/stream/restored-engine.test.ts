@@ -4,11 +4,11 @@ import { QuorateError } from '../../../src/entries/core.js';
 import { sqliteDatabase } from '../../../src/entries/sql.js';
 import type { StreamEngine } from '../../../src/entries/stream.js';
 import { PositionTable } from '../../../src/services/stream/groups/position-table.js';
-import { filled } from './filled.js';
+import { numberStream } from './number-stream.js';
 
 /** A group that has handled three of five records, and has stopped. */
-async function stopped(hasDatabase: boolean, reusesOffsets: boolean) {
-  const all = await filled(3, 1);
+async function stoppedGroup(hasDatabase: boolean, reusesOffsets: boolean) {
+  const all = await numberStream(3, 1);
   const { world } = all;
   const options: object = hasDatabase
     ? { database: sqliteDatabase(new Sqlite(':memory:'), { clock: world.clock }) }
@@ -36,7 +36,7 @@ describe.each([
   ['a separate store', false, true],
 ])('a group position stored in %s', (_, hasDatabase, reusesOffsets) => {
   it('stays valid if the engine lost only later records', async () => {
-    const { start, seen, codes } = await stopped(hasDatabase, reusesOffsets);
+    const { start, seen, codes } = await stoppedGroup(hasDatabase, reusesOffsets);
     await start(3);
     expect([seen, codes()]).toEqual([[0, 1, 2, 3, 4], []]);
   });
@@ -45,7 +45,7 @@ describe.each([
     [2, [2, 3, 4]],
     [3, [3, 4]],
   ])('is rejected after the engine lost the last handled record, until a seek to %i', async (offset, rest) => {
-    const { world, stream, group, start, seen, codes, caughtUp } = await stopped(hasDatabase, reusesOffsets);
+    const { world, stream, group, start, seen, codes, caughtUp } = await stoppedGroup(hasDatabase, reusesOffsets);
     await world.end((await start(2)).close());
     await start(2);
     expect([seen, codes()]).toEqual([[0, 1, 2], ['foreign-position']]);
@@ -62,7 +62,7 @@ it.each([
 ] as const)(
   'when rereading the last handled record fails with %s, the group reaches offset %i',
   async (code, count) => {
-    const { world, start, seen } = await stopped(true, false);
+    const { world, start, seen } = await stoppedGroup(true, false);
     await start(Infinity, new QuorateError(code, 'no record'));
     await world.run(60_000);
     expect(seen).toHaveLength(count);

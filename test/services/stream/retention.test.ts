@@ -1,7 +1,7 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { memoryStreams, type StreamInfo, type Streams } from '../../../src/entries/stream.js';
 import { sqlStreams } from '../../../src/entries/stream/sql.js';
-import { sqliteAt } from '../jobs/sql/bench.js';
+import { sqliteAt } from '../jobs/sql/fixtures.js';
 import { append, definition, readAll, record, World } from './embedded/world.js';
 
 const PARTITIONS = [0, 1, 2];

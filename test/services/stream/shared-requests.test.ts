@@ -2,7 +2,7 @@ import { expect, it, vi } from 'vitest';
 import { pause } from '../../../src/base/waiting/index.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { SharedRequests } from '../../../src/services/stream/shared-requests.js';
-import { away, range } from '../jobs/world.js';
+import { unavailable, range } from '../jobs/world.js';
 import { World } from './world.js';
 
 function open() {
@@ -64,7 +64,7 @@ it("concurrent `waitFor` calls share requests, and query only the position's par
 
 it('a failed request does not fail the callers of the next request', async () => {
   const { clock, request, ask } = open();
-  request.mockImplementationOnce(() => pause(clock, 10).then(() => Promise.reject(away())));
+  request.mockImplementationOnce(() => pause(clock, 10).then(() => Promise.reject(unavailable())));
   const first = ask();
   await clock.run(1);
   const second = ask();

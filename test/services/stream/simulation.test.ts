@@ -11,10 +11,10 @@ import { budget, seedsFor } from '../../support/budget.js';
 import { toArray } from '../../support/to-array.js';
 import { SimulatedProcess } from '../coordination/simulated-process.js';
 import { drive } from '../jobs/drive.js';
-import { away, never, range } from '../jobs/world.js';
+import { unavailable, never, range } from '../jobs/world.js';
 import { overlay, World } from './world.js';
 
-const [STORM_MS, TTL_MS, PARTITIONS] = [budget(5000, 12_000), 1000, 3];
+const [FAULT_PHASE_MS, TTL_MS, PARTITIONS] = [budget(5000, 12_000), 1000, 3];
 
 /** Processes that append, follow and consume in two groups, while they are killed, frozen and cut off, and requests are lost or late. */
 class Simulation {
@@ -37,13 +37,13 @@ class Simulation {
     this.sqlite.exec('CREATE TABLE handled (n integer PRIMARY KEY AUTOINCREMENT, id text)');
   }
 
-  get #isStormy(): boolean {
-    return this.world.clock.now() < STORM_MS;
+  get #isFaultPhase(): boolean {
+    return this.world.clock.now() < FAULT_PHASE_MS;
   }
 
   async run(): Promise<void> {
     for (const at of range(3)) this.#start(at);
-    while (this.#isStormy) {
+    while (this.#isFaultPhase) {
       await this.world.sleep(1500 * this.#random());
       const [at, dice] = [Math.floor(3 * this.#random()), this.#random()];
       const process = this.#processes[at]!;
@@ -92,7 +92,7 @@ class Simulation {
     })().catch((error: unknown) => this.faults.push(`a follower ended: ${String(error)}`));
     for (const key of range(2).map(() => `k${this.#started++}`))
       void (async () => {
-        for (let n = 0; this.#isStormy; n++) {
+        for (let n = 0; this.#isFaultPhase; n++) {
           const id = `${key}/${n}`;
           const { position } = await stream.append({ id, key, data: n === 0 ? null : `${key}/${n - 1}` });
           this.acknowledged.set(id, position);
@@ -112,11 +112,11 @@ class Simulation {
       ...{ name: 'memory', caps: { ...store.caps, guards: this.#started % 4 === 0 }, clock, close: async () => {} },
       ...(this.#remote(clock, overlay<StoreEngine>(store, { put }), 'get put delete list') as StoreEngine),
       openSession: async (ttlMs) => {
-        const session = await this.#reach(clock, () => store.openSession(ttlMs));
+        const session = await this.#send(clock, () => store.openSession(ttlMs));
         return { ...session, ...this.#remote(clock, session, 'renew end') };
       },
       subscribe: (prefix, push, gap) =>
-        this.#reach(clock, () =>
+        this.#send(clock, () =>
           store.subscribe(prefix, (change) => clock.receive(() => (clock.isCutOff ? gap() : push(change)))),
         ),
     };
@@ -137,7 +137,7 @@ class Simulation {
     const remote =
       (name: string) =>
       (...values: unknown[]) =>
-        this.#reach(process, () => methods[name]!(...values));
+        this.#send(process, () => methods[name]!(...values));
     return Object.fromEntries(names.split(' ').map((name) => [name, remote(name)])) as Partial<Target>;
   }
 
@@ -145,18 +145,18 @@ class Simulation {
    * Sends a request over a faulty network. The request or its response may be lost, or arrive long after the sender has
    * timed out.
    */
-  async #reach<Result>(process: SimulatedProcess, call: () => Promise<Result>): Promise<Result> {
-    const dice = this.#isStormy ? this.#random() : 1;
-    const back = () => new Promise<void>((resolve) => process.receive(resolve));
+  async #send<Result>(process: SimulatedProcess, call: () => Promise<Result>): Promise<Result> {
+    const dice = this.#isFaultPhase ? this.#random() : 1;
+    const deliver = () => new Promise<void>((resolve) => process.receive(resolve));
     await this.world.sleep(10 * this.#random());
     if (dice < 0.02)
       void this.world
         .sleep(2 * TTL_MS * this.#random())
         .then(call)
         .catch(() => {});
-    if (process.isCutOff || dice < 0.04) return back().then(() => Promise.reject(away()));
-    const result = await call().finally(back);
-    if (dice < 0.06) throw away();
+    if (process.isCutOff || dice < 0.04) return deliver().then(() => Promise.reject(unavailable()));
+    const result = await call().finally(deliver);
+    if (dice < 0.06) throw unavailable();
     return dice < 0.062 ? never() : result;
   }
 }

@@ -3,7 +3,7 @@ import { QuorateError } from '../../../src/entries/core.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { Link } from '../../../src/services/engine-client/link.js';
 import { Sweeper } from '../../../src/services/stream/sweeper.js';
-import { away } from '../jobs/world.js';
+import { unavailable } from '../jobs/world.js';
 import { infoOf } from './samples.js';
 
 function open() {
@@ -29,7 +29,7 @@ it('sweeps each time that small appends add up to a sixteenth of maxBytes', asyn
 
 it('keeps sweeping until no work is left, even after a failure', async () => {
   const { clock, sweep, start } = open();
-  sweep.mockResolvedValueOnce(true).mockRejectedValueOnce(away()).mockResolvedValueOnce(true);
+  sweep.mockResolvedValueOnce(true).mockRejectedValueOnce(unavailable()).mockResolvedValueOnce(true);
   start();
   await clock.run(5000);
   expect(sweep).toHaveBeenCalledTimes(4);

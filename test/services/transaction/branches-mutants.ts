@@ -51,7 +51,7 @@ export const branchesMutants: readonly Mutant[] = [
   },
   {
     name: "XA: MariaDB's OK to an XA COMMIT from another connection is trusted",
-    suite: 'test/services/transaction/xa/kept-connections.system.test.ts',
+    suite: 'test/services/transaction/xa/pinned-connections.system.test.ts',
     file: 'services/transaction/xa/mysql.ts',
     find: "return isOwn || decision === 'abort' ||",
     replace: 'return true ||',

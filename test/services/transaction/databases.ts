@@ -31,9 +31,9 @@ export interface DatabaseHost {
   /**
    * Opens a separate pool, as another process would.
    *
-   * @param by - the database wrappers to use, for tests that run against a built package
+   * @param wrappers - the database wrappers to use, for tests that run against a built package
    */
-  open(by?: typeof drivers): Database;
+  open(wrappers?: typeof drivers): Database;
   /** The database URL, as passed on the command line. */
   readonly address: string;
   /** The server; `null` for SQLite. */
@@ -46,7 +46,7 @@ export interface DatabaseHost {
  * The fixture that {@link onDatabases} passes to tests. `name` and `dialect` are available immediately; the rest is set
  * before the first test.
  */
-export type DatabasesHere = DatabaseHost & { readonly database: Database };
+export type DatabaseFixture = DatabaseHost & { readonly database: Database };
 
 function sqliteHost(isDurable: boolean): DatabaseHost {
   const folder = mkdtempSync(join(tmpdir(), 'quorate-sqlite-'));
@@ -56,12 +56,12 @@ function sqliteHost(isDurable: boolean): DatabaseHost {
     dialect: 'sqlite',
     address: `sqlite:${join(folder, 'test.db')}`,
     server: null,
-    open(by = drivers) {
+    open(wrappers = drivers) {
       const handle = new Sqlite(join(folder, 'test.db'));
       handle.exec('PRAGMA journal_mode = WAL');
       handle.exec(`PRAGMA synchronous = ${isDurable ? 'FULL' : 'OFF'}`);
       handles.push(handle);
-      return by.sqliteDatabase(handle);
+      return wrappers.sqliteDatabase(handle);
     },
     async stop() {
       for (const handle of handles) handle.close();
@@ -78,11 +78,11 @@ async function postgresHost(isDurable: boolean): Promise<DatabaseHost> {
     dialect: 'postgres',
     address: `postgres://postgres@127.0.0.1:${server.port}/postgres`,
     server,
-    open(by = drivers) {
+    open(wrappers = drivers) {
       const pool = new pg.Pool({ host: '127.0.0.1', port: server.port, user: 'postgres', max: 8 });
       pool.on('error', () => {}); // connections end with the server
       pools.push(pool);
-      return by.postgresDatabase(pool);
+      return wrappers.postgresDatabase(pool);
     },
     async stop() {
       await Promise.all(pools.map((pool) => pool.end()));
@@ -99,11 +99,11 @@ async function mysqlHost(name: 'mariadb' | 'mysql', isDurable: boolean): Promise
     dialect: 'mysql',
     address: `mysql://root@127.0.0.1:${server.port}/test`,
     server,
-    open(by = drivers) {
+    open(wrappers = drivers) {
       const options = { host: '127.0.0.1', port: server.port, user: 'root', database: 'test', connectionLimit: 8 };
       const pool = createPool(options);
       pools.push(pool);
-      return by.mysqlDatabase(pool);
+      return wrappers.mysqlDatabase(pool);
     },
     async stop() {
       await Promise.all(pools.map((pool) => pool.end()));
@@ -120,48 +120,48 @@ const hosts: Readonly<Record<DatabaseName, (isDurable: boolean) => DatabaseHost 
 };
 
 /** SQLite and the installed servers, restricted to `TEST_DATABASES` if that is set. */
-const databasesHere = (Object.keys(hosts) as DatabaseName[])
+const availableDatabases = (Object.keys(hosts) as DatabaseName[])
   .filter((name) => name === 'sqlite' || isInstalled(name))
   .filter((name) => process.env['TEST_DATABASES']?.split(',').includes(name) ?? true);
 
 const dialectOf = (name: DatabaseName): SqlDialect => (name === 'mariadb' ? 'mysql' : name);
 
 /** The dialects available on this machine: SQLite, plus the installed servers. */
-export const dialectsHere: readonly SqlDialect[] = [...new Set(databasesHere.map(dialectOf))];
+export const availableDialects: readonly SqlDialect[] = [...new Set(availableDatabases.map(dialectOf))];
 
 /**
  * Starts a database. For the `mysql` dialect, MariaDB is used if installed. Commits are synced to disk only with
  * `isDurable`.
  */
 export async function startDatabase(dialect: SqlDialect, { isDurable = false } = {}): Promise<DatabaseHost> {
-  return hosts[databasesHere.find((name) => dialectOf(name) === dialect) ?? dialect](isDurable);
+  return hosts[availableDatabases.find((name) => dialectOf(name) === dialect) ?? dialect](isDurable);
 }
 
 /** The available dialects other than SQLite. */
-export const serversHere = dialectsHere.filter((dialect) => dialect !== 'sqlite');
+export const availableServers = availableDialects.filter((dialect) => dialect !== 'sqlite');
 
 /** All servers, for tests of behaviour that differs between MySQL and MariaDB. */
 export const ALL_SERVERS: readonly DatabaseName[] = ['postgres', 'mariadb', 'mysql'];
 
 /** MySQL is slow to start and gets the same statements as MariaDB, so most tests use it only in thorough runs. */
-const USUAL_SERVERS = budget<readonly DatabaseName[]>(['postgres', 'mariadb'], ALL_SERVERS);
+const DEFAULT_SERVERS = budget<readonly DatabaseName[]>(['postgres', 'mariadb'], ALL_SERVERS);
 
 /** The first start of a server also creates its files, which takes MySQL a minute on a busy machine. */
 const FIRST_START_MS = 240_000;
 
-type Tests = (here: DatabasesHere) => void;
+type Tests = (fixture: DatabaseFixture) => void;
 
 /** Runs the same tests on a fresh instance of each named database that is installed. */
 export function onDatabases(names: readonly DatabaseName[], title: string, tests: Tests): void {
   for (const name of names) {
-    describe.runIf(databasesHere.includes(name))(`${title} on ${name}`, () => {
-      const here = { name, dialect: dialectOf(name) } as DatabasesHere;
+    describe.runIf(availableDatabases.includes(name))(`${title} on ${name}`, () => {
+      const fixture = { name, dialect: dialectOf(name) } as DatabaseFixture;
       beforeAll(async () => {
         const host = await hosts[name](false);
-        Object.assign(here, host, { database: host.open() });
+        Object.assign(fixture, host, { database: host.open() });
         return () => host.stop();
       }, FIRST_START_MS);
-      tests(here);
+      tests(fixture);
     });
   }
 }
@@ -176,11 +176,11 @@ export function onSqlite(title: string, tests: Tests): void {
 
 /** Runs tests on each database server. Use it in system tests only. */
 export function onEachServer(title: string, tests: Tests): void {
-  onDatabases(USUAL_SERVERS, title, tests);
+  onDatabases(DEFAULT_SERVERS, title, tests);
 }
 
 /** Runs tests on SQLite and each server. Use it in system tests that start processes or wait in real time. */
-export function onEachDatabase(title: string, tests: Tests, dialects = dialectsHere): void {
-  const names = ['sqlite' as const, ...USUAL_SERVERS].filter((name) => dialects.includes(dialectOf(name)));
+export function onEachDatabase(title: string, tests: Tests, dialects = availableDialects): void {
+  const names = ['sqlite' as const, ...DEFAULT_SERVERS].filter((name) => dialects.includes(dialectOf(name)));
   onDatabases(names, title, tests);
 }

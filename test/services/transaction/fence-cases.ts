@@ -1,12 +1,12 @@
 import { beforeAll, expect, it } from 'vitest';
 import { BranchFence, type FencedOperation, type Query } from '../../../src/entries/transaction.js';
-import type { DatabasesHere } from './databases.js';
-import { cut, intercept } from './intercept.js';
+import type { DatabaseFixture } from './databases.js';
+import { connectionReset, intercept } from './intercept.js';
 
-export function fenceCases(here: DatabasesHere): void {
+export function fenceCases(fixture: DatabaseFixture): void {
   let fence: BranchFence;
   let transactions = 0;
-  const tried = (): FencedOperation => ({ transaction: `t${++transactions}`, branch: 'debit', operation: 'try' });
+  const newTry = (): FencedOperation => ({ transaction: `t${++transactions}`, branch: 'debit', operation: 'try' });
   const cancelOf = (operation: FencedOperation): FencedOperation => ({
     ...operation,
     operation: 'cancel',
@@ -14,27 +14,27 @@ export function fenceCases(here: DatabasesHere): void {
   });
 
   beforeAll(async () => {
-    fence = new BranchFence(here.database);
+    fence = new BranchFence(fixture.database);
     await fence.createTable();
-    await here.database.connection((query) => query('CREATE TABLE notes (note varchar(40))'));
+    await fixture.database.connection((query) => query('CREATE TABLE notes (note varchar(40))'));
   });
   const write = (note: string) => async (query: Query) => {
     await query(`INSERT INTO notes VALUES ('${note}')`);
     return { note };
   };
   const count = async (note: string): Promise<number> =>
-    (await here.database.connection((query) => query(`SELECT note FROM notes WHERE note = '${note}'`))).length;
+    (await fixture.database.connection((query) => query(`SELECT note FROM notes WHERE note = '${note}'`))).length;
 
   it('runs an operation once, and returns the stored result for a duplicate', async () => {
-    const operation = tried();
+    const operation = newTry();
     expect(await fence.run(operation, write('once'))).toEqual({ verdict: 'first', result: { note: 'once' } });
     expect(await fence.run(operation, write('once'))).toEqual({ verdict: 'repeated', result: { note: 'once' } });
     expect(await count('once')).toBe(1);
   });
 
   it('runs an operation once when it is called concurrently', async () => {
-    const operation = tried();
-    const others = new BranchFence(here.open());
+    const operation = newTry();
+    const others = new BranchFence(fixture.open());
     const calls = Array.from({ length: 12 }, (_, i) => (i % 2 === 0 ? fence : others).run(operation, write('many')));
     const verdicts = (await Promise.all(calls)).map(({ verdict }) => verdict);
     expect(verdicts.filter((verdict) => verdict === 'first')).toHaveLength(1);
@@ -42,7 +42,7 @@ export function fenceCases(here: DatabasesHere): void {
   });
 
   it('lets an operation run again after its work failed', async () => {
-    const operation = tried();
+    const operation = newTry();
     const failure = new Error('no money');
     const failing = fence.run(operation, async (query) => {
       await write('failed')(query);
@@ -54,7 +54,7 @@ export function fenceCases(here: DatabasesHere): void {
   });
 
   it('runs the cancel of a completed operation exactly once', async () => {
-    const operation = tried();
+    const operation = newTry();
     await fence.run(operation, write('undone'));
     expect((await fence.run(cancelOf(operation), write('undo'))).verdict).toBe('first');
     expect((await fence.run(cancelOf(operation), write('undo'))).verdict).toBe('repeated');
@@ -62,7 +62,7 @@ export function fenceCases(here: DatabasesHere): void {
   });
 
   it('treats a cancel without a prior try as empty, and blocks the late try', async () => {
-    const operation = tried();
+    const operation = newTry();
     expect((await fence.run(cancelOf(operation), write('empty'))).verdict).toBe('empty');
     expect((await fence.run(cancelOf(operation), write('empty'))).verdict).toBe('repeated');
     expect(await fence.run(operation, write('late'))).toEqual({ verdict: 'late', result: undefined });
@@ -70,7 +70,7 @@ export function fenceCases(here: DatabasesHere): void {
   });
 
   it('two cancels that arrive before their try are harmless no-ops (dtm: TccBarrierDisorder)', async () => {
-    const operation = tried();
+    const operation = newTry();
     const cancel = () => fence.run(cancelOf(operation), write('disorder'));
     await Promise.all([cancel(), cancel()]);
     expect((await fence.run(operation, write('disorder'))).verdict).toBe('late');
@@ -78,7 +78,7 @@ export function fenceCases(here: DatabasesHere): void {
   });
 
   it('settle reports whether an operation ran, and blocks it from running later', async () => {
-    const [done, missing] = [tried(), tried()];
+    const [done, missing] = [newTry(), newTry()];
     await fence.run(done, write('done'));
     expect([await fence.settle(done), await fence.settle(missing)]).toEqual([true, false]);
     expect((await fence.run(missing, write('missing'))).verdict).toBe('late');
@@ -88,8 +88,8 @@ export function fenceCases(here: DatabasesHere): void {
 
   it('commits its database transaction for every verdict', async () => {
     const texts: string[] = [];
-    const watched = new BranchFence(intercept(here.database, (text, run) => (texts.push(text), run())));
-    const [operation, missing] = [tried(), tried()];
+    const watched = new BranchFence(intercept(fixture.database, (text, run) => (texts.push(text), run())));
+    const [operation, missing] = [newTry(), newTry()];
     for (const next of [operation, operation, cancelOf(missing), missing]) {
       const { verdict } = await watched.run(next, () => null);
       expect([verdict, texts.at(-1)]).toEqual([verdict, 'COMMIT']);
@@ -97,14 +97,14 @@ export function fenceCases(here: DatabasesHere): void {
   });
 
   it('reports an unknown outcome, not a failure, when the response to COMMIT is lost', async () => {
-    const operation = tried();
+    const operation = newTry();
     let isAway = false;
     let hasWritten = false; // on MariaDB, the check of the table's format has an earlier COMMIT
-    const database = intercept(here.database, async (text, run) => {
+    const database = intercept(fixture.database, async (text, run) => {
       const rows = isAway ? [] : await run();
       hasWritten ||= text.startsWith('INSERT');
       isAway ||= hasWritten && text === 'COMMIT';
-      if (isAway) throw cut();
+      if (isAway) throw connectionReset();
       return rows;
     });
     const failing = new BranchFence(database).run(operation, write('unknown'));
@@ -113,36 +113,37 @@ export function fenceCases(here: DatabasesHere): void {
   });
 
   it('distinguishes branch names that differ only in case or accents', async () => {
-    const operation = tried();
+    const operation = newTry();
     for (const branch of ['Debit', 'DEBIT', 'débit', 'debit', 'x'.repeat(128)]) {
       expect((await fence.run({ ...operation, branch }, () => branch)).verdict).toBe('first');
     }
   });
 
   it.each(['', 'debit ', 'x'.repeat(129), 7 as never])('rejects the branch name %j', async (branch) => {
-    await expect(fence.run({ ...tried(), branch }, () => null)).rejects.toMatchObject({ code: 'invalid-option' });
+    await expect(fence.run({ ...newTry(), branch }, () => null)).rejects.toMatchObject({ code: 'invalid-option' });
   });
 
   it('deletes old rows in batches, including the rows of empty cancels', async () => {
-    const aside = new BranchFence(here.database, { table: 'old_fence' });
+    const aside = new BranchFence(fixture.database, { table: 'old_fence' });
     await aside.createTable();
-    for (let i = 0; i < 3; i++) await aside.run(tried(), () => null);
-    await aside.run(cancelOf(tried()), () => null); // two rows
+    for (let i = 0; i < 3; i++) await aside.run(newTry(), () => null);
+    await aside.run(cancelOf(newTry()), () => null); // two rows
     expect(await aside.clean(3_600_000)).toBe(0);
     expect([await aside.clean(0, 3), await aside.clean(0, 3), await aside.clean(0, 3)]).toEqual([3, 2, 0]);
   });
 
   it('keeps rows that are slightly younger than the cutoff', async () => {
-    const aside = new BranchFence(here.database, { table: 'aging_fence' });
+    const aside = new BranchFence(fixture.database, { table: 'aging_fence' });
     await aside.createTable();
-    await aside.run(tried(), () => null);
-    const earlier = here.dialect === 'sqlite' ? "datetime(created, '-50 minutes')" : "created - INTERVAL '50' MINUTE";
-    await here.database.transaction((query) => query(`UPDATE aging_fence SET created = ${earlier}`));
+    await aside.run(newTry(), () => null);
+    const earlier =
+      fixture.dialect === 'sqlite' ? "datetime(created, '-50 minutes')" : "created - INTERVAL '50' MINUTE";
+    await fixture.database.transaction((query) => query(`UPDATE aging_fence SET created = ${earlier}`));
     expect([await aside.clean(55 * 60_000), await aside.clean(49 * 60_000)]).toEqual([0, 1]);
   });
 
   it('stores a separate result for each branch and operation of a transaction', async () => {
-    const { transaction } = tried();
+    const { transaction } = newTry();
     const results = [0, 0, 'x'.repeat(200), null, undefined, false];
     const operations = results.map((_, at) => ({ transaction, branch: `b${at % 3}`, operation: `o${at % 2}` }));
     for (const [at, operation] of operations.entries()) await fence.run(operation, () => results[at]);
@@ -153,8 +154,8 @@ export function fenceCases(here: DatabasesHere): void {
   });
 
   it('explains how to create the fence table when it is missing', async () => {
-    const without = new BranchFence(here.database, { table: 'nowhere' });
-    await expect(without.run(tried(), () => null)).rejects.toMatchObject({
+    const without = new BranchFence(fixture.database, { table: 'nowhere' });
+    await expect(without.run(newTry(), () => null)).rejects.toMatchObject({
       code: 'missing-table',
       message: expect.stringMatching(/nowhere.*createTable\(\)/s) as string,
     });

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { BranchFence } from '../../../src/entries/transaction.js';
 import { tryEnterFence } from '../../../src/services/transaction/finish.js';
-import { refusal, script } from './script.js';
+import { driverError, scriptedDatabase } from './scripted-database.js';
 
 const run = { transaction: 't', branch: 'b', operation: 'run' };
 
@@ -9,25 +9,25 @@ it.each([
   ['first', 'COMMIT'],
   ['empty', 'ROLLBACK'],
 ] as const)('tryEnterFence, set to keep the verdict "%s", ends a first entry with %s', async (keeps, end) => {
-  const { database, sent } = script('postgres', { INSERT: [{}] });
+  const { database, sent } = scriptedDatabase('postgres', { INSERT: [{}] });
   expect(await tryEnterFence(new BranchFence(database), run, [keeps])).toBe('first');
   expect(sent).toEqual(['BEGIN', 'SET LOCAL lock_timeout = 100', expect.stringMatching(/^INSERT/), end]);
 });
 
 it("tryEnterFence returns null for a locked row, and restores the connection's lock timeout", async () => {
-  const { database, sent } = script('mysql', { INSERT: refusal(1205) });
+  const { database, sent } = scriptedDatabase('mysql', { INSERT: driverError(1205) });
   expect(await tryEnterFence(new BranchFence(database), run, [])).toBeNull();
   expect(sent.join()).toContain('ROLLBACK,SET innodb_lock_wait_timeout = @quorate_wait');
 });
 
 it('tryEnterFence rethrows errors other than a lock timeout', async () => {
-  const { database } = script('mysql', { INSERT: refusal(1142) });
+  const { database } = scriptedDatabase('mysql', { INSERT: driverError(1142) });
   await expect(tryEnterFence(new BranchFence(database), run, [])).rejects.toThrow('1142');
 });
 
 it('on MySQL, the fence uses a locking read to bypass the snapshot after a duplicate key', async () => {
-  const { database, query } = script('mysql', {
-    INSERT: refusal(1062),
+  const { database, query } = scriptedDatabase('mysql', {
+    INSERT: driverError(1062),
     'LOCK IN SHARE MODE': [{ inserted_by: 'run' }],
   });
   expect(await new BranchFence(database).enter(query, run)).toBe('repeated');

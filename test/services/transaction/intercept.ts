@@ -5,7 +5,7 @@ import { Database, type SqlConnection } from '../../../src/entries/transaction.j
 export type Interceptor = (text: string, run: () => Promise<unknown>) => Promise<unknown>;
 
 /** Returns the error that drivers throw when a connection drops. */
-export function cut(): Error {
+export function connectionReset(): Error {
   return Object.assign(new Error('the connection was cut'), { code: 'ECONNRESET' });
 }
 

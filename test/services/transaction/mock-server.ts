@@ -2,7 +2,7 @@ import { VirtualClock } from '../../../src/entries/testing.js';
 import { BranchFence, Database, type Query, type Row, type SqlConnection } from '../../../src/entries/transaction.js';
 
 /** A transaction on the server. */
-interface Work {
+interface ServerTransaction {
   /** The name of the transaction's XA branch. */
   name?: string;
   /** When the transaction was prepared. */
@@ -11,7 +11,7 @@ interface Work {
   isAttached?: boolean;
 }
 
-const refusal = (code: string, errno?: number): Error => Object.assign(new Error(`error ${code}`), { code, errno });
+const sqlError = (code: string, errno?: number): Error => Object.assign(new Error(`error ${code}`), { code, errno });
 
 /**
  * A fake PostgreSQL or MySQL server in virtual time. It supports only the statements of XA and held branches: one fence
@@ -25,8 +25,8 @@ export class MockServer {
   /** A hook that runs before each statement. If it throws, the statement fails. */
   before: (text: string) => void = () => {};
   readonly #isMysql: boolean;
-  readonly #rows = new Map<string, { row: Row; lockedBy: Work | null }>();
-  readonly #branches = new Map<string, Work>();
+  readonly #rows = new Map<string, { row: Row; lockedBy: ServerTransaction | null }>();
+  readonly #branches = new Map<string, ServerTransaction>();
 
   constructor(dialect: 'postgres' | 'mysql') {
     this.#isMysql = dialect === 'mysql';
@@ -34,13 +34,13 @@ export class MockServer {
   }
 
   /** Returns branch work that inserts a marker row containing `text`. */
-  readonly note = (text: string) => async (query: Query) => {
+  readonly insertMarker = (text: string) => async (query: Query) => {
     await new BranchFence(this.database).enter(query, { transaction: text, branch: 'note', operation: 'note' });
     return text;
   };
 
   /** The strings of all committed marker rows. */
-  get notes(): unknown[] {
+  get markers(): unknown[] {
     const notes = [...this.#rows.values()].filter(({ row, lockedBy }) => row['branch'] === 'note' && !lockedBy);
     return notes.map(({ row }) => row['transaction_id']);
   }
@@ -55,7 +55,7 @@ export class MockServer {
   }
 
   #connect(): SqlConnection {
-    const session: { work: Work | null } = { work: null };
+    const session: { work: ServerTransaction | null } = { work: null };
     return {
       query: (text, values) => (this.before(text), this.#run(session, text.trim(), values)),
       release: (isBroken) => {
@@ -66,12 +66,12 @@ export class MockServer {
     };
   }
 
-  #run(session: { work: Work | null }, text: string, values: unknown[]): unknown {
+  #run(session: { work: ServerTransaction | null }, text: string, values: unknown[]): unknown {
     const name = /quorate:[^']+|'.*',\d+$/.exec(text)?.[0] ?? '';
     if (text.includes('quorate_fence')) return this.#onFence(session.work, text, values);
     if (/^(BEGIN|START)/.test(text)) session.work = {};
     else if (/^XA START|advisory/.test(text)) {
-      if (this.#branches.has(name) && this.#isMysql) throw refusal('ER_XAER_DUPID', 1440);
+      if (this.#branches.has(name) && this.#isMysql) throw sqlError('ER_XAER_DUPID', 1440);
       if (this.#branches.has(name)) return [{ is_free: false }];
       this.#branches.set(name, (session.work = { name }));
       return [{ is_free: true }];
@@ -83,7 +83,7 @@ export class MockServer {
     } else if (/^(XA )?(COMMIT|ROLLBACK)/.test(text)) {
       const work = name === '' ? session.work : this.#branches.get(name);
       const isOthers = work !== session.work && (work?.preparedAt === undefined || work.isAttached === true);
-      if (isOthers) throw this.#isMysql ? refusal('ER_XAER_NOTA', 1397) : refusal('42704');
+      if (isOthers) throw this.#isMysql ? sqlError('ER_XAER_NOTA', 1397) : sqlError('42704');
       this.#end(work, text.includes('COMMIT'));
       session.work = null;
     } else if (/^(XA RECOVER|SELECT gid)/.test(text)) return this.#prepared();
@@ -99,7 +99,7 @@ export class MockServer {
     });
   }
 
-  #onFence(work: Work | null, text: string, given: unknown[]): Row[] {
+  #onFence(work: ServerTransaction | null, text: string, given: unknown[]): Row[] {
     const values = this.#isMysql && text.startsWith('UPDATE') ? [...given.slice(1), given[0]] : given;
     const [transaction, branch, operation = 'run', fourth, result] = values;
     const key = JSON.stringify([transaction, branch, operation]);
@@ -108,16 +108,16 @@ export class MockServer {
       return [...this.#rows.values()].map(({ row }) => row).filter((row) => row['operation'] === 'by hand');
     if (text.includes(' AS age')) return [{ age: this.clock.now() - found!.lockedBy!.preparedAt! }];
     if (text.startsWith('SELECT')) return found && (found.lockedBy ?? work) === work ? [found.row] : [];
-    if (found && (found.lockedBy ?? work) !== work) throw this.#isMysql ? refusal('ER_LOCK', 1205) : refusal('55P03');
+    if (found && (found.lockedBy ?? work) !== work) throw this.#isMysql ? sqlError('ER_LOCK', 1205) : sqlError('55P03');
     if (text.startsWith('UPDATE')) found!.row = { ...found!.row, result: fourth };
-    else if (found && this.#isMysql) throw refusal('ER_DUP_ENTRY', 1062);
+    else if (found && this.#isMysql) throw sqlError('ER_DUP_ENTRY', 1062);
     if (found) return [];
     const row = { transaction_id: transaction, branch, operation, inserted_by: fourth, result };
     this.#rows.set(key, { row, lockedBy: work });
     return [{ inserted: 1 }];
   }
 
-  #end(work: Work | null, commits: boolean): void {
+  #end(work: ServerTransaction | null, commits: boolean): void {
     if (work === null) return;
     if (this.#branches.get(work.name!) === work) this.#branches.delete(work.name!);
     for (const [key, entry] of this.#rows) {

@@ -62,9 +62,9 @@ describe('coordinators running alongside release 8ede0d96', () => {
       if (name === 'hang') return { run: () => new Promise(() => void hanging++), cancel() {} };
       if (name === 'refuse') return { run: () => Promise.reject(new FinalError('no')), cancel() {} };
       if (name === 'pass') return { run: () => name, cancel() {} };
-      const work = { run: scene.note(name), cancel: scene.note(`cancel ${name}`) };
+      const work = { run: scene.logAction(name), cancel: scene.logAction(`cancel ${name}`) };
       if (name.startsWith('db')) return inDatabase(fence, work);
-      return name === 'tcc' ? { ...work, confirm: scene.note('confirm tcc') } : work;
+      return name === 'tcc' ? { ...work, confirm: scene.logAction('confirm tcc') } : work;
     };
     const order = saga('order', async (step) => {
       const results = [];

@@ -9,9 +9,9 @@ import {
   TransactionTable,
   XaBranches,
 } from '../../../src/entries/transaction.js';
-import { script } from './script.js';
+import { scriptedDatabase } from './scripted-database.js';
 
-const { database } = script('postgres');
+const { database } = scriptedDatabase('postgres');
 const table = 'mine';
 const outbox = new Outbox(database, { table });
 const half = new HalfMessages({ producer: 'p', outbox, fence: new BranchFence(database) });

@@ -18,7 +18,7 @@ import {
   TransactionTable,
 } from '../../../src/entries/transaction.js';
 import { startDatabase } from './databases.js';
-import { cut, intercept } from './intercept.js';
+import { connectionReset, intercept } from './intercept.js';
 
 it('retries and commits a transaction that first found the SQLite database busy', async () => {
   const host = await startDatabase('sqlite');
@@ -136,7 +136,9 @@ it('an inDatabase branch confirms once, and rejects a `run` that arrives after i
 it("a fence throws the retry's error once it knows that the interrupted COMMIT did not apply", async () => {
   const plain = sqliteDatabase(new Sqlite(':memory:'));
   await new BranchFence(plain).createTable();
-  const fence = new BranchFence(intercept(plain, (text, run) => (text === 'COMMIT' ? Promise.reject(cut()) : run())));
+  const fence = new BranchFence(
+    intercept(plain, (text, run) => (text === 'COMMIT' ? Promise.reject(connectionReset()) : run())),
+  );
   let runs = 0;
   const work = () => (runs++ === 0 ? 'done' : Promise.reject(new Error('no money')));
   await expect(fence.run({ transaction: 't1', branch: 'a', operation: 'run' }, work)).rejects.toThrow('no money');

@@ -2,7 +2,7 @@ import { beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { AtBranches, HeldBranches, XaBranches, type Database } from '../../../src/entries/transaction.js';
 import { budget, FIRST_SEED } from '../../support/budget.js';
 import { Bank, type MakeBranch } from './bank.js';
-import { cutConnection } from './cut.js';
+import { cutConnection } from './cut-connection.js';
 import { onEachServer } from './databases.js';
 import { TestCoordinator } from './test-coordinator.js';
 

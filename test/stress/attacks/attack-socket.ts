@@ -16,12 +16,12 @@ export interface AttackSocket {
 }
 
 /** Opens a raw TCP socket. */
-export function dialPlainly(port: number): AttackSocket {
+export function dialTcp(port: number): AttackSocket {
   return new PlainSocket(connect(port, '127.0.0.1'), 'connect');
 }
 
 /** Opens a TLS socket with the given client certificate, if any. The server's certificate is not verified. */
-export function dialSecurely(port: number, options: ConnectionOptions): AttackSocket {
+export function dialTls(port: number, options: ConnectionOptions): AttackSocket {
   const unchecked = { rejectUnauthorized: false, checkServerIdentity: () => undefined };
   return new PlainSocket(connectSecurely({ port, host: '127.0.0.1', ...unchecked, ...options }), 'secureConnect');
 }

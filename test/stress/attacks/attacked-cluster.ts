@@ -60,7 +60,7 @@ export class AttackedCluster {
     const addresses = await Promise.all(
       servers.map(async (server, i) => {
         server.send({ type: 'listen', over: await over(IDS[i]!) } satisfies ToServer);
-        return answer(server, 'listening');
+        return nextMessage(server, 'listening');
       }),
     );
     const members = Object.fromEntries(IDS.map((id, i) => [id, addresses[i]!.address]));
@@ -85,9 +85,9 @@ export class AttackedCluster {
   async sample(): Promise<ServerSample> {
     const dead = this.#servers.findIndex(({ exitCode, signalCode }) => exitCode !== null || signalCode !== null);
     if (dead >= 0) throw new Error(`server ${IDS[dead]} is dead`);
-    const told = answer(this.#servers[0]!, 'sample');
+    const reply = nextMessage(this.#servers[0]!, 'sample');
     this.#servers[0]!.send({ type: 'sample' } satisfies ToServer);
-    return (await told).sample;
+    return (await reply).sample;
   }
 
   async stop(): Promise<void> {
@@ -114,24 +114,24 @@ export class AttackedCluster {
   }
 }
 
-type Told<T extends FromServer['type']> = Extract<FromServer, { type: T }>;
+type ServerMessage<T extends FromServer['type']> = Extract<FromServer, { type: T }>;
 
 /** Waits for a server's next message of the given type. Rejects if the server fails, exits or times out. */
-function answer<T extends FromServer['type']>(server: ChildProcess, type: T): Promise<Told<T>> {
+function nextMessage<T extends FromServer['type']>(server: ChildProcess, type: T): Promise<ServerMessage<T>> {
   return new Promise((resolve, reject) => {
     const end = (settle: () => void): void => {
       cancel();
-      server.off('message', hear);
+      server.off('message', onMessage);
       server.off('exit', onExit);
       settle();
     };
-    const hear = (message: FromServer): void => {
-      if (message.type === type) end(() => resolve(message as Told<T>));
+    const onMessage = (message: FromServer): void => {
+      if (message.type === type) end(() => resolve(message as ServerMessage<T>));
       else if (message.type === 'failed') end(() => reject(new Error(message.message)));
     };
     const onExit = (): void => end(() => reject(new Error('a server ended')));
     const cancel = systemClock.after(20_000, () => end(() => reject(new Error(`no ${type} within 20 s`))));
-    server.on('message', hear);
+    server.on('message', onMessage);
     server.once('exit', onExit);
   });
 }

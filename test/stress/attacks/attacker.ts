@@ -3,7 +3,7 @@ import { messagePackCodec } from '../../../src/entries/codec.js';
 import { systemClock } from '../../../src/entries/core.js';
 import { Random } from '../fuzz/random.js';
 import { frame, helloFrame } from '../../io/transport/stream-bench.js';
-import { dialPlainly, dialSecurely, dialWebSocket, type AttackSocket } from './attack-socket.js';
+import { dialTcp, dialTls, dialWebSocket, type AttackSocket } from './attack-socket.js';
 import type { TransportName } from './attacked-transport.js';
 
 const codec = messagePackCodec();
@@ -22,7 +22,7 @@ export function message(value: unknown): Uint8Array {
 const CERTIFIED_IDS = 16;
 
 /** The server under test and the credentials for connecting to it. */
-export interface Entrance {
+export interface AttackTarget {
   readonly address: string;
   readonly transport: TransportName;
   /** For `tls`: a certificate for the attack's ids ({@link idsOf}), from a CA that the server trusts. */
@@ -46,13 +46,13 @@ export class Attacker {
   /** The number of connections opened so far. */
   count = 0;
   stopped = false;
-  readonly entrance: Entrance;
+  readonly entrance: AttackTarget;
   readonly #port: number;
   readonly #name: string;
   readonly #sockets = new Set<AttackSocket>();
   #ids = 0;
 
-  constructor(name: string, entrance: Entrance) {
+  constructor(name: string, entrance: AttackTarget) {
     this.#name = name;
     this.entrance = entrance;
     this.#port = Number(/:(\d+)/.exec(entrance.address)![1]);
@@ -65,20 +65,20 @@ export class Attacker {
   }
 
   /** Opens a raw TCP connection, without a TLS or WebSocket handshake. */
-  dialPlainly(): Promise<AttackSocket> {
-    return this.#opened(dialPlainly(this.#port));
+  dialTcp(): Promise<AttackSocket> {
+    return this.#track(dialTcp(this.#port));
   }
 
   /** Opens a TLS connection with the given client certificate, if any. */
-  dialSecurely(options: ConnectionOptions): Promise<AttackSocket> {
-    return this.#opened(dialSecurely(this.#port, options));
+  dialTls(options: ConnectionOptions): Promise<AttackSocket> {
+    return this.#track(dialTls(this.#port, options));
   }
 
   /** Opens a connection that is ready for frames, but sends none. */
   dial(): Promise<AttackSocket> {
     const { transport, certified = {} } = this.entrance;
-    if (transport === 'tls') return this.dialSecurely(certified);
-    return transport === 'websocket' ? this.#opened(dialWebSocket(this.#port)) : this.dialPlainly();
+    if (transport === 'tls') return this.dialTls(certified);
+    return transport === 'websocket' ? this.#track(dialWebSocket(this.#port)) : this.dialTcp();
   }
 
   /** Opens a connection and sends a hello frame, with a fresh id by default. */
@@ -93,7 +93,7 @@ export class Attacker {
     return idOf(this.#name, this.entrance.certified === undefined ? number : number % CERTIFIED_IDS);
   }
 
-  async #opened(socket: AttackSocket): Promise<AttackSocket> {
+  async #track(socket: AttackSocket): Promise<AttackSocket> {
     this.#sockets.add(socket);
     void socket.closed.then(() => this.#sockets.delete(socket));
     await socket.connected;
@@ -102,6 +102,6 @@ export class Attacker {
   }
 }
 
-export function pause(ms: number): Promise<void> {
+export function sleep(ms: number): Promise<void> {
   return new Promise((resolve) => void systemClock.after(ms, resolve));
 }

@@ -13,7 +13,7 @@ import { frameAttacks } from './frame-attacks.js';
 const certificates = await AttackCertificates.create();
 
 /** The expected refusal reason for each transport-specific attack, or `null` if no refusal is counted. */
-const OWN: Readonly<Record<Exclude<TransportName, 'tcp'>, Readonly<Record<string, string | null>>>> = {
+const EXPECTED_REFUSALS: Readonly<Record<Exclude<TransportName, 'tcp'>, Readonly<Record<string, string | null>>>> = {
   tls: {
     'random bytes before TLS': 'tls',
     'a hello without TLS': 'tls',
@@ -48,25 +48,33 @@ const OWN: Readonly<Record<Exclude<TransportName, 'tcp'>, Readonly<Record<string
 };
 
 describe.each(['tls', 'websocket'] as const)('attacks on %s', (transport) => {
-  const ending: (() => Promise<void> | void)[] = [];
+  const cleanups: (() => Promise<void> | void)[] = [];
 
   afterEach(async () => {
-    for (const end of ending.splice(0)) await end();
+    for (const end of cleanups.splice(0)) await end();
   });
 
-  async function over(id: string): Promise<TransportChoice> {
+  async function transportFor(id: string): Promise<TransportChoice> {
     return transport === 'tls' ? { transport, tls: await certificates.of(id) } : { transport };
   }
 
   /** Starts a node that serves requests, and a well-behaved client that calls it. */
   async function start(): Promise<{ node: StreamTransport; ask: () => Promise<unknown> }> {
-    const node = await openTransport(await over('a'), { id: 'a', cluster: 'test', handshakeTimeoutMs: 200 }, true);
+    const node = await openTransport(
+      await transportFor('a'),
+      { id: 'a', cluster: 'test', handshakeTimeoutMs: 200 },
+      true,
+    );
     const addresses = { a: node.address! };
-    const honest = await openTransport(await over('honest'), { id: 'honest', cluster: 'test', addresses }, false);
+    const honest = await openTransport(
+      await transportFor('honest'),
+      { id: 'honest', cluster: 'test', addresses },
+      false,
+    );
     const answering = openRequests(node.channel('put'), { clock: systemClock, handler: () => 'answer' });
     const asking = openRequests(honest.channel('put'), { clock: systemClock });
     await honest.connected('a');
-    ending.push(
+    cleanups.push(
       () => asking.close(),
       () => answering.close(),
       () => honest.close(),
@@ -77,17 +85,20 @@ describe.each(['tls', 'websocket'] as const)('attacks on %s', (transport) => {
 
   async function attackerOf(node: StreamTransport, name: string): Promise<Attacker> {
     const { certified, foreign } = await certificates.ofAttackers([name]);
-    const papers = transport === 'tls' ? { certified: certified[name]!, foreign } : {};
-    const attacker = new Attacker(name, { address: node.address!, transport, ...papers });
-    ending.unshift(() => attacker.stop());
+    const credentials = transport === 'tls' ? { certified: certified[name]!, foreign } : {};
+    const attacker = new Attacker(name, { address: node.address!, transport, ...credentials });
+    cleanups.unshift(() => attacker.stop());
     return attacker;
   }
 
   it('lists the frame attacks followed by the transport-specific attacks', () => {
-    expect(Object.keys(attacksOn(transport))).toEqual([...Object.keys(frameAttacks), ...Object.keys(OWN[transport])]);
+    expect(Object.keys(attacksOn(transport))).toEqual([
+      ...Object.keys(frameAttacks),
+      ...Object.keys(EXPECTED_REFUSALS[transport]),
+    ]);
   });
 
-  it.each(Object.entries(OWN[transport]))(
+  it.each(Object.entries(EXPECTED_REFUSALS[transport]))(
     'keeps serving a client during the attack "%s" (refusal reason: %s)',
     async (name, reason) => {
       const { node, ask } = await start();

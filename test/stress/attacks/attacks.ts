@@ -4,7 +4,7 @@ import type { Attack } from './tactics.js';
 import { tlsAttacks } from './tls-attacks.js';
 import { webSocketAttacks } from './websocket-attacks.js';
 
-const OWN: Readonly<Record<TransportName, Readonly<Record<string, Attack>>>> = {
+const TRANSPORT_ATTACKS: Readonly<Record<TransportName, Readonly<Record<string, Attack>>>> = {
   tcp: {},
   tls: tlsAttacks,
   websocket: webSocketAttacks,
@@ -12,5 +12,5 @@ const OWN: Readonly<Record<TransportName, Readonly<Record<string, Attack>>>> = {
 
 /** All attacks that apply to a transport, by name. */
 export function attacksOn(transport: TransportName): Readonly<Record<string, Attack>> {
-  return { ...frameAttacks, ...OWN[transport] };
+  return { ...frameAttacks, ...TRANSPORT_ATTACKS[transport] };
 }

@@ -2,8 +2,20 @@ import { raftCodec } from '../../../src/entries/raft.js';
 import { raftMessage } from '../fuzz/raft-messages.js';
 import { anyValue } from '../fuzz/values.js';
 import { frame, helloFrame } from '../../io/transport/stream-bench.js';
-import { channelName, message, pause, type Attacker } from './attacker.js';
-import { again, bytewise, dial, flood, garbage, hold, open, silent, slowly, times, type Attack } from './tactics.js';
+import { channelName, message, sleep, type Attacker } from './attacker.js';
+import {
+  repeatedly,
+  bytewise,
+  dial,
+  flood,
+  garbage,
+  hold,
+  open,
+  silent,
+  slowly,
+  times,
+  type Attack,
+} from './tactics.js';
 
 const raft = raftCodec();
 /** The first 1 MiB of an 8 MiB frame. */
@@ -17,7 +29,7 @@ const HALF_A_FRAME = Buffer.concat([
  * Random Raft messages. Leader messages and vote requests get term 0, because Raft trusts any server that sends them
  * with a newer term.
  */
-function forged({ random }: Attacker): Uint8Array {
+function forgedRaftMessages({ random }: Attacker): Uint8Array {
   const parts: Uint8Array[] = [];
   while (parts.length < 50) {
     const forgery = raftMessage(random, () => (random.oneIn(8) ? random.count() : random.below(4)));
@@ -27,12 +39,12 @@ function forged({ random }: Attacker): Uint8Array {
   return Buffer.concat(parts);
 }
 
-function misshapen({ random }: Attacker): Uint8Array {
+function malformedMessages({ random }: Attacker): Uint8Array {
   return Buffer.concat(Array.from({ length: 50 }, () => message(anyValue(random))));
 }
 
 /** Random channel names, each followed by one message. */
-function strangeNames({ random }: Attacker): Uint8Array {
+function unknownChannels({ random }: Attacker): Uint8Array {
   return Buffer.concat(Array.from({ length: 50 }, () => Buffer.concat([channelName(random.name()), message(1)])));
 }
 
@@ -46,9 +58,9 @@ const BOMBS = ['dd00ffffff'.repeat(10), '91'.repeat(200) + '00', 'df00ffffff', `
 
 /** Attacks at the frame layer, by name. They apply to every transport. */
 export const frameAttacks: Readonly<Record<string, Attack>> = {
-  'random bytes': again(garbage, dial),
-  'random bytes after the hello': again(garbage, open),
-  'huge length': again(() => Uint8Array.of(0xff, 0xff, 0xff, 0xff, 1), open),
+  'random bytes': repeatedly(garbage, dial),
+  'random bytes after the hello': repeatedly(garbage, open),
+  'huge length': repeatedly(() => Uint8Array.of(0xff, 0xff, 0xff, 0xff, 1), open),
   'half a hello': times(
     4,
     hold(() => helloFrame().subarray(0, 20), dial),
@@ -62,17 +74,17 @@ export const frameAttacks: Readonly<Record<string, Attack>> = {
     20,
     slowly(() => bytewise(helloFrame().subarray(0, 50)), dial),
   ),
-  'unknown channels': flood(new Uint8Array(0), strangeNames),
-  'unknown types': flood(channelName('put'), misshapen),
-  'unknown messages of Raft': flood(channelName('raft'), misshapen),
-  bombs: again(
+  'unknown channels': flood(new Uint8Array(0), unknownChannels),
+  'unknown types': flood(channelName('put'), malformedMessages),
+  'unknown messages of Raft': flood(channelName('raft'), malformedMessages),
+  bombs: repeatedly(
     ({ random }) => Buffer.concat([channelName('put'), frame(1, Buffer.from(random.pick(BOMBS), 'hex'))]),
     open,
   ),
-  'forged messages of Raft': flood(channelName('raft'), forged),
+  'forged messages of Raft': flood(channelName('raft'), forgedRaftMessages),
   'reads nothing': flood(channelName('put'), puts, false),
   'as fast as it can': flood(channelName('put'), puts),
   'one id many times': times(4, async (attacker) => {
-    while (!attacker.stopped) await Promise.race([(await attacker.open('somebody')).closed, pause(50)]);
+    while (!attacker.stopped) await Promise.race([(await attacker.open('somebody')).closed, sleep(50)]);
   }),
 };

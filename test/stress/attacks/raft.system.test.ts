@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import { raftCodec, RaftNode, type RaftMessage } from '../../../src/entries/raft.js';
 import type { StreamTransport } from '../../../src/entries/transport/tcp.js';
-import { frame, helloFrame, StreamBench, tcp, type Bare } from '../../io/transport/stream-bench.js';
+import { frame, helloFrame, StreamBench, tcp, type RawConnection } from '../../io/transport/stream-bench.js';
 import { line, Notebook, startCluster, WatchedJournal } from '../../replication/raft/node-cluster.js';
 import { spinUntil } from '../../support/until.js';
 import { channelName } from './attacker.js';
@@ -33,7 +33,7 @@ async function start(): Promise<Server> {
 }
 
 /** Connects to the Raft channel as a non-member. */
-async function stranger({ transport }: Server, id = 'x'): Promise<Bare> {
+async function connectNonMember({ transport }: Server, id = 'x'): Promise<RawConnection> {
   const bare = await bench.dial(transport);
   bare.write(Buffer.concat([helloFrame({ id, to: transport.id, maxFrameBytes: 1 << 20 }), channelName('raft')]));
   return bare;
@@ -42,7 +42,7 @@ async function stranger({ transport }: Server, id = 'x'): Promise<Bare> {
 const raftFrame = (message: RaftMessage): Uint8Array => frame(1, codec.encode(message));
 
 /** Waits until the node has handled all earlier frames, by sending a pre-vote and awaiting its reply. */
-async function handled(bare: Bare): Promise<void> {
+async function waitUntilHandled(bare: RawConnection): Promise<void> {
   const before = bare.received.length;
   bare.write(raftFrame({ type: 'preVote', term: 0, lastLogIndex: 0, lastLogTerm: 0 }));
   await spinUntil(() => bare.received.length > before, 'a pre-vote is answered');
@@ -53,7 +53,7 @@ describe('a Raft node that receives messages from non-members', () => {
 
   it('does not count votes from non-members', async () => {
     const alone = await start();
-    const bares = await Promise.all(['x', 'y', 'z'].map((id) => stranger(alone, id)));
+    const bares = await Promise.all(['x', 'y', 'z'].map((id) => connectNonMember(alone, id)));
     await spinUntil(() => alone.node.status().role === 'preCandidate', 'it campaigns');
     const { term } = alone.node.status();
     for (let campaignTerm = term; campaignTerm < term + 4; campaignTerm++) {
@@ -62,7 +62,7 @@ describe('a Raft node that receives messages from non-members', () => {
         bare.write(raftFrame({ type: 'requestVoteReply', term: campaignTerm, voteGranted: true }));
       }
     }
-    await Promise.all(bares.map(handled));
+    await Promise.all(bares.map(waitUntilHandled));
     expect(alone.node.status()).toMatchObject({ role: 'preCandidate', term });
   });
 
@@ -89,19 +89,19 @@ describe('a Raft node that receives messages from non-members', () => {
 
   it('does not write introductions from non-members to its journal', async () => {
     const alone = await start();
-    const bare = await stranger(alone);
+    const bare = await connectNonMember(alone);
     const appends = alone.journal.appended.length;
     for (let i = 0; i < 200; i++) bare.write(raftFrame({ type: 'introduction', identity: `journal-${i}` }));
-    await handled(bare);
+    await waitUntilHandled(bare);
     expect(alone.journal.appended.length).toBe(appends);
   });
 
   it('counts unknown messages and messages with invalid fields as malformed', async () => {
     const alone = await start();
-    const bare = await stranger(alone);
+    const bare = await connectNonMember(alone);
     const wrong = [null, [], {}, { type: 'order' }, { type: 'preVote' }, { type: 'preVote', term: -1 }];
     for (const value of wrong) bare.write(frame(1, codec.encode(value)));
-    await handled(bare);
+    await waitUntilHandled(bare);
     expect(alone.node.status().malformed).toBe(wrong.length);
   });
 });

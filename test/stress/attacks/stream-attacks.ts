@@ -5,14 +5,14 @@ import { systemClock, type Transport } from '../../../src/entries/core.js';
 import { openRequests } from '../../../src/entries/host.js';
 import type { StreamTransport } from '../../../src/entries/transport/tcp.js';
 import {
-  bareSocket,
-  controlsIn,
+  wrapRawSocket,
+  controlFramesIn,
   frame,
   framesIn,
   helloFrame,
   StreamBench,
   untilRefused,
-  type Bare,
+  type RawConnection,
   type StreamKind,
   type StreamOptions,
 } from '../../io/transport/stream-bench.js';
@@ -27,13 +27,13 @@ const message = (value: unknown): Uint8Array => frame(1, codec.encode(value));
 const channelName = (name: string): Uint8Array => frame(0, Uint8Array.of(1, ...Buffer.from(name)));
 
 /** Opens a raw TCP connection, without TLS. */
-function dialPlainly(a: Transport): Promise<Bare> {
+function dialTcp(a: Transport): Promise<RawConnection> {
   const port = Number(/:(\d+)/.exec(a.status().address ?? ':1')![1]);
-  return bareSocket(connect(port, '127.0.0.1'), 'connect');
+  return wrapRawSocket(connect(port, '127.0.0.1'), 'connect');
 }
 
 /** A node `a` that echoes on channel `c`, and a well-behaved peer. */
-interface Scene {
+interface Fixture {
   readonly a: StreamTransport;
   readonly honest: StreamTransport;
   /** Asserts that the well-behaved peer still gets an echo. */
@@ -47,7 +47,7 @@ interface Scene {
 export function attackSuite(name: string, kind: StreamKind): void {
   const bench = new StreamBench(kind);
 
-  async function scene(options: Partial<StreamOptions> = {}): Promise<Scene> {
+  async function setUp(options: Partial<StreamOptions> = {}): Promise<Fixture> {
     const a = await bench.node('a', options);
     const channel = a.channel('c');
     channel.listen({ message: (from, value) => void channel.send(from, value) });
@@ -67,7 +67,7 @@ export function attackSuite(name: string, kind: StreamKind): void {
     };
   }
 
-  async function openAs(a: Transport, id: string, fields: Record<string, unknown> = {}): Promise<Bare> {
+  async function openAs(a: Transport, id: string, fields: Record<string, unknown> = {}): Promise<RawConnection> {
     const bare = await bench.dial(a, id);
     bare.write(helloFrame({ id, ...fields }));
     await spinUntil(
@@ -81,7 +81,7 @@ export function attackSuite(name: string, kind: StreamKind): void {
     afterEach(bench.reset);
 
     it('serves others while a partial hello is pending, and drops it after `handshakeTimeoutMs`', async () => {
-      const { a, honestIsAnswered } = await scene({ handshakeTimeoutMs: 200 });
+      const { a, honestIsAnswered } = await setUp({ handshakeTimeoutMs: 200 });
       const bare = await bench.dial(a);
       bare.write(helloFrame().subarray(0, 20));
       await honestIsAnswered();
@@ -90,7 +90,7 @@ export function attackSuite(name: string, kind: StreamKind): void {
     });
 
     it('does not extend `handshakeTimeoutMs` for a hello sent byte by byte', async () => {
-      const { a, honestIsAnswered } = await scene({ handshakeTimeoutMs: 200 });
+      const { a, honestIsAnswered } = await setUp({ handshakeTimeoutMs: 200 });
       const bare = await bench.dial(a);
       let over = false;
       void bare.closed.then(() => (over = true));
@@ -102,7 +102,7 @@ export function attackSuite(name: string, kind: StreamKind): void {
     });
 
     it('serves others while a peer holds a partial frame open', async () => {
-      const { a, honestIsAnswered } = await scene();
+      const { a, honestIsAnswered } = await setUp();
       const bare = await openAs(a, 'x');
       bare.write(Buffer.concat([channelName('c'), Uint8Array.of(0, 0x40, 0, 0), new Uint8Array(50_000)]));
       await honestIsAnswered();
@@ -118,7 +118,7 @@ export function attackSuite(name: string, kind: StreamKind): void {
     });
 
     it('counts messages for thousands of unknown channels under one refusal reason', async () => {
-      const { a, honestIsAnswered } = await scene();
+      const { a, honestIsAnswered } = await setUp();
       const bare = await openAs(a, 'x');
       const count = 3000;
       for (let i = 0; i < count; i++) bare.write(Buffer.concat([channelName(`unknown-${i}`), message(i)]));
@@ -129,7 +129,7 @@ export function attackSuite(name: string, kind: StreamKind): void {
 
     it('bounds the send queue of a peer that floods it and never reads', async () => {
       const maxQueuedBytes = 300_000;
-      const { a, honestIsAnswered } = await scene({ maxFrameBytes: 10_000, maxQueuedBytes });
+      const { a, honestIsAnswered } = await setUp({ maxFrameBytes: 10_000, maxQueuedBytes });
       const bare = await openAs(a, 'x', { maxFrameBytes: 10_000 });
       bare.pause();
       bare.write(channelName('c'));
@@ -144,7 +144,7 @@ export function attackSuite(name: string, kind: StreamKind): void {
     });
 
     it('serves others while a peer floods it with small messages', async () => {
-      const { a, honestIsAnswered } = await scene();
+      const { a, honestIsAnswered } = await setUp();
       const bare = await openAs(a, 'x');
       const flood = Buffer.concat([channelName('c'), ...Array.from({ length: 5000 }, () => message('flood'))]);
       const received = (): number => a.status().peers.find(({ id }) => id === 'x')!.received;
@@ -156,7 +156,7 @@ export function attackSuite(name: string, kind: StreamKind): void {
     });
 
     it("rejects one peer's excess requests with `overloaded`, and still serves others", async () => {
-      const { a, honest } = await scene();
+      const { a, honest } = await setUp();
       const maxServing = 10;
       const served = maxServing / 2;
       const handler = (body: unknown): unknown => (body === 'honest' ? 'answer' : new Promise(() => {}));
@@ -178,7 +178,7 @@ export function attackSuite(name: string, kind: StreamKind): void {
     });
 
     it('counts malformed requests and still serves valid requests', async () => {
-      const { a, honestIsAnswered } = await scene();
+      const { a, honestIsAnswered } = await setUp();
       const requests = openRequests(a.channel('requests'), { clock: systemClock, handler: () => 'answer' });
       const bare = await openAs(a, 'x', { maxFrameBytes: 1 << 20 });
       const run = 1;
@@ -205,7 +205,7 @@ export function attackSuite(name: string, kind: StreamKind): void {
 
     it('evicts the oldest silent connection to admit a peer at `maxConnections`', async () => {
       const a = await bench.node('a', { maxConnections: 8, handshakeTimeoutMs: 60_000 });
-      const silent: Bare[] = [];
+      const silent: RawConnection[] = [];
       for (let i = 0; i < 8; i++) silent.push(await bench.dial(a));
       const honest = await bench.client('honest', [a]);
       await honest.connected('a');
@@ -217,7 +217,7 @@ export function attackSuite(name: string, kind: StreamKind): void {
       const a = await bench.node('a', { maxConnections: 32, handshakeTimeoutMs: 60_000 });
       let attacking = true;
       const comeBack = async (): Promise<void> => {
-        while (attacking) await (await dialPlainly(a)).closed;
+        while (attacking) await (await dialTcp(a)).closed;
       };
       const attackers = Array.from({ length: 34 }, comeBack);
       await untilRefused(a, 'too-many-connections', 40);
@@ -253,12 +253,12 @@ export function attackSuite(name: string, kind: StreamKind): void {
     });
 
     it('keeps a peer connected when an attacker claims its id without the secret', async () => {
-      const { a, honestIsAnswered } = await scene({ secret: SECRET });
+      const { a, honestIsAnswered } = await setUp({ secret: SECRET });
       const nonce = new Uint8Array(32);
       for (let i = 0; i < 20; i++) {
         const bare = await bench.dial(a, 'honest');
         bare.write(helloFrame({ id: 'honest', nonce, incarnation: String(i) }));
-        await spinUntil(() => controlsIn(bare.received).length >= 2, 'it is challenged');
+        await spinUntil(() => controlFramesIn(bare.received).length >= 2, 'it is challenged');
         bare.write(frame(0, codec.encode({ type: 'proof', proof: new Uint8Array(32) })));
         await bare.closed;
         await honestIsAnswered();

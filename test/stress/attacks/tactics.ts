@@ -1,5 +1,5 @@
 import type { AttackSocket } from './attack-socket.js';
-import { pause, type Attacker } from './attacker.js';
+import { sleep, type Attacker } from './attacker.js';
 
 /** Runs until the attacker is stopped. */
 export type Attack = (attacker: Attacker) => Promise<void>;
@@ -8,7 +8,7 @@ export type Attack = (attacker: Attacker) => Promise<void>;
 export type Dial = (attacker: Attacker) => Promise<AttackSocket>;
 
 /** Opens a raw TCP connection, regardless of the node's transport. */
-export const plain: Dial = (attacker) => attacker.dialPlainly();
+export const plain: Dial = (attacker) => attacker.dialTcp();
 
 /** Opens a connection that is ready for frames. */
 export const dial: Dial = (attacker) => attacker.dial();
@@ -16,44 +16,44 @@ export const dial: Dial = (attacker) => attacker.dial();
 export const open: Dial = (attacker) => attacker.open();
 
 /** Repeatedly opens a connection, sends the bytes, and waits up to 100 ms for the node to close it. */
-export function again(bytes: (attacker: Attacker) => Uint8Array, by: Dial): Attack {
+export function repeatedly(bytes: (attacker: Attacker) => Uint8Array, connect: Dial): Attack {
   return async (attacker) => {
     while (!attacker.stopped) {
-      const connection = await by(attacker);
+      const connection = await connect(attacker);
       await connection.write(bytes(attacker));
-      await Promise.race([connection.closed, pause(100)]);
+      await Promise.race([connection.closed, sleep(100)]);
       connection.destroy();
     }
   };
 }
 
 /** Sends an incomplete message and holds the connection open. */
-export function hold(begin: (attacker: Attacker) => Uint8Array, by: Dial): Attack {
+export function hold(prefix: (attacker: Attacker) => Uint8Array, connect: Dial): Attack {
   return async (attacker) => {
     while (!attacker.stopped) {
-      const connection = await by(attacker);
-      await connection.write(begin(attacker));
+      const connection = await connect(attacker);
+      await connection.write(prefix(attacker));
       await connection.closed;
     }
   };
 }
 
 /** Connects and sends nothing. */
-export function silent(by: Dial): Attack {
+export function silent(connect: Dial): Attack {
   return async (attacker) => {
-    while (!attacker.stopped) await Promise.race([(await by(attacker)).closed, pause(60_000)]);
+    while (!attacker.stopped) await Promise.race([(await connect(attacker)).closed, sleep(60_000)]);
   };
 }
 
 /** Sends one chunk every 100 ms, then goes silent. */
-export function slowly(parts: () => Iterable<Uint8Array>, by: Dial): Attack {
+export function slowly(parts: () => Iterable<Uint8Array>, connect: Dial): Attack {
   return async (attacker) => {
     while (!attacker.stopped) {
-      const connection = await by(attacker);
+      const connection = await connect(attacker);
       for (const part of parts()) {
         if (connection.over) break;
         await connection.write(part);
-        await pause(100);
+        await sleep(100);
       }
       await connection.closed;
     }
@@ -61,15 +61,20 @@ export function slowly(parts: () => Iterable<Uint8Array>, by: Dial): Attack {
 }
 
 /** Writes to one connection as fast as the node reads, and reconnects when it closes. */
-export function flood(begin: Uint8Array, bytes: (attacker: Attacker) => Uint8Array, reading = true, by = open): Attack {
+export function flood(
+  prefix: Uint8Array,
+  bytes: (attacker: Attacker) => Uint8Array,
+  reading = true,
+  connect = open,
+): Attack {
   return async (attacker) => {
     while (!attacker.stopped) {
-      const connection = await by(attacker);
+      const connection = await connect(attacker);
       if (!reading) connection.stopReading();
-      await connection.write(begin);
+      await connection.write(prefix);
       while (!connection.over) {
         await connection.write(bytes(attacker));
-        await pause(1);
+        await sleep(1);
       }
     }
   };

@@ -1,7 +1,7 @@
 import { helloFrame } from '../../io/transport/stream-bench.js';
 import type { Attacker } from './attacker.js';
 import {
-  again,
+  repeatedly,
   bytewise,
   dial,
   garbage,
@@ -20,23 +20,23 @@ function halfAClientHello({ random }: Attacker): Uint8Array {
   return Buffer.concat([header, Uint8Array.of(1, 0, 1, 0xfc, 3, 3), random.bytes(32), random.bytes(218)]);
 }
 
-const CLIENT_HELLO_BEGINS = Uint8Array.of(0x16, 3, 1, 2, 0, 1, 0, 1, 0xfc, 3, 3, ...new Uint8Array(39));
+const CLIENT_HELLO_PREFIX = Uint8Array.of(0x16, 3, 1, 2, 0, 1, 0, 1, 0xfc, 3, 3, ...new Uint8Array(39));
 
-const withoutCertificate: Dial = (attacker) => attacker.dialSecurely({});
-const withForeignCertificate: Dial = (attacker) => attacker.dialSecurely(attacker.entrance.foreign ?? {});
+const withoutCertificate: Dial = (attacker) => attacker.dialTls({});
+const withForeignCertificate: Dial = (attacker) => attacker.dialTls(attacker.entrance.foreign ?? {});
 
 /** Attacks on the TLS handshake and on certificate checks, by name. */
 export const tlsAttacks: Readonly<Record<string, Attack>> = {
-  'random bytes before TLS': again(garbage, plain),
-  'a hello without TLS': again(() => helloFrame({ id: 'plain' }), plain),
+  'random bytes before TLS': repeatedly(garbage, plain),
+  'a hello without TLS': repeatedly(() => helloFrame({ id: 'plain' }), plain),
   'half a ClientHello': times(4, hold(halfAClientHello, plain)),
   'a ClientHello byte by byte': times(
     20,
-    slowly(() => bytewise(CLIENT_HELLO_BEGINS), plain),
+    slowly(() => bytewise(CLIENT_HELLO_PREFIX), plain),
   ),
   'silent before TLS': times(100, silent(plain)),
-  'TLS and nothing else': again(() => new Uint8Array(0), dial),
-  'no certificate': again(() => helloFrame({ id: 'nobody' }), withoutCertificate),
-  'a foreign certificate': again(() => helloFrame({ id: 'somebody' }), withForeignCertificate),
-  'an id that the certificate does not name': again(() => helloFrame({ id: 'honest' }), dial),
+  'TLS and nothing else': repeatedly(() => new Uint8Array(0), dial),
+  'no certificate': repeatedly(() => helloFrame({ id: 'nobody' }), withoutCertificate),
+  'a foreign certificate': repeatedly(() => helloFrame({ id: 'somebody' }), withForeignCertificate),
+  'an id that the certificate does not name': repeatedly(() => helloFrame({ id: 'honest' }), dial),
 };

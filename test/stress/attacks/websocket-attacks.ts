@@ -1,6 +1,6 @@
 import { helloFrame } from '../../io/transport/stream-bench.js';
 import {
-  again,
+  repeatedly,
   bytewise,
   flood,
   garbage,
@@ -22,7 +22,7 @@ function request(line = 'GET / HTTP/1.1', ...more: readonly string[]): Uint8Arra
 
 /** Opens a raw connection and sends the upgrade request, so that the attack can write its own WebSocket frames. */
 const upgraded: Dial = async (attacker) => {
-  const connection = await attacker.dialPlainly();
+  const connection = await attacker.dialTcp();
   await connection.write(request());
   return connection;
 };
@@ -60,7 +60,7 @@ const MANY_HEADERS = Buffer.from(`GET / HTTP/1.1\r\n${'a:\r\n'.repeat(100_000)}\
 
 /** Attacks on the HTTP upgrade and on WebSocket framing, by name. */
 export const webSocketAttacks: Readonly<Record<string, Attack>> = {
-  'random bytes before the upgrade': again(garbage, plain),
+  'random bytes before the upgrade': repeatedly(garbage, plain),
   'half a request': times(
     4,
     hold(() => request().subarray(0, 60), plain),
@@ -71,19 +71,19 @@ export const webSocketAttacks: Readonly<Record<string, Attack>> = {
   ),
   'headers without end': times(10, slowly(headersWithoutEnd, plain)),
   'silent before the upgrade': times(100, silent(plain)),
-  'a huge header': again(() => HUGE_HEADER, plain),
-  'many headers': again(() => MANY_HEADERS, plain),
-  'another path': again(() => request('GET /other HTTP/1.1'), plain),
-  'a foreign origin': again(() => request('GET / HTTP/1.1', 'Origin: https://evil.example'), plain),
+  'a huge header': repeatedly(() => HUGE_HEADER, plain),
+  'many headers': repeatedly(() => MANY_HEADERS, plain),
+  'another path': repeatedly(() => request('GET /other HTTP/1.1'), plain),
+  'a foreign origin': repeatedly(() => request('GET / HTTP/1.1', 'Origin: https://evil.example'), plain),
   'no upgrade, and a body without end': flood(
     Buffer.from('POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n'),
     () => CHUNK,
     true,
     plain,
   ),
-  'random bytes after the upgrade': again(garbage, upgraded),
-  'messages of text': again(() => frame(TEXT, Buffer.from('hello')), upgraded),
-  'a huge message': again(() => frame(BINARY, new Uint8Array(64), 2 ** 40), upgraded),
+  'random bytes after the upgrade': repeatedly(garbage, upgraded),
+  'messages of text': repeatedly(() => frame(TEXT, Buffer.from('hello')), upgraded),
+  'a huge message': repeatedly(() => frame(BINARY, new Uint8Array(64), 2 ** 40), upgraded),
   'half a message': times(
     8,
     hold(() => frame(BINARY, new Uint8Array(60_000), 0xffff), upgraded),

@@ -14,12 +14,12 @@ export async function minimise(target: Target, input: Uint8Array): Promise<Uint8
   let best = input;
   for (let before = -1; before !== best.length && tries < MAX_TRIES;) {
     before = best.length;
-    best = await leaveOut(best, fails);
+    best = await removeRanges(best, fails);
   }
   return replaceBytes(best, fails);
 }
 
-async function leaveOut(input: Uint8Array, fails: (input: Uint8Array) => Promise<boolean>): Promise<Uint8Array> {
+async function removeRanges(input: Uint8Array, fails: (input: Uint8Array) => Promise<boolean>): Promise<Uint8Array> {
   let best = input;
   for (let size = Math.max(1, best.length >> 1); size >= 1; size >>= 1) {
     for (let at = 0; at < best.length;) {

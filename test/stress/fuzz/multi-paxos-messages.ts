@@ -13,15 +13,15 @@ export function multiPaxosMessage(random: Random, count: () => number = () => ra
     case 1:
       return { type: 'introductionReply', identity: random.name(), known: random.name() };
     case 2:
-      return { type: 'prepare', ballot, from: placeOf(count()) };
+      return { type: 'prepare', ballot, from: toIndex(count()) };
     case 3:
       return { type: 'refused', ballot, promised: { ...ballot, round: ballot.round + 1 } };
     case 4:
-      return { type: 'truncated', ballot, snapshotIndex: placeOf(count()) };
+      return { type: 'truncated', ballot, snapshotIndex: toIndex(count()) };
     case 5:
-      return { type: 'readIndex', ask: placeOf(count()), incarnation: random.below(2) };
+      return { type: 'readIndex', ask: toIndex(count()), incarnation: random.below(2) };
     case 6:
-      return { type: 'readIndexReply', ask: placeOf(count()), incarnation: random.below(2), index: count() };
+      return { type: 'readIndexReply', ask: toIndex(count()), incarnation: random.below(2), index: count() };
     case 7:
     case 8:
       return { type: 'accepted', ballot, acceptedIndex: count(), round: random.below(3) };
@@ -33,13 +33,13 @@ export function multiPaxosMessage(random: Random, count: () => number = () => ra
 }
 
 function accept(random: Random, ballot: Ballot, count: () => number): MultiPaxosMessage {
-  const first = placeOf(count());
+  const first = toIndex(count());
   const entries = random.list(4, () => 0).map((_, i) => anyEntry(random, first + i, ballot));
   return { type: 'accept', ballot, entries, chosenIndex: count(), round: random.below(3) };
 }
 
 function promised(random: Random, ballot: Ballot, count: () => number): MultiPaxosMessage {
-  const from = placeOf(count());
+  const from = toIndex(count());
   let index = from;
   const votes = random.list(3, (): Vote => {
     index += random.below(2);
@@ -50,12 +50,12 @@ function promised(random: Random, ballot: Ballot, count: () => number): MultiPax
 }
 
 /** Caps an index far below the maximum integer, so that later indexes still fit. */
-function placeOf(count: number): number {
+function toIndex(count: number): number {
   return 1 + Math.min(count, 2 ** 45);
 }
 
 export function anyBallot(random: Random, count: () => number = () => random.count()): Ballot {
-  return { round: placeOf(count()), proposer: random.oneIn(4) ? random.name(128) : random.pick(['a', 'b', 'c']) };
+  return { round: toIndex(count()), proposer: random.oneIn(4) ? random.name(128) : random.pick(['a', 'b', 'c']) };
 }
 
 function notAbove(random: Random, ballot: Ballot): Ballot {
@@ -77,7 +77,7 @@ export function anyMembership(random: Random): Membership {
   const members = [...ids]
     .sort((a, b) => (a < b ? -1 : 1))
     .map((id) => ({ id, address: random.oneIn(2) ? null : random.name(200), votes: id === 'b' || random.oneIn(2) }));
-  const those = (votes: boolean): Member[] =>
+  const membersWhere = (votes: boolean): Member[] =>
     members.filter((member) => member.votes === votes).map(({ id, address }) => ({ id, address }));
-  return { voters: those(true), learners: those(false) };
+  return { voters: membersWhere(true), learners: membersWhere(false) };
 }

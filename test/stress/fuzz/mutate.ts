@@ -25,10 +25,12 @@ const MOVING: readonly Mutation[] = [
   (random, bytes) => bytes.slice(0, random.below(bytes.length + 1)),
   (random, bytes) => remove(bytes, random.below(bytes.length + 1), random.length(8)),
   (random, bytes) => insert(bytes, random.below(bytes.length + 1), random.bytes(1 + random.length(8))),
-  (random, bytes) => insert(bytes, random.below(bytes.length + 1), piece(random, bytes)),
-  (random, bytes, other) => insert(bytes, random.below(bytes.length + 1), piece(random, other)),
-  (random, bytes, other) => concatenate([bytes.slice(0, cut(random, bytes)), other.slice(cut(random, other))]),
-  (random, bytes) => insert(bytes, random.below(bytes.length + 1), repeat(piece(random, bytes), 1 + random.length(8))),
+  (random, bytes) => insert(bytes, random.below(bytes.length + 1), randomSlice(random, bytes)),
+  (random, bytes, other) => insert(bytes, random.below(bytes.length + 1), randomSlice(random, other)),
+  (random, bytes, other) =>
+    concatenate([bytes.slice(0, randomOffset(random, bytes)), other.slice(randomOffset(random, other))]),
+  (random, bytes) =>
+    insert(bytes, random.below(bytes.length + 1), repeat(randomSlice(random, bytes), 1 + random.length(8))),
 ];
 
 const ALL = [...IN_PLACE, ...MOVING];
@@ -72,12 +74,12 @@ function writeNumber(copy: Uint8Array, at: number, random: Random): void {
   else if (at + 2 <= copy.length) view.setUint16(at, value & 0xffff, littleEndian);
 }
 
-function cut(random: Random, bytes: Uint8Array): number {
+function randomOffset(random: Random, bytes: Uint8Array): number {
   return random.below(bytes.length + 1);
 }
 
-function piece(random: Random, bytes: Uint8Array): Uint8Array {
-  const start = cut(random, bytes);
+function randomSlice(random: Random, bytes: Uint8Array): Uint8Array {
+  const start = randomOffset(random, bytes);
   return bytes.slice(start, start + 1 + random.length(8, 64));
 }
 

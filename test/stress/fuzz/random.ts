@@ -38,13 +38,13 @@ export class Random {
   }
 
   /** A list of up to `max` items. */
-  list<T>(most: number, item: () => T): T[] {
-    return Array.from({ length: this.below(most + 1) }, item);
+  list<T>(max: number, item: () => T): T[] {
+    return Array.from({ length: this.below(max + 1) }, item);
   }
 
   /** Printable ASCII without spaces. Usually short, and occasionally `max` characters long. */
-  name(most = 64): string {
-    const length = this.oneIn(32) ? most : 1 + this.below(Math.min(8, most));
+  name(max = 64): string {
+    const length = this.oneIn(32) ? max : 1 + this.below(Math.min(8, max));
     return Array.from({ length }, () => String.fromCharCode(0x21 + this.below(94))).join('');
   }
 

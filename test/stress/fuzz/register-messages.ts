@@ -14,7 +14,7 @@ const ballot = (random: Random, count: Count): Ballot => {
   };
 };
 
-const maybe = (random: Random, count: Count): Ballot | null => (random.oneIn(4) ? null : ballot(random, count));
+const ballotOrNull = (random: Random, count: Count): Ballot | null => (random.oneIn(4) ? null : ballot(random, count));
 
 const accepted = (random: Random, count: Count): { value: unknown; applied: Record<string, number> } => {
   const names = ['a', 'b', 'client x'].filter(() => random.oneIn(2));
@@ -51,12 +51,12 @@ export function registerMessage(random: Random, count: Count = () => random.coun
     case 5:
       return {
         type: 'report',
-        items: items((one) => ({ ...one, accepted: maybe(random, count), ...accepted(random, count) })),
+        items: items((one) => ({ ...one, accepted: ballotOrNull(random, count), ...accepted(random, count) })),
       };
     default:
       return {
         type: 'accept',
-        items: items((one) => ({ ...one, ...accepted(random, count), next: maybe(random, count) })),
+        items: items((one) => ({ ...one, ...accepted(random, count), next: ballotOrNull(random, count) })),
       };
   }
 }
@@ -75,14 +75,14 @@ export function registerRecord(random: Random): RegisterRecord {
     case 3:
       return { type: 'promised', ...one };
     case 4:
-      return { type: 'collected', key: one.key, accepted: maybe(random, count), floor: one.ballot };
+      return { type: 'collected', key: one.key, accepted: ballotOrNull(random, count), floor: one.ballot };
     default:
       return {
         type: 'accepted',
         key: one.key,
         accepted: one.ballot,
         ...accepted(random, count),
-        next: maybe(random, count),
+        next: ballotOrNull(random, count),
       };
   }
 }

@@ -1,6 +1,6 @@
 import type { HeaderCodec } from '../../../src/replication/log/snapshot-header.js';
 import { concatenate } from './mutate.js';
-import { assertRefusal, decoded, ensure, ensureSame, type Verdict } from './target.js';
+import { assertRefusal, tryDecode, ensure, ensureSame, type Verdict } from './target.js';
 
 const CHUNK_BYTES = 16;
 
@@ -10,7 +10,7 @@ export async function checkSnapshot<Header>(
   codec: HeaderCodec<Header>,
   ensureHeader: (header: Header) => void,
 ): Promise<Verdict> {
-  const whole = decoded(() => codec.decode(input));
+  const whole = tryDecode(() => codec.decode(input));
   try {
     const { header, rest } = await codec.open(chunksOf(input));
     ensureSame('in chunks and at once', whole?.value, header);

@@ -23,7 +23,7 @@ const MAX_MESSAGE_CHARACTERS = 2000;
  * Runs a decoder. Returns `undefined` if it throws one of the given codes (default `malformed`), and rethrows any other
  * error.
  */
-export function decoded<T>(decode: () => T, ...codes: readonly string[]): { readonly value: T } | undefined {
+export function tryDecode<T>(decode: () => T, ...codes: readonly string[]): { readonly value: T } | undefined {
   try {
     return { value: decode() };
   } catch (error) {
@@ -42,14 +42,14 @@ export function assertRefusal(error: unknown, codes: readonly string[]): void {
 }
 
 /** @throws Error if the invariant does not hold */
-export function ensure(holds: boolean, what: string): asserts holds {
-  if (!holds) throw new Error(what);
+export function ensure(holds: boolean, message: string): asserts holds {
+  if (!holds) throw new Error(message);
 }
 
 /** @throws Error when two values differ, with the first difference */
-export function ensureSame(what: string, expected: unknown, actual: unknown): void {
+export function ensureSame(label: string, expected: unknown, actual: unknown): void {
   const difference = findDifference(expected, actual);
-  if (difference !== null) throw new Error(`${what}: ${difference}`);
+  if (difference !== null) throw new Error(`${label}: ${difference}`);
 }
 
 /** Estimates the size of a decoded value: 1 per value, plus the length of each string and byte array. */

@@ -1,6 +1,6 @@
 import { messagePackCodec } from '../../../src/entries/codec.js';
 import type { Random } from './random.js';
-import { decoded } from './target.js';
+import { tryDecode } from './target.js';
 
 const codec = messagePackCodec();
 const [encoder, decoder] = [new TextEncoder(), new TextDecoder()];
@@ -75,7 +75,7 @@ export function encodeValue(random: Random, value: unknown): Uint8Array {
 
 /** Decodes a JSON object or MessagePack. Returns `undefined` if the input is neither. */
 export function decodeValue(input: Uint8Array): { readonly value: unknown } | undefined {
-  if (input[0] !== OPENING_BRACE) return decoded(() => codec.decode(input));
+  if (input[0] !== OPENING_BRACE) return tryDecode(() => codec.decode(input));
   try {
     return { value: JSON.parse(decoder.decode(input)) as unknown };
   } catch {

@@ -36,7 +36,7 @@ export interface AtomicCommitmentState {
  */
 export type Forwarding = 'none' | 'first' | 'afterwards';
 
-type To = (action: string, state: AtomicCommitmentState) => void;
+type AddTransition = (action: string, state: AtomicCommitmentState) => void;
 
 /**
  * Atomic commitment after Babaoğlu and Toueg (1993), with simple broadcast (Charpentier's module ACP_SB) or forwarding
@@ -54,9 +54,10 @@ export function atomicCommitment(size: number, forwarding: Forwarding = 'none'):
           stepParticipant(state, i, to);
           if (forwarding !== 'first') followCoordinator(state, i, to);
           if (forwarding === 'first') decideWhenForwarded(state, i, to);
-          if (isForwarding) abortWithoutNews(state, i, to);
+          if (isForwarding) abortOnTimeout(state, i, to);
         }
-        if (isForwarding) for (let j = 0; j < size; j++) if (i !== j) passOn(state, [i, j], forwarding === 'first', to);
+        if (isForwarding)
+          for (let j = 0; j < size; j++) if (i !== j) forwardDecision(state, [i, j], forwarding === 'first', to);
       }
     },
     properties: [
@@ -92,7 +93,7 @@ function initialStates(size: number, isForwarding: boolean): AtomicCommitmentSta
   }));
 }
 
-function stepCoordinator(state: AtomicCommitmentState, to: To): void {
+function stepCoordinator(state: AtomicCommitmentState, to: AddTransition): void {
   const { coordinator, participants } = state;
   const { alive, asked, votes, decision, sent } = coordinator;
   if (!alive) return;
@@ -111,65 +112,75 @@ function stepCoordinator(state: AtomicCommitmentState, to: To): void {
   for (const vote of votes) if (vote === 'no') become('aborts', { decision: 'abort' });
 }
 
-function changed(state: AtomicCommitmentState, i: number, change: Partial<Participant>): AtomicCommitmentState {
+function withParticipant(state: AtomicCommitmentState, i: number, change: Partial<Participant>): AtomicCommitmentState {
   return { ...state, participants: state.participants.with(i, { ...state.participants[i]!, ...change }) };
 }
 
-function stepParticipant(state: AtomicCommitmentState, i: number, to: To): void {
+function stepParticipant(state: AtomicCommitmentState, i: number, to: AddTransition): void {
   const { vote, alive, hasVoted, decision } = state.participants[i]!;
   const { coordinator } = state;
   if (!alive) return;
-  to(`${i + 1} dies`, changed(state, i, { alive: false }));
-  if (coordinator.asked[i]) to(`${i + 1} votes`, changed(state, i, { hasVoted: true }));
+  to(`${i + 1} dies`, withParticipant(state, i, { alive: false }));
+  if (coordinator.asked[i]) to(`${i + 1} votes`, withParticipant(state, i, { hasVoted: true }));
   if (decision !== null) return;
-  const abort = (why: string): void => to(`${i + 1} aborts: ${why}`, changed(state, i, { decision: 'abort' }));
+  const abort = (why: string): void => to(`${i + 1} aborts: ${why}`, withParticipant(state, i, { decision: 'abort' }));
   if (hasVoted && vote === 'no') abort('it voted no');
   if (!coordinator.alive && !coordinator.asked[i]) abort('it was not asked');
 }
 
-function followCoordinator(state: AtomicCommitmentState, i: number, to: To): void {
+function followCoordinator(state: AtomicCommitmentState, i: number, to: AddTransition): void {
   const { alive, decision } = state.participants[i]!;
-  const told = state.coordinator.sent[i]!;
-  if (alive && decision === null && told !== null) to(`${i + 1}: ${told}`, changed(state, i, { decision: told }));
+  const sentDecision = state.coordinator.sent[i]!;
+  if (alive && decision === null && sentDecision !== null)
+    to(`${i + 1}: ${sentDecision}`, withParticipant(state, i, { decision: sentDecision }));
 }
 
 /** A participant receives the decision, and applies it only after forwarding it to all others. */
-function decideWhenForwarded(state: AtomicCommitmentState, i: number, to: To): void {
+function decideWhenForwarded(state: AtomicCommitmentState, i: number, to: AddTransition): void {
   const { alive, forwarded } = state.participants[i]!;
-  const told = state.coordinator.sent[i]!;
+  const sentDecision = state.coordinator.sent[i]!;
   if (!alive) return;
-  if (forwarded[i] === null && told !== null) {
-    to(`${i + 1} receives ${told}`, changed(state, i, { forwarded: forwarded.with(i, told) }));
+  if (forwarded[i] === null && sentDecision !== null) {
+    to(`${i + 1} receives ${sentDecision}`, withParticipant(state, i, { forwarded: forwarded.with(i, sentDecision) }));
   }
-  if (!forwarded.includes(null)) to(`${i + 1}: ${forwarded[i]}`, changed(state, i, { decision: forwarded[i]! }));
+  if (!forwarded.includes(null))
+    to(`${i + 1}: ${forwarded[i]}`, withParticipant(state, i, { decision: forwarded[i]! }));
 }
 
 /**
  * A participant aborts if the coordinator is dead, and no live participant was sent the decision by the coordinator or
  * by a dead participant.
  */
-function abortWithoutNews(state: AtomicCommitmentState, i: number, to: To): void {
+function abortOnTimeout(state: AtomicCommitmentState, i: number, to: AddTransition): void {
   const { participants, coordinator } = state;
   const { alive, decision } = participants[i]!;
   if (!alive || decision !== null || coordinator.alive) return;
   const isCutOff = participants.every((one, j) => {
     if (one.alive) return coordinator.sent[j] === null;
-    return one.forwarded.every((told, k) => !participants[k]!.alive || told === null);
+    return one.forwarded.every((sentDecision, k) => !participants[k]!.alive || sentDecision === null);
   });
-  if (isCutOff) to(`${i + 1} aborts: there is no news`, changed(state, i, { decision: 'abort' }));
+  if (isCutOff) to(`${i + 1} aborts: there is no news`, withParticipant(state, i, { decision: 'abort' }));
 }
 
 /** Participant `i` forwards the decision to `j`, or receives it from `j`. */
-function passOn(state: AtomicCommitmentState, [i, j]: readonly [number, number], isFirst: boolean, to: To): void {
+function forwardDecision(
+  state: AtomicCommitmentState,
+  [i, j]: readonly [number, number],
+  isFirst: boolean,
+  to: AddTransition,
+): void {
   const one = state.participants[i]!;
   const other = state.participants[j]!;
   if (!one.alive) return;
   const known = isFirst ? one.forwarded[i]! : one.decision;
   if (known !== null && one.forwarded[j] === null) {
-    to(`${i + 1} passes ${known} on to ${j + 1}`, changed(state, i, { forwarded: one.forwarded.with(j, known) }));
+    to(
+      `${i + 1} passes ${known} on to ${j + 1}`,
+      withParticipant(state, i, { forwarded: one.forwarded.with(j, known) }),
+    );
   }
-  const heard = other.forwarded[i]!;
-  if (known !== null || heard === null) return;
-  const change = isFirst ? { forwarded: one.forwarded.with(i, heard) } : { decision: heard };
-  to(`${i + 1} hears ${heard} from ${j + 1}`, changed(state, i, change));
+  const received = other.forwarded[i]!;
+  if (known !== null || received === null) return;
+  const change = isFirst ? { forwarded: one.forwarded.with(i, received) } : { decision: received };
+  to(`${i + 1} hears ${received} from ${j + 1}`, withParticipant(state, i, change));
 }

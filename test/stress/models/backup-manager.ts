@@ -44,7 +44,7 @@ export function backupManager(size: number): Model<BackupManagerState> {
   };
 }
 
-type To = (action: string, state: BackupManagerState) => void;
+type AddTransition = (action: string, state: BackupManagerState) => void;
 
 /**
  * Counts the ways to satisfy "for each resource manager, it is prepared or some manager has committed". The published
@@ -61,7 +61,7 @@ function reasonsToAbort({ managers }: BackupManagerState): number {
   return managers.filter((manager) => manager === 'aborted' || manager === 'failed').length;
 }
 
-function stepFirst(state: BackupManagerState, to: To): void {
+function stepFirst(state: BackupManagerState, to: AddTransition): void {
   const { first } = state;
   if (first === 'choose') {
     for (let i = 0; i < reasonsToCommit(state); i++) to('the manager can commit', { ...state, first: 'commit' });
@@ -72,7 +72,7 @@ function stepFirst(state: BackupManagerState, to: To): void {
   if (first === 'fail') to('the manager fails', { ...state, decision: 'hidden', first: 'done' });
 }
 
-function stepBackup(state: BackupManagerState, to: To): void {
+function stepBackup(state: BackupManagerState, to: AddTransition): void {
   const { backup, decision } = state;
   if (backup === 'choose' && decision === 'hidden') {
     for (let i = 0; i < reasonsToCommit(state); i++) to('the backup can commit', { ...state, backup: 'commit' });
@@ -83,7 +83,7 @@ function stepBackup(state: BackupManagerState, to: To): void {
   }
 }
 
-function stepResource(state: BackupManagerState, i: number, to: To): void {
+function stepResource(state: BackupManagerState, i: number, to: AddTransition): void {
   const { managers, done, decision } = state;
   if (done[i]) return;
   const manager = managers[i]!;

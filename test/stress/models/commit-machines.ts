@@ -44,11 +44,11 @@ interface State {
 }
 
 /** The decisions reported to the caller. */
-type Answers = readonly string[];
+type Decisions = readonly string[];
 
-export type CommitMachinesModel = MachineModel<unknown, Command, CommitOutput, Write, State, Answers>;
+export type CommitMachinesModel = MachineModel<unknown, Command, CommitOutput, Write, State, Decisions>;
 
-const T = 't';
+const TRANSACTION = 't';
 
 /** Models one transaction, with the production commit machine and a durable resource on each node. */
 export function commitMachines(protocol: AnyCommitProtocol, options: CommitModelOptions = {}): CommitMachinesModel {
@@ -76,9 +76,9 @@ export function commitMachines(protocol: AnyCommitProtocol, options: CommitModel
     storage,
     mayFire,
     maxCommands: attempts + losses,
-    commands: (id, { work }, given) => [
-      ...(id === nodes[0] && given < attempts
-        ? [{ type: 'commit', transaction: T, attempt: given + 1, participants } as const]
+    commands: (id, { work }, commandCount) => [
+      ...(id === nodes[0] && commandCount < attempts
+        ? [{ type: 'commit', transaction: TRANSACTION, attempt: commandCount + 1, participants } as const]
         : []),
       ...(work === 'open' && losses > 0 ? [{ type: 'lose' } as const] : []),
     ],
@@ -133,12 +133,12 @@ class WithResource implements Machine<unknown, Command, CommitOutput, Write, Sta
   step(input: Input<unknown, Command>, now: number): void {
     const state = this.state();
     if (!state.isStarted && state.work === 'prepared') {
-      this.#inner.step({ type: 'command', command: { type: 'found', transaction: T } }, now);
+      this.#inner.step({ type: 'command', command: { type: 'found', transaction: TRANSACTION } }, now);
     }
     state.isStarted = true;
     if (input.type !== 'command') return this.#inner.step(input, now);
     const { command } = input;
-    if (command.type === 'lose') this.#become('aborted');
+    if (command.type === 'lose') this.#setWork('aborted');
     else if (command.type !== 'resource') this.#inner.step({ type: 'command', command }, now);
     else
       for (const answer of this.#answers(command.output)) this.#inner.step({ type: 'command', command: answer }, now);
@@ -147,16 +147,16 @@ class WithResource implements Machine<unknown, Command, CommitOutput, Write, Sta
   #answers(output: CommitOutput): CommitCommand[] {
     const { work } = this.state();
     if (output.type === 'prepare') {
-      if (work === 'open') this.#become('prepared');
+      if (work === 'open') this.#setWork('prepared');
       const vote = work === 'open' || work === 'prepared' ? 'yes' : work === 'read' ? 'read-only' : 'no';
-      return [{ type: 'voted', transaction: T, vote }];
+      return [{ type: 'voted', transaction: TRANSACTION, vote }];
     }
     if (output.type !== 'end') return [];
-    if (work === 'open' || work === 'prepared') this.#become(output.decision);
-    return [{ type: 'ended', transaction: T, heuristic: null }];
+    if (work === 'open' || work === 'prepared') this.#setWork(output.decision);
+    return [{ type: 'ended', transaction: TRANSACTION, heuristic: null }];
   }
 
-  #become(work: Work): void {
+  #setWork(work: Work): void {
     this.state().work = work;
     this.#inner.write({ type: 'resource', work });
   }

@@ -5,7 +5,7 @@ import {
   type ExploreResult,
   type Model,
 } from '../../../src/entries/testing.js';
-import { membershipModel, twoSuspicions } from '../../replication/membership/explored.js';
+import { membershipModel, twoSuspicions } from '../../replication/membership/explorer-model.js';
 import { atomicCommitment } from './atomic-commitment.js';
 import { backupManager } from './backup-manager.js';
 import { multiPaxos } from './multi-paxos.js';
@@ -146,12 +146,12 @@ export const models: Readonly<Record<string, NamedModel>> = {
     runSymmetric: (elections, options) =>
       exploreMachines({ ...raftCrash(elections), symmetry: serversSymmetry() }, options),
   },
-  'raft-faults': ofRaft('messages in flight', 3, raftFaults),
-  'raft-members': ofRaft('messages in flight', 3, raftMembers, null), // the successor is chosen by id
-  'raft-addition': ofRaft('messages in flight', 3, raftAddition, serversSymmetry(3, 2)),
-  'raft-removals': ofRaft('messages in flight', 3, raftRemovals, null),
-  'raft-reads': ofRaft('messages in flight', 4, raftReads),
-  'raft-transfer': ofRaft('messages in flight', 3, raftTransfer),
+  'raft-faults': raftEntry('messages in flight', 3, raftFaults),
+  'raft-members': raftEntry('messages in flight', 3, raftMembers, null), // the successor is chosen by id
+  'raft-addition': raftEntry('messages in flight', 3, raftAddition, serversSymmetry(3, 2)),
+  'raft-removals': raftEntry('messages in flight', 3, raftRemovals, null),
+  'raft-reads': raftEntry('messages in flight', 4, raftReads),
+  'raft-transfer': raftEntry('messages in flight', 3, raftTransfer),
   ...zabModels,
   registers: {
     sizeOf: 'messages in flight',
@@ -188,7 +188,7 @@ export const models: Readonly<Record<string, NamedModel>> = {
 
 const oneOfEachFault = { crashes: 1, network: { lossy: 1, duplicating: 1 } };
 
-function ofRaft(
+function raftEntry(
   sizeOf: string,
   defaultSize: number,
   model: (size: number) => RaftModel,

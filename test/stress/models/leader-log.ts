@@ -15,7 +15,7 @@ export function serverIds(size: number): readonly NodeId[] {
 }
 
 /** The first log entry of each initial member. */
-export function foundingEntry(voters: readonly NodeId[]): Entry {
+export function bootstrapEntry(voters: readonly NodeId[]): Entry {
   const data = configurationOf(voters.map((id) => ({ id, address: null })));
   return { type: 'configuration', index: 1, term: FIRST_TERM, data };
 }

@@ -52,25 +52,25 @@ export function multiPaxos(options: MultiPaxosModelOptions): MultiPaxosModel {
   const { ballots, proposals = 1, heartbeats = 0, module = paxosModule } = options;
   return {
     nodes: MEMBERS,
-    initialState: (id) => found(module, id),
+    initialState: (id) => bootstrap(module, id),
     create: (id, state) => module.createMultiPaxos({ id }, state),
     replay: module.replayMultiPaxos,
     network: options.network ?? { maxInFlight: 3 },
     crashes: options.crashes ?? 0,
     storage: options.storage ?? 'atOnce',
     mayFire: (id, timer, state) => {
-      if (timer === 'election') return CANDIDATES.includes(id) && placeOf(nextBallot(id, state)) <= ballots;
+      if (timer === 'election') return CANDIDATES.includes(id) && rankOf(nextBallot(id, state)) <= ballots;
       if (timer === 'heartbeat') return state.role === 'leader' && state.round < heartbeats;
       return timer === 'quorum';
     },
     maxCommands: proposals,
-    commands: (_, { role }, given) => {
-      return role === 'leader' ? [{ type: 'propose', id: given, payloads: [Uint8Array.of(given)] }] : [];
+    commands: (_, { role }, commandCount) => {
+      return role === 'leader' ? [{ type: 'propose', id: commandCount, payloads: [Uint8Array.of(commandCount)] }] : [];
     },
     answer: (_, output) => (output.type === 'apply' ? [{ type: 'applied', index: output.entries.at(-1)!.index }] : []),
     normalize,
     renumber,
-    history: { initial: { leaders: [], applied: {}, problem: null }, output: remember },
+    history: { initial: { leaders: [], applied: {}, problem: null }, output: recordOutput },
     properties: [
       always('one value is chosen for each place', ({ history }) => history.problem === null),
       always('what is chosen was proposed', ({ history, commands }) => {
@@ -82,12 +82,12 @@ export function multiPaxos(options: MultiPaxosModelOptions): MultiPaxosModel {
       sometimes('both have led', ({ history }) => history.leaders.length === CANDIDATES.length),
     ],
     within: ({ nodes }) =>
-      Object.values(nodes).every(({ state: { begun } }) => begun === null || placeOf(begun) <= ballots),
+      Object.values(nodes).every(({ state: { begun } }) => begun === null || rankOf(begun) <= ballots),
     describe: ({ type, ...fields }) => `${type} ${JSON.stringify(fields)}`,
   };
 }
 
-function found(module: ExploredMultiPaxos, id: NodeId): Paxos.MultiPaxosState {
+function bootstrap(module: ExploredMultiPaxos, id: NodeId): Paxos.MultiPaxosState {
   const state = module.initialMultiPaxosState({ id });
   const voters = MEMBERS.map((voter) => ({ id: voter, address: null }));
   const membership = { voters, learners: [] };
@@ -101,7 +101,7 @@ function nextBallot(id: NodeId, { promised, begun, heardOf }: Paxos.MultiPaxosSt
 }
 
 /** The 1-based rank of a ballot among all possible ballots. */
-function placeOf({ round, proposer }: Paxos.Ballot): number {
+function rankOf({ round, proposer }: Paxos.Ballot): number {
   return (round - 1) * CANDIDATES.length + CANDIDATES.indexOf(proposer) + 1;
 }
 
@@ -131,7 +131,7 @@ function renumber(state: Paxos.MultiPaxosState, by: number): void {
 }
 
 /** Checks agreement from the nodes' outputs, including across crashes. */
-function remember(history: MultiPaxosHistory, id: NodeId, output: Paxos.MultiPaxosOutput): MultiPaxosHistory {
+function recordOutput(history: MultiPaxosHistory, id: NodeId, output: Paxos.MultiPaxosOutput): MultiPaxosHistory {
   if (output.type === 'role' && output.role === 'leader' && !history.leaders.includes(id)) {
     return { ...history, leaders: [...history.leaders, id].sort() };
   }

@@ -69,9 +69,9 @@ export function paxosCommitMachines(options: PaxosCommitModelOptions = {}): Paxo
     crashes,
     storage,
     mayFire: (id) => impatient.includes(id),
-    commands: (id, _, given) => {
+    commands: (id, _, commandCount) => {
       const commit = { type: 'commit', transaction: 't', attempt: 0, participants: PARTICIPANTS } as const;
-      return id === 'n1' && given === 0 ? [commit] : [];
+      return id === 'n1' && commandCount === 0 ? [commit] : [];
     },
     answer(id, { type }) {
       if (type === 'prepare') return [{ type: 'voted', transaction: 't', vote: votes[id] ?? 'yes' }];
@@ -83,7 +83,7 @@ export function paxosCommitMachines(options: PaxosCommitModelOptions = {}): Paxo
       state.storedCount -= by;
       state.toSelf.splice(0, Infinity, ...state.toSelf.map(({ message, after }) => ({ message, after: after - by })));
     },
-    history: { initial: { ballots: [], ends: {} }, sent: noteBallot, output: noteEnd },
+    history: { initial: { ballots: [], ends: {} }, sent: recordBallot, output: recordOutcome },
     properties: [
       always('all decide alike', ({ history }) => new Set(ends(history)).size <= 1),
       always('nothing is committed that a participant has refused', ({ history }) => {
@@ -117,7 +117,7 @@ function normalize(state: State): void {
   state.wakeAt = Infinity; // the explorer controls the timers
 }
 
-function noteBallot(
+function recordBallot(
   history: PaxosCommitHistory,
   { message }: { readonly message: PaxosCommitMessage },
 ): PaxosCommitHistory {
@@ -127,7 +127,7 @@ function noteBallot(
 }
 
 /** Records only the first outcome per participant, since a participant ignores repeats. */
-function noteEnd(history: PaxosCommitHistory, id: NodeId, output: CommitOutput): PaxosCommitHistory {
+function recordOutcome(history: PaxosCommitHistory, id: NodeId, output: CommitOutput): PaxosCommitHistory {
   if (output.type !== 'end' && output.type !== 'decided') return history;
   const who = output.type === 'end' ? id : 'program';
   return who in history.ends ? history : { ...history, ends: { ...history.ends, [who]: output.decision } };

@@ -51,8 +51,8 @@ export interface PaxosCommitState {
   readonly aborted: boolean;
 }
 
-type To = Parameters<Model<PaxosCommitState>['next']>[1];
-type ToInstance = (action: string, next: Instance) => void;
+type AddTransition = Parameters<Model<PaxosCommitState>['next']>[1];
+type AddInstanceTransition = (action: string, next: Instance) => void;
 /** The transitions of one instance, which are independent of the other instances. */
 type Steps = readonly (readonly [action: string, next: Instance])[];
 
@@ -64,7 +64,7 @@ type Steps = readonly (readonly [action: string, next: Instance])[];
 export function paxosCommit(options: PaxosCommitOptions): Model<PaxosCommitState> {
   const { managers, acceptors, ballots, bug } = options;
   const quorums = majorities(acceptors);
-  const stepsOf = remembered((instance, to) => {
+  const stepsOf = memoize((instance, to) => {
     for (let ballot = 1; ballot < ballots; ballot++) lead(instance, ballot, quorums, bug, to);
     for (let id = 0; id < acceptors; id++) {
       for (let ballot = 0; ballot < ballots; ballot++) accept(instance, id, ballot, to);
@@ -89,7 +89,7 @@ export function paxosCommit(options: PaxosCommitOptions): Model<PaxosCommitState
     ],
     next(state, to) {
       state.instances.forEach((each, i) => {
-        manage(state, i, to);
+        stepManager(state, i, to);
         for (const [action, next] of stepsOf(each)) {
           to(`instance ${i + 1}: ${action}`, { ...state, instances: state.instances.with(i, next) });
         }
@@ -108,26 +108,26 @@ export function paxosCommit(options: PaxosCommitOptions): Model<PaxosCommitState
 }
 
 /** Memoizes each instance's transitions: a few distinct instances combine into many states. */
-function remembered(next: (instance: Instance, to: ToInstance) => void): (instance: Instance) => Steps {
+function memoize(next: (instance: Instance, to: AddInstanceTransition) => void): (instance: Instance) => Steps {
   const instances = new Map<string, Instance>();
-  const known = new Map<Instance, Steps>();
-  const theOne = (instance: Instance): Instance => {
+  const cache = new Map<Instance, Steps>();
+  const intern = (instance: Instance): Instance => {
     const key = JSON.stringify(instance);
     if (!instances.has(key)) instances.set(key, instance);
     return instances.get(key)!;
   };
   return (instance) => {
-    const steps = known.get(instance);
+    const steps = cache.get(instance);
     if (steps !== undefined) return steps;
     const found: [string, Instance][] = [];
-    next(instance, (action, to) => found.push([action, theOne(to)]));
-    known.set(instance, found);
+    next(instance, (action, to) => found.push([action, intern(to)]));
+    cache.set(instance, found);
     return found;
   };
 }
 
 /** A resource manager's steps: it votes by proposing in ballot 0, and applies the leader's decision. */
-function manage(state: PaxosCommitState, i: number, to: To): void {
+function stepManager(state: PaxosCommitState, i: number, to: AddTransition): void {
   const { managers, instances, committed, aborted } = state;
   if (managers[i] === 'working') {
     for (const value of ['prepared', 'aborted'] as const) {
@@ -146,7 +146,7 @@ function lead(
   ballot: number,
   quorums: readonly number[],
   bug: PaxosCommitBug | undefined,
-  to: ToInstance,
+  to: AddInstanceTransition,
 ): void {
   to(`begin ballot ${ballot}`, { ...instance, begun: instance.begun | (1 << ballot) });
   if (instance.proposed[ballot] !== 'none') return;
@@ -160,7 +160,7 @@ function lead(
 }
 
 /** Phases 1b and 2b. */
-function accept(instance: Instance, id: number, ballot: number, to: ToInstance): void {
+function accept(instance: Instance, id: number, ballot: number, to: AddInstanceTransition): void {
   const { acceptors, begun, promises, proposed, accepted } = instance;
   const acceptor = acceptors[id]!;
   if (((begun >> ballot) & 1) !== 0 && ballot > acceptor.promised) {
@@ -180,7 +180,7 @@ function accept(instance: Instance, id: number, ballot: number, to: ToInstance):
 }
 
 /** A leader announces the outcome: commit when every instance has chosen "prepared", abort when one has chosen "aborted". */
-function decide(state: PaxosCommitState, deciding: readonly number[], to: To): void {
+function decide(state: PaxosCommitState, deciding: readonly number[], to: AddTransition): void {
   const ways = (value: Value): readonly number[] =>
     state.instances.map(({ proposed, accepted }) => {
       const here = accepted.filter((_, ballot) => proposed[ballot] === value);

@@ -63,14 +63,14 @@ export function paxosMachines(options: PaxosModelOptions): PaxosModel {
     storage,
     mayFire: (_, timer) => timer === 'attempt',
     maxCommands: 2 + crashes,
-    commands: (id, { wanted, chosen }, given) => {
+    commands: (id, { wanted, chosen }, commandCount) => {
       const asks = PROPOSERS.includes(id) && wanted === null && chosen === null;
-      return asks ? [{ type: 'propose', value: Uint8Array.of(given) }] : [];
+      return asks ? [{ type: 'propose', value: Uint8Array.of(commandCount) }] : [];
     },
     normalize,
     renumber,
     monotonic: true,
-    history: { initial: { ballots: [], learned: [] }, sent: noteBallot, output: noteChosen },
+    history: { initial: { ballots: [], learned: [] }, sent: recordBallot, output: recordChosen },
     properties: [
       always('one value is chosen', ({ history }) => history.learned.length <= 1),
       sometimes('a value is chosen', ({ history }) => history.learned.length > 0),
@@ -101,13 +101,13 @@ function renumber(state: Paxos.PaxosState, by: number): void {
   state.toSelf = state.toSelf.map(({ message, after }) => ({ message, after: Math.max(0, after - by) }));
 }
 
-function noteBallot(history: PaxosHistory, { message }: { readonly message: Paxos.PaxosMessage }): PaxosHistory {
+function recordBallot(history: PaxosHistory, { message }: { readonly message: Paxos.PaxosMessage }): PaxosHistory {
   if (message.type !== 'prepare') return history;
   const ballot = `${message.ballot.round} ${message.ballot.proposer}`;
   return history.ballots.includes(ballot) ? history : { ...history, ballots: [...history.ballots, ballot].sort() };
 }
 
-function noteChosen(history: PaxosHistory, _: NodeId, output: Paxos.PaxosOutput): PaxosHistory {
+function recordChosen(history: PaxosHistory, _: NodeId, output: Paxos.PaxosOutput): PaxosHistory {
   const value = output.type === 'chosen' ? output.value[0]! : undefined;
   if (value === undefined || history.learned.includes(value)) return history;
   return { ...history, learned: [...history.learned, value].sort() };

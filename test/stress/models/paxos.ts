@@ -28,14 +28,14 @@ interface Acceptor {
 }
 
 /** A promise ("1b"): the acceptor, the ballot, and what it had accepted by then. */
-type Promised = readonly [acceptor: number, ballot: number, acceptedBallot: number, acceptedValue: number];
+type PromiseMessage = readonly [acceptor: number, ballot: number, acceptedBallot: number, acceptedValue: number];
 
 /** A state of {@link paxos}. Messages stay once sent. */
 export interface PaxosState {
   readonly acceptors: readonly Acceptor[];
   /** A bitmask of the ballots that have been begun ("1a"). */
   readonly begun: number;
-  readonly promises: readonly Promised[];
+  readonly promises: readonly PromiseMessage[];
   /** For each ballot the value proposed in it ("2a"); -1 for none. */
   readonly proposed: readonly number[];
   /** By ballot: a bitmask of the acceptors that accepted it ("2b"). */
@@ -87,9 +87,9 @@ export function paxos(options: PaxosOptions): Model<PaxosState> {
   };
 }
 
-type To = Parameters<Model<PaxosState>['next']>[1];
+type AddTransition = Parameters<Model<PaxosState>['next']>[1];
 
-function promise(state: PaxosState, id: number, ballot: number, to: To): void {
+function promise(state: PaxosState, id: number, ballot: number, to: AddTransition): void {
   const acceptor = state.acceptors[id]!;
   if ((state.begun & (1 << ballot)) === 0 || ballot <= acceptor.promised) return;
   const acceptors = state.acceptors.with(id, { ...acceptor, promised: ballot });
@@ -97,7 +97,7 @@ function promise(state: PaxosState, id: number, ballot: number, to: To): void {
   to(`acceptor ${id}: promise ballot ${ballot}`, { ...state, acceptors, promises });
 }
 
-function accept(state: PaxosState, id: number, ballot: number, bug: PaxosBug | undefined, to: To): void {
+function accept(state: PaxosState, id: number, ballot: number, bug: PaxosBug | undefined, to: AddTransition): void {
   const acceptor = state.acceptors[id]!;
   const value = state.proposed[ballot]!;
   if (value === -1 || ballot < acceptor.promised) return;
@@ -149,17 +149,17 @@ export function majorities(members: number): readonly number[] {
   return all.filter((bits) => bits.toString(2).replaceAll('0', '').length === size);
 }
 
-function withPromise(promises: readonly Promised[], added: Promised): readonly Promised[] {
+function withPromise(promises: readonly PromiseMessage[], added: PromiseMessage): readonly PromiseMessage[] {
   return [...promises, added].sort(byAcceptorAndBallot);
 }
 
-function byAcceptorAndBallot(a: Promised, b: Promised): number {
+function byAcceptorAndBallot(a: PromiseMessage, b: PromiseMessage): number {
   return a[0] - b[0] || a[1] - b[1];
 }
 
 /** Acceptors are interchangeable. */
 export function acceptorsSymmetry(acceptors: number): Symmetry<PaxosState> {
-  const moved = (bits: number, permutation: readonly number[]): number =>
+  const permuteBits = (bits: number, permutation: readonly number[]): number =>
     permutation.reduce((all, to, from) => all | (((bits >> from) & 1) << to), 0);
   return {
     size: acceptors,
@@ -170,9 +170,9 @@ export function acceptorsSymmetry(acceptors: number): Symmetry<PaxosState> {
         ...state,
         acceptors: renamed,
         promises: state.promises
-          .map(([from, ...rest]): Promised => [permutation[from]!, ...rest])
+          .map(([from, ...rest]): PromiseMessage => [permutation[from]!, ...rest])
           .sort(byAcceptorAndBallot),
-        accepted: state.accepted.map((bits) => moved(bits, permutation)),
+        accepted: state.accepted.map((bits) => permuteBits(bits, permutation)),
       };
     },
     key: ({ acceptors: all, promises }, i) => [

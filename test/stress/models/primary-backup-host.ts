@@ -55,8 +55,8 @@ export interface HostState {
 const FIRST_READ = 1;
 
 /** A deadline that is never reached. */
-const LATER = 1e15;
-const LONG_AGO = -LATER;
+const FAR_FUTURE = 1e15;
+const LONG_AGO = -FAR_FUTURE;
 
 type HostEffects = Effects<HostMessage, HostOutput, HostRecord>;
 
@@ -64,21 +64,21 @@ type HostEffects = Effects<HostMessage, HostOutput, HostRecord>;
 export class Host implements Machine<HostMessage, HostCommand, HostOutput, HostRecord, HostState> {
   readonly #state: HostState;
   readonly #machine: PrimaryBackup.PrimaryBackupMachine;
-  readonly #isFounder: boolean;
+  readonly #campaignsAtStart: boolean;
   readonly #writes: HostRecord[] = [];
   readonly #outputs: HostOutput[] = [];
   #commitIndex: number;
 
-  /** @param isFounder - whether it tries to become the primary as soon as it starts */
-  constructor(machine: PrimaryBackup.PrimaryBackupMachine, state: HostState, isFounder: boolean) {
+  /** @param campaignsAtStart - whether it tries to become the primary as soon as it starts */
+  constructor(machine: PrimaryBackup.PrimaryBackupMachine, state: HostState, campaignsAtStart: boolean) {
     this.#machine = machine;
     this.#state = state;
-    this.#isFounder = isFounder;
+    this.#campaignsAtStart = campaignsAtStart;
     this.#commitIndex = state.member.commitIndex;
   }
 
   get wakeAt(): number {
-    return this.#state.member.timers.election === -Infinity ? 0 : LATER;
+    return this.#state.member.timers.election === -Infinity ? 0 : FAR_FUTURE;
   }
 
   state(): HostState {
@@ -92,10 +92,10 @@ export class Host implements Machine<HostMessage, HostCommand, HostOutput, HostR
     const { from, message } = input;
     if (message.type !== 'answer' && message.type !== 'request')
       this.#machine.step({ type: 'message', from, message }, 0);
-    else if (message.type === 'answer' && message.run === this.#state.run) this.#answered(message);
+    else if (message.type === 'answer' && message.run === this.#state.run) this.#onStoreAnswer(message);
   }
 
-  #answered({ answer }: StoreAnswer): void {
+  #onStoreAnswer({ answer }: StoreAnswer): void {
     const { promotion, store, configurations } = this.#state.member;
     this.#run(answer);
     if (promotion?.step !== 'poll') return;
@@ -115,7 +115,7 @@ export class Host implements Machine<HostMessage, HostCommand, HostOutput, HostR
     const { member } = this.#state;
     member.writeCount += this.#writes.push({ type: 'started' });
     this.#wake();
-    if (!this.#isFounder) return;
+    if (!this.#campaignsAtStart) return;
     member.timers.election = 0;
     this.#wake();
   }
@@ -167,7 +167,7 @@ export class Host implements Machine<HostMessage, HostCommand, HostOutput, HostR
     if (entries.length > 0) this.#outputs.push({ type: 'committed', epoch, entries });
     this.#commitIndex = commitIndex;
     if (role !== 'leader') state.sent = null;
-    state.timers = Object.fromEntries(armedTimers(state.member).map((name) => [name, LATER]));
+    state.timers = Object.fromEntries(armedTimers(state.member).map((name) => [name, FAR_FUTURE]));
     const messages: HostEffects['messages'][number][] = effects.messages.filter(
       ({ message }) => message.type !== 'poll',
     );
@@ -210,7 +210,7 @@ function armedTimers({ timers, promotion, store, role, peers }: PrimaryBackup.Pr
 /** Reduces each deadline to armed or unarmed, and resets irrelevant counters. */
 export function normalizeHost({ member }: HostState): void {
   const { timers, store, promotion, office } = member;
-  const armed = (at: number): number => (at < Infinity ? LATER : at);
+  const armed = (at: number): number => (at < Infinity ? FAR_FUTURE : at);
   normalize(member);
   member.random = seedRandom(1);
   member.electionTimeout = 1;
@@ -219,5 +219,5 @@ export function normalizeHost({ member }: HostState): void {
   if (store.request === null) store.requests = FIRST_READ; // responses arrive in order, so none is in flight
   if (promotion !== null)
     Object.assign(promotion, { resendAt: armed(promotion.resendAt), endAt: armed(promotion.endAt) });
-  if (office !== null) Object.assign(office, { lags: {}, reviewAt: LATER });
+  if (office !== null) Object.assign(office, { lags: {}, reviewAt: FAR_FUTURE });
 }

@@ -8,7 +8,7 @@ import type { Allowance, HostMessage, HostOutput, HostState } from './primary-ba
 import { STORE, type StoreState } from './record-store.js';
 
 /** A committed entry. Each epoch has one primary, so index and term identify the entry. */
-interface Committed {
+interface CommittedEntry {
   readonly term: number;
   /** The epoch in which it was committed. */
   readonly epoch: number;
@@ -21,7 +21,7 @@ export interface History {
   readonly spent: Readonly<Record<Allowance, number>>;
   /** The primary of each epoch. */
   readonly primaries: Readonly<Record<number, NodeId>>;
-  readonly committed: readonly Committed[];
+  readonly committed: readonly CommittedEntry[];
   /** For each pending read: the number of entries committed when it began. */
   readonly reads: Readonly<Record<number, number>>;
   /** In asynchronous mode: for each epoch, the last index that its primary applied before committing it. */
@@ -29,13 +29,13 @@ export interface History {
   /** The reported lost ranges, by epoch. */
   readonly lost: Readonly<Record<number, LostRange>>;
   /** The invariant that an output violated, if any. */
-  readonly broken: (typeof OF_OUTPUTS)[number] | null;
+  readonly broken: (typeof OUTPUT_INVARIANTS)[number] | null;
 }
 
 /** The global state: the members, the store and the messages in flight. */
 export type World = MachinesState<HostMessage, HostState | StoreState, History>;
 
-const OF_OUTPUTS = [
+const OUTPUT_INVARIANTS = [
   'an epoch has one primary',
   'all commit the same entries',
   'no read is stale',
@@ -54,7 +54,7 @@ export const NO_HISTORY: History = {
 };
 
 /** The history after an output of a member. */
-export function remember(history: History, id: NodeId, output: HostOutput): History {
+export function recordOutput(history: History, id: NodeId, output: HostOutput): History {
   const { spent, primaries, committed, reads, acknowledged, lost } = history;
   switch (output.type) {
     case 'spent':
@@ -64,7 +64,7 @@ export function remember(history: History, id: NodeId, output: HostOutput): Hist
       if (output.term in primaries) return { ...history, broken: 'an epoch has one primary' };
       return { ...history, primaries: { ...primaries, [output.term]: id } };
     case 'committed':
-      return noteCommitted(history, output.epoch, output.entries);
+      return recordCommitted(history, output.epoch, output.entries);
     case 'asked':
       return { ...history, reads: { ...reads, [output.id]: committed.length } };
     case 'readable': {
@@ -81,7 +81,7 @@ export function remember(history: History, id: NodeId, output: HostOutput): Hist
   }
 }
 
-function noteCommitted(history: History, epoch: number, entries: readonly Entry[]): History {
+function recordCommitted(history: History, epoch: number, entries: readonly Entry[]): History {
   const committed = [...history.committed];
   for (const entry of entries) {
     const { term, index } = entry;
@@ -104,7 +104,7 @@ function hostOf({ nodes }: World, id: NodeId): HostState {
 }
 
 /** Whether a log holds the committed entries up to `index`. By log matching, comparing the last entry is enough. */
-function has({ log }: PrimaryBackupState, committed: readonly Committed[], index: number): boolean {
+function hasPrefix({ log }: PrimaryBackupState, committed: readonly CommittedEntry[], index: number): boolean {
   return index === 0 || termAt(log, index) === committed[index - 1]!.term;
 }
 
@@ -112,7 +112,7 @@ function primariesHaveAll(world: World): boolean {
   const { committed } = world.history;
   return hostsOf(world).every(({ member }) => {
     if (member.role !== 'leader') return true;
-    return has(member, committed, committed.findLastIndex(({ epoch }) => epoch <= member.currentTerm) + 1);
+    return hasPrefix(member, committed, committed.findLastIndex(({ epoch }) => epoch <= member.currentTerm) + 1);
   });
 }
 
@@ -122,7 +122,7 @@ function hasEnoughCopies(world: World): boolean {
   if (record === null) return committed.length === 0;
   const holders = record.inSync.filter((id) => {
     const { member } = hostOf(world, id);
-    return member.storedIndex >= committed.length && has(member, committed, committed.length);
+    return member.storedIndex >= committed.length && hasPrefix(member, committed, committed.length);
   });
   return holders.length >= record.copies;
 }
@@ -187,7 +187,7 @@ function keepsNothingLost(world: World): boolean {
 }
 
 export const INVARIANTS: Readonly<Record<string, (world: World) => boolean>> = {
-  ...Object.fromEntries(OF_OUTPUTS.map((rule) => [rule, ({ history }: World) => history.broken !== rule])),
+  ...Object.fromEntries(OUTPUT_INVARIANTS.map((rule) => [rule, ({ history }: World) => history.broken !== rule])),
   'committed entries survive every promotion': primariesHaveAll,
   'enough members of the stored set have each committed entry': hasEnoughCopies,
   'updates are committed in primary order': isInPrimaryOrder,
@@ -198,7 +198,7 @@ export const INVARIANTS: Readonly<Record<string, (world: World) => boolean>> = {
 };
 
 /** Whether the stored in-sync set is larger than the set last confirmed to the primary of the same epoch. */
-function grows(world: World): boolean {
+function inSyncSetGrows(world: World): boolean {
   const stored = storeOf(world).record;
   return hostsOf(world).some(({ member: { office } }) => {
     return (
@@ -222,7 +222,7 @@ export const GOALS = {
   'two members are primaries at once': (world: World) =>
     hostsOf(world).filter(({ member }) => member.role === 'leader').length > 1,
   'the set shrinks': (world: World) => (storeOf(world).record?.inSync.length ?? Infinity) < hostsOf(world).length,
-  'the set shrinks and grows again': grows,
+  'the set shrinks and grows again': inSyncSetGrows,
   'a write can land after its primary gave up on it': (world: World) =>
     storeOf(world).late.some(({ record }) => hostOf(world, record.primary).member.office?.isUnsure === true),
   'a read waits at a primary that was replaced': (world: World) =>

@@ -2,7 +2,7 @@ import type { NodeId } from '../../../src/entries/core.js';
 import type { PrimaryBackupOptions } from '../../../src/entries/primary-backup.js';
 import * as primaryBackupModule from '../../../src/entries/primary-backup.js';
 import type { MachineModel } from '../../../src/entries/testing.js';
-import { applyAtOnce, describe, foundingEntry, renumber, serverIds } from './leader-log.js';
+import { applyAtOnce, describe, bootstrapEntry, renumber, serverIds } from './leader-log.js';
 import {
   Host,
   normalizeHost,
@@ -18,7 +18,7 @@ import {
   hostsOf,
   INVARIANTS,
   NO_HISTORY,
-  remember,
+  recordOutput,
   type History,
   type World,
 } from './primary-backup-properties.js';
@@ -52,7 +52,7 @@ export interface PrimaryBackupModelOptions {
 }
 
 type Request = keyof typeof REQUESTS;
-type Asking = (id: number, host: HostState, last: NodeId) => readonly HostCommand[];
+type CommandGenerator = (id: number, host: HostState, last: NodeId) => readonly HostCommand[];
 
 /** The commands for each request type. `remove` and `add` always target the last member. */
 const REQUESTS = {
@@ -70,7 +70,7 @@ const REQUESTS = {
       id,
       change: { type: 'add', member: { id: last, address: null }, as: 'voter' },
     }),
-} satisfies Record<string, Asking>;
+} satisfies Record<string, CommandGenerator>;
 
 function change({ member }: HostState, command: HostCommand): HostCommand[] {
   return member.role === 'leader' && member.change === null && member.commitIndex >= member.termStartIndex
@@ -104,7 +104,7 @@ export function primaryBackup(options: PrimaryBackupModelOptions): PrimaryBackup
     initialState: (id) => {
       if (id === STORE) return emptyStore();
       const member = module.initialState({ id, acks });
-      module.replay(member, foundingEntry(members));
+      module.replay(member, bootstrapEntry(members));
       return { member, run: 0, list: [], sent: null, timers: {} };
     },
     create: (id, state) => {
@@ -125,11 +125,12 @@ export function primaryBackup(options: PrimaryBackupModelOptions): PrimaryBackup
       return !timer.startsWith('review') || reviews > 0;
     },
     maxCommands: requests.length,
-    commands: (_, state, given) => (isHost(state) ? REQUESTS[requests[given]!](given + 1, state, members.at(-1)!) : []),
+    commands: (_, state, commandCount) =>
+      isHost(state) ? REQUESTS[requests[commandCount]!](commandCount + 1, state, members.at(-1)!) : [],
     answer: (id, output) => (output.type === 'apply' ? applyAtOnce(id, output) : []),
     normalize: (state) => (isHost(state) ? normalizeHost(state) : undefined),
     renumber: (state, by) => renumber((state as HostState).member, by),
-    history: { initial: NO_HISTORY, output: remember },
+    history: { initial: NO_HISTORY, output: recordOutput },
     within: (world) => isWithin(world, options),
     always: INVARIANTS,
     sometimes: Object.fromEntries(goals.map((goal) => [goal, GOALS[goal]])),

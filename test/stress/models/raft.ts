@@ -6,7 +6,7 @@ import {
   applyAtOnce,
   describe,
   FIRST_TERM,
-  foundingEntry,
+  bootstrapEntry,
   hasApplied,
   normalize,
   renumber,
@@ -28,7 +28,7 @@ export interface RaftModelOptions {
   /** How many requests there are. @defaultValue 1 */
   readonly requests?: number;
   /** Generates the possible client requests. @defaultValue {@link proposing} */
-  readonly ask?: Asking;
+  readonly ask?: RaftWorkload;
   /** @defaultValue 0 */
   readonly crashes?: number;
   /** @defaultValue `'atOnce'` */
@@ -44,37 +44,37 @@ export interface RaftModelOptions {
 }
 
 /** Returns the commands that a server can receive in a state, after `commandCount` earlier commands. */
-export type Asking = (
+export type RaftWorkload = (
   id: NodeId,
   state: Raft.RaftState,
-  given: number,
+  commandCount: number,
   ids: readonly NodeId[],
 ) => readonly Raft.RaftCommand[];
 
 /** Proposes a command on a leader. */
-const proposing: Asking = (_, { role }, given) => {
-  return role === 'leader' ? [{ type: 'propose', id: given, payloads: [Uint8Array.of(given)] }] : [];
+const proposing: RaftWorkload = (_, { role }, commandCount) => {
+  return role === 'leader' ? [{ type: 'propose', id: commandCount, payloads: [Uint8Array.of(commandCount)] }] : [];
 };
 
 /** Asks a leader to transfer leadership to any other server, and then proposes a command. */
-export const handingOver: Asking = (id, state, given, ids) => {
-  if (given > 0) return proposing(id, state, given, ids);
+export const handingOver: RaftWorkload = (id, state, commandCount, ids) => {
+  if (commandCount > 0) return proposing(id, state, commandCount, ids);
   const others = state.role === 'leader' ? ids.filter((other) => other !== id) : [];
-  return others.map((to) => ({ type: 'transfer', id: given, to }));
+  return others.map((to) => ({ type: 'transfer', id: commandCount, to }));
 };
 
 /** Reads on a follower before and after one proposal. Each read sends a ReadIndex request immediately. */
-export const reading: Asking = (id, state, given, ids) => {
-  if (given === 1) return proposing(id, state, given, ids);
-  return state.role !== 'leader' && state.leader !== null ? [{ type: 'read', id: given }] : [];
+export const reading: RaftWorkload = (id, state, commandCount, ids) => {
+  if (commandCount === 1) return proposing(id, state, commandCount, ids);
+  return state.role !== 'leader' && state.leader !== null ? [{ type: 'read', id: commandCount }] : [];
 };
 
 /** Asks a leader to remove any server, or to make it the only voter, which needs joint consensus. */
-export const changing: Asking = (_, { role }, given, ids) => {
+export const changing: RaftWorkload = (_, { role }, commandCount, ids) => {
   if (role !== 'leader') return [];
   return ids.flatMap((id) => [
-    { type: 'changeMembers', id: given, change: { type: 'remove', member: id } },
-    { type: 'changeMembers', id: given, change: { type: 'set', voters: [{ id, address: null }], learners: [] } },
+    { type: 'changeMembers', id: commandCount, change: { type: 'remove', member: id } },
+    { type: 'changeMembers', id: commandCount, change: { type: 'set', voters: [{ id, address: null }], learners: [] } },
   ]);
 };
 
@@ -82,22 +82,26 @@ export const changing: Asking = (_, { role }, given, ids) => {
  * Asks `n1` to remove `n2`, and then `n2` to remove `n1`. This is the raft-dev example (Ongaro, 2015), with different
  * servers removed.
  */
-export const removingEachOther: Asking = (id, { role }, given) => {
-  const [leader, other] = given === 0 ? ['n1', 'n2'] : ['n2', 'n1'];
+export const removingEachOther: RaftWorkload = (id, { role }, commandCount) => {
+  const [leader, other] = commandCount === 0 ? ['n1', 'n2'] : ['n2', 'n1'];
   if (role !== 'leader' || id !== leader) return [];
-  return [{ type: 'changeMembers', id: given, change: { type: 'remove', member: other } }];
+  return [{ type: 'changeMembers', id: commandCount, change: { type: 'remove', member: other } }];
 };
 
 /** Asks a leader to add any server. */
-export const adding: Asking = (_, { role }, given, ids) => {
+export const adding: RaftWorkload = (_, { role }, commandCount, ids) => {
   if (role !== 'leader') return [];
   return ids.map((id) => {
-    return { type: 'changeMembers', id: given, change: { type: 'add', member: { id, address: null }, as: 'voter' } };
+    return {
+      type: 'changeMembers',
+      id: commandCount,
+      change: { type: 'add', member: { id, address: null }, as: 'voter' },
+    };
   });
 };
 
 /** An entry that was applied. */
-interface Applied {
+interface AppliedEntry {
   readonly text: string;
   /** Kept as a value rather than in `text`, so that symmetry reduction can rename its servers. */
   readonly configuration: Raft.Configuration | null;
@@ -108,7 +112,7 @@ export interface RaftHistory {
   /** The leader of each term. */
   readonly leaders: Readonly<Record<number, NodeId>>;
   /** The first entry that any node applied at each index. */
-  readonly applied: Readonly<Record<number, Applied>>;
+  readonly applied: Readonly<Record<number, AppliedEntry>>;
   /** For each ReadIndex request: the highest index that any node had applied when it was sent. */
   readonly questions: readonly number[];
   /** A description of the violation, if any. */
@@ -152,15 +156,16 @@ export function raft(options: RaftModelOptions): RaftModel {
   return {
     nodes,
     initialState: (id) => {
-      const state: Run = { ...module.initialState(raftOptions(id)), incarnation: 0 };
+      const state: ServerState = { ...module.initialState(raftOptions(id)), incarnation: 0 };
       const voters = nodes.slice(0, founders);
-      if (voters.includes(id)) module.replay(state, foundingEntry(voters));
+      if (voters.includes(id)) module.replay(state, bootstrapEntry(voters));
       return state;
     },
-    create: (id, state) => module.create({ ...raftOptions(id), incarnation: (state as Run).incarnation }, state),
+    create: (id, state) =>
+      module.create({ ...raftOptions(id), incarnation: (state as ServerState).incarnation }, state),
     replay: (state, record) => {
       module.replay(state, record);
-      if (ask === reading) (state as Run).incarnation++;
+      if (ask === reading) (state as ServerState).incarnation++;
     },
     network: options.network ?? { maxInFlight: 4 },
     crashes: options.crashes ?? 0,
@@ -171,14 +176,14 @@ export function raft(options: RaftModelOptions): RaftModel {
       return timer === 'transfer' || (timer === 'heartbeat' && state.round < heartbeats);
     },
     maxCommands: options.requests ?? 1,
-    commands: (id, state, given) => ask(id, state, given, nodes),
+    commands: (id, state, commandCount) => ask(id, state, commandCount, nodes),
     answer: applyAtOnce,
     normalize,
     renumber,
     history: {
       initial: { leaders: {}, applied: {}, questions: [], problem: null },
-      output: remember,
-      ...(ask === reading ? { sent: noteQuestion } : {}),
+      output: recordOutput,
+      ...(ask === reading ? { sent: recordReadIndex } : {}),
     },
     properties: [
       always('election safety and state machine safety', ({ history }) => history.problem === null),
@@ -197,7 +202,7 @@ function statesOf({ nodes }: RaftStates): Raft.RaftState[] {
 }
 
 /** Extra properties for each workload, including reachability goals that show the model is not vacuous. */
-const expectations: ReadonlyMap<Asking, readonly RaftProperty[]> = new Map([
+const expectations: ReadonlyMap<RaftWorkload, readonly RaftProperty[]> = new Map([
   [proposing, [sometimes<RaftStates>('all apply a command', (all) => statesOf(all).every(hasApplied))]],
   [
     handingOver,
@@ -208,7 +213,7 @@ const expectations: ReadonlyMap<Asking, readonly RaftProperty[]> = new Map([
     ],
   ],
   [reading, [sometimes<RaftStates>('two reads are asked for', ({ history }) => history.questions.length === 2)]],
-  [changing, membershipProperties(['a joint configuration is left', ({ history }) => wasLeft(history)])],
+  [changing, membershipProperties(['a joint configuration is left', ({ history }) => leftJointConsensus(history)])],
   [
     removingEachOther,
     membershipProperties(['a voter is removed', ({ history }) => votersIn(history).some((voters) => voters === 3)]),
@@ -222,7 +227,7 @@ const expectations: ReadonlyMap<Asking, readonly RaftProperty[]> = new Map([
 function membershipProperties([name, holds]: [string, (all: RaftStates) => boolean]): readonly RaftProperty[] {
   return [
     always<RaftStates>('a leader has one configuration of its term that is not committed', (all) => {
-      return statesOf(all).every((state) => state.role !== 'leader' || openConfigurations(state) <= 1);
+      return statesOf(all).every((state) => state.role !== 'leader' || uncommittedConfigurations(state) <= 1);
     }),
     sometimes<RaftStates>(name, holds),
   ];
@@ -232,7 +237,7 @@ function membershipProperties([name, holds]: [string, (all: RaftStates) => boole
  * Counts a leader's uncommitted configurations from its own term. Older configurations may be committed without the
  * leader knowing yet.
  */
-function openConfigurations({ configurations, commitIndex, termStartIndex }: Raft.RaftState): number {
+function uncommittedConfigurations({ configurations, commitIndex, termStartIndex }: Raft.RaftState): number {
   return configurations.filter(({ index }) => index > commitIndex && index > termStartIndex).length;
 }
 
@@ -240,7 +245,7 @@ function configurationsIn({ applied }: RaftHistory): Raft.Configuration[] {
   return Object.values(applied).flatMap(({ configuration }) => configuration ?? []);
 }
 
-function wasLeft(history: RaftHistory): boolean {
+function leftJointConsensus(history: RaftHistory): boolean {
   const joint = configurationsIn(history).map(({ outgoing }) => outgoing.length > 0);
   return joint.includes(true) && joint.at(-1) === false;
 }
@@ -250,12 +255,12 @@ function votersIn(history: RaftHistory): number[] {
 }
 
 /** A server's state plus its incarnation number, which is the number of records on its disk at startup. */
-interface Run extends Raft.RaftState {
+interface ServerState extends Raft.RaftState {
   incarnation: number;
 }
 
 /** Checks the properties in Figure 3 of the Raft paper that are observable from outputs, including across crashes. */
-function remember(history: RaftHistory, id: NodeId, output: Raft.RaftOutput): RaftHistory {
+function recordOutput(history: RaftHistory, id: NodeId, output: Raft.RaftOutput): RaftHistory {
   if (output.type === 'role' && output.role === 'leader') {
     const leader = history.leaders[output.term];
     if (leader !== undefined && leader !== id) {
@@ -268,7 +273,7 @@ function remember(history: RaftHistory, id: NodeId, output: Raft.RaftOutput): Ra
   const applied = { ...history.applied };
   let { problem } = history;
   for (const entry of output.entries) {
-    const now = noteOf(entry);
+    const now = summarize(entry);
     const known = (applied[entry.index] ??= now);
     if (JSON.stringify(known) === JSON.stringify(now)) continue;
     problem = `${id} applied ${now.text} at ${entry.index}, not ${known.text}`;
@@ -276,13 +281,13 @@ function remember(history: RaftHistory, id: NodeId, output: Raft.RaftOutput): Ra
   return { ...history, applied, problem };
 }
 
-function noteOf(entry: Raft.Entry): Applied {
+function summarize(entry: Raft.Entry): AppliedEntry {
   const text = `${entry.type} of term ${entry.term}`;
   if (entry.type === 'configuration') return { text, configuration: entry.data };
   return { text: entry.type === 'command' ? `${text} ${entry.data.join()}` : text, configuration: null };
 }
 
-function noteQuestion(history: RaftHistory, { message }: { readonly message: Raft.RaftMessage }): RaftHistory {
+function recordReadIndex(history: RaftHistory, { message }: { readonly message: Raft.RaftMessage }): RaftHistory {
   if (message.type !== 'readIndex') return history;
   const applied = Math.max(0, ...Object.keys(history.applied).map(Number));
   return { ...history, questions: [...history.questions, applied] };

@@ -40,10 +40,10 @@ export interface StoreState {
   random: RandomState;
 }
 
-const FATES = ['answered', 'failed', 'unknown'] as const;
+const OUTCOMES = ['answered', 'failed', 'unknown'] as const;
 
 /** One random value for each possible outcome of a request. */
-export const STORE_DRAWS = FATES.map((_, i) => (i + 0.5) / FATES.length);
+export const STORE_DRAWS = OUTCOMES.map((_, i) => (i + 0.5) / OUTCOMES.length);
 
 /** A store without a record. */
 export function emptyStore(): StoreState {
@@ -68,22 +68,22 @@ export class RecordStore extends BaseMachine<StoreRequest | StoreAnswer, never, 
 
   protected override onWake(now: number): void {
     const { late, timers } = this.state();
-    this.#write(late.find((_, place) => timers[`late ${place}`]! <= now)!);
+    this.#write(late.find((_, index) => timers[`late ${index}`]! <= now)!);
   }
 
   #answer(request: StoreRequest['request']): FailoverCommand {
     const state = this.state();
     const { id } = request;
     const isWrite = request.type === 'writeRecord';
-    const fits = isWrite && Number(request.ifRevision ?? state.revision) === state.revision;
+    const revisionMatches = isWrite && Number(request.ifRevision ?? state.revision) === state.revision;
     const fate =
-      state.faults < this.#maxFaults ? FATES[Math.floor(nextRandom(state.random) * FATES.length)]! : 'answered';
+      state.faults < this.#maxFaults ? OUTCOMES[Math.floor(nextRandom(state.random) * OUTCOMES.length)]! : 'answered';
     if (fate !== 'answered') {
       state.faults++;
-      if (fate === 'unknown' && fits) state.timers[`late ${state.late.push(request) - 1}`] = 1;
+      if (fate === 'unknown' && revisionMatches) state.timers[`late ${state.late.push(request) - 1}`] = 1;
       return { type: 'recordFailed', id, outcome: isWrite ? fate : 'failed' };
     }
-    if (isWrite && !fits) return { type: 'recordFailed', id, outcome: 'conflict' };
+    if (isWrite && !revisionMatches) return { type: 'recordFailed', id, outcome: 'conflict' };
     if (isWrite) this.#write(request);
     return { type: 'record', id, record: state.record, revision: String(state.revision) };
   }

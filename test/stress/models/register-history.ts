@@ -22,7 +22,7 @@ export interface RegisterHistory {
 export const NO_HISTORY: RegisterHistory = { returned: {}, open: {} };
 
 /** Records a client's call: a write of the value, or a read if it is `null`. */
-export function called(history: RegisterHistory, client: NodeId, write: string | null): RegisterHistory {
+export function recordCall(history: RegisterHistory, client: NodeId, write: string | null): RegisterHistory {
   const after: Record<NodeId, number> = {};
   for (const [other, operations] of Object.entries(history.returned)) {
     if (other !== client && operations.length > 0) after[other] = operations.length;
@@ -32,7 +32,7 @@ export function called(history: RegisterHistory, client: NodeId, write: string |
 }
 
 /** Records the return of a client's pending operation, with the value read, or `null` for a write. */
-export function returns(history: RegisterHistory, client: NodeId, read: string | null): RegisterHistory {
+export function recordReturn(history: RegisterHistory, client: NodeId, read: string | null): RegisterHistory {
   const { [client]: operation, ...open } = history.open;
   if (operation === undefined) throw new Error(`${client} has called nothing`);
   return { returned: { ...history.returned, [client]: [...history.returned[client]!, { ...operation, read }] }, open };
@@ -47,14 +47,14 @@ export function isLinearizable(history: RegisterHistory, initial: string): boole
   const search = (done: Readonly<Record<NodeId, number>>, value: string): boolean => {
     if (clients.every((client) => (done[client] ?? 0) >= history.returned[client]!.length)) return true;
     return clients.some((client) => {
-      const place = done[client] ?? 0;
+      const index = done[client] ?? 0;
       const returned = history.returned[client]!;
-      const operation = place < returned.length ? returned[place]! : history.open[client];
-      if (operation === undefined || place > returned.length) return false;
+      const operation = index < returned.length ? returned[index]! : history.open[client];
+      if (operation === undefined || index > returned.length) return false;
       if (Object.entries(operation.after).some(([other, count]) => (done[other] ?? 0) < count)) return false;
-      const isOpen = place === returned.length;
+      const isOpen = index === returned.length;
       if (operation.write === null && !isOpen && operation.read !== value) return false;
-      return search({ ...done, [client]: place + 1 }, operation.write ?? value);
+      return search({ ...done, [client]: index + 1 }, operation.write ?? value);
     });
   };
   return search({}, initial);

@@ -2,10 +2,10 @@ import type { NodeId } from '../../../src/entries/core.js';
 import { always, sometimes, type MachineModel, type Rename } from '../../../src/entries/testing.js';
 import { ActorMachine, type Actor, type ActorState } from './actor.js';
 import {
-  called,
+  recordCall,
   isLinearizable,
   NO_HISTORY,
-  returns,
+  recordReturn,
   type RegisterHistory,
   type RegisterOperation,
 } from './register-history.js';
@@ -61,12 +61,12 @@ export function register<Internal, Server>(
     history: {
       initial: NO_HISTORY,
       sent: (history, { from, message }) => {
-        if (message.type === 'put') return called(history, from, message.value);
-        return message.type === 'get' ? called(history, from, null) : history;
+        if (message.type === 'put') return recordCall(history, from, message.value);
+        return message.type === 'get' ? recordCall(history, from, null) : history;
       },
       received: (history, { to, message }) => {
-        if (message.type === 'putOk') return returns(history, to, null);
-        return message.type === 'getOk' ? returns(history, to, message.value) : history;
+        if (message.type === 'putOk') return recordReturn(history, to, null);
+        return message.type === 'getOk' ? recordReturn(history, to, message.value) : history;
       },
     },
     properties: [
@@ -79,12 +79,12 @@ export function register<Internal, Server>(
 }
 
 /** Puts one value to one server; once it has the answer, gets from the next server. */
-function client<Internal>(place: number, servers: readonly NodeId[]): Actor<RegisterMessage<Internal>, ClientState> {
-  const number = servers.length + place;
+function client<Internal>(index: number, servers: readonly NodeId[]): Actor<RegisterMessage<Internal>, ClientState> {
+  const number = servers.length + index;
   const server = (operations: number): NodeId => servers[(number + operations) % servers.length]!;
   return {
     initial: { awaiting: number, operations: 1 },
-    start: (send) => send(server(0), { type: 'put', request: number, value: VALUES[place]! }),
+    start: (send) => send(server(0), { type: 'put', request: number, value: VALUES[index]! }),
     receive: (state, _from, message, send) => {
       if (message.type !== 'putOk' && message.type !== 'getOk') return state;
       if (message.request !== state.awaiting) return state;
@@ -103,14 +103,14 @@ function client<Internal>(place: number, servers: readonly NodeId[]): Actor<Regi
  */
 export function clientsSymmetry(clients: number): NonNullable<RegisterModel<never, string>['symmetry']> {
   const ids = Array.from({ length: clients }, (_, i) => `client${i + 1}`);
-  const place = (id: NodeId): number => ids.indexOf(id);
+  const indexOf = (id: NodeId): number => ids.indexOf(id);
   const valueOf = (value: string, rename: Rename): string => {
     const writer = VALUES.indexOf(value);
-    return writer < 0 ? value : VALUES[place(rename(ids[writer]!))]!;
+    return writer < 0 ? value : VALUES[indexOf(rename(ids[writer]!))]!;
   };
   // A client's request numbers are multiples of its node number. Servers are numbered before clients.
   const requestOf = (request: number, client: NodeId, rename: Rename): number => {
-    return (request / (1 + place(client))) * (1 + place(rename(client)));
+    return (request / (1 + indexOf(client))) * (1 + indexOf(rename(client)));
   };
   return {
     groups: [ids],

@@ -21,7 +21,7 @@ export interface RegistersModelOptions {
 }
 
 /** The result of each completed change, by id. */
-type Done = Readonly<Record<number, number>>;
+type Results = Readonly<Record<number, number>>;
 
 /** A model of the production `RegisterMachine`. */
 export type RegistersModel = MachineModel<
@@ -30,7 +30,7 @@ export type RegistersModel = MachineModel<
   Paxos.RegisterOutput,
   Paxos.RegisterRecord,
   Paxos.RegisterState,
-  Done
+  Results
 >;
 
 const nodes: readonly NodeId[] = ['n1', 'n2', 'n3'];
@@ -56,9 +56,9 @@ export function registers(options: RegistersModelOptions = {}): RegistersModel {
     crashes,
     mayFire: (_, timer, state) => timer.startsWith('retry') && (state.rounds[KEY]?.refusals ?? 0) <= retries,
     maxCommands: changes,
-    commands: (id, _, given) => {
-      if (id !== proposers[given % 2]) return [];
-      return [{ type: 'change', id: given + 1, key: KEY, name: 'add', argument: 1, once: null }];
+    commands: (id, _, commandCount) => {
+      if (id !== proposers[commandCount % 2]) return [];
+      return [{ type: 'change', id: commandCount + 1, key: KEY, name: 'add', argument: 1, once: null }];
     },
     normalize,
     renumber,

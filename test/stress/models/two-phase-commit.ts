@@ -53,14 +53,19 @@ export function twoPhaseCommit(size: number): Model<TwoPhaseState> {
 
 /** Resource managers are interchangeable. A manager's key is all the state that concerns it. */
 export function managersSymmetry(size: number): Symmetry<TwoPhaseState> {
-  const moved = (bits: number, permutation: readonly number[]): number =>
+  const permuteBits = (bits: number, permutation: readonly number[]): number =>
     permutation.reduce((all, to, from) => all | (((bits >> from) & 1) << to), (bits >> size) << size);
   return {
     size,
     permute: (state, permutation) => {
       const managers = state.managers.slice();
       permutation.forEach((to, from) => (managers[to] = state.managers[from]!));
-      return { ...state, managers, received: moved(state.received, permutation), sent: moved(state.sent, permutation) };
+      return {
+        ...state,
+        managers,
+        received: permuteBits(state.received, permutation),
+        sent: permuteBits(state.sent, permutation),
+      };
     },
     key: ({ managers, received, sent }, i) => [managers[i], (received >> i) & 1, (sent >> i) & 1],
   };

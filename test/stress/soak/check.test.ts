@@ -11,7 +11,7 @@ function call(at: number, input: Input, outcome: Operation['outcome'] = 'ok', va
 }
 
 const end: Contents = { text: 'a;b;', kept: 'added', visits: '1' };
-const honest: SoakHistory = {
+const validHistory: SoakHistory = {
   operations: [
     call(1, { op: 'append', key: 'text', value: 'a;' }),
     call(2, { op: 'append', key: 'text', value: 'b;' }, 'unknown'),
@@ -28,31 +28,31 @@ const honest: SoakHistory = {
 };
 
 const endingWith = (changes: Contents): Partial<SoakHistory> => ({ ends: { m1: { ...end, ...changes } } });
-const calling = (more: Operation): Partial<SoakHistory> => ({ operations: [...honest.operations, more] });
-const holding = (token: number, from: number): Partial<SoakHistory> => ({
-  holds: [...honest.holds, { process: 'm2', token, from, until: 30 }],
+const withOperation = (more: Operation): Partial<SoakHistory> => ({ operations: [...validHistory.operations, more] });
+const withHold = (token: number, from: number): Partial<SoakHistory> => ({
+  holds: [...validHistory.holds, { process: 'm2', token, from, until: 30 }],
 });
 
 describe("the soak test's history checker", () => {
   it('accepts a correct history', () => {
-    expect(anomaliesOf({ ...honest, ...holding(6, 20) })).toEqual([]);
+    expect(anomaliesOf({ ...validHistory, ...withHold(6, 20) })).toEqual([]);
   });
 
   it.each<[string, Partial<SoakHistory>, string]>([
     ['a lost command', endingWith({ text: 'b;' }), 'not linearizable'],
     ['a command that was applied twice', endingWith({ text: 'a;b;b;' }), 'not linearizable'],
     ['a failed command that was applied', endingWith({ text: 'a;c;' }), 'not linearizable'],
-    ['a stale read', calling(call(10, { op: 'get', key: 'text' })), 'not linearizable'],
-    ['a lost key', calling(call(10, { op: 'add', key: 'other' })), 'lost'],
+    ['a stale read', withOperation(call(10, { op: 'get', key: 'text' })), 'not linearizable'],
+    ['a lost key', withOperation(call(10, { op: 'add', key: 'other' })), 'lost'],
     ['a removed key that reappeared', endingWith({ gone: 'added' }), 'back'],
     ['a key that no process added', endingWith({ other: 'added' }), 'made up'],
     ['a count that is too low', endingWith({ visits: '0' }), 'miscounted'],
     ['a count that is too high', endingWith({ visits: '3' }), 'miscounted'],
     ['members whose final data differs', { ends: { m1: end, m2: { ...end, visits: '2' } } }, 'differ'],
-    ['overlapping lock holders', holding(6, 19), 'two holders'],
-    ['a fencing token that decreases', holding(4, 20), 'two holders'],
+    ['overlapping lock holders', withHold(6, 19), 'two holders'],
+    ['a fencing token that decreases', withHold(4, 20), 'two holders'],
   ])('detects %s', (_, falsified, kind) => {
-    expect(anomaliesOf({ ...honest, ...falsified }).map((text) => text.split(':')[0])).toEqual([kind]);
+    expect(anomaliesOf({ ...validHistory, ...falsified }).map((text) => text.split(':')[0])).toEqual([kind]);
   });
 });
 

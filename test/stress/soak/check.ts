@@ -5,19 +5,19 @@ import {
   type KeyValueInput,
   type KeyValueOutput,
 } from '../../../src/entries/testing.js';
-import type { Contents, Hold, Input, Operation, SoakHistory } from './history.js';
+import type { Contents, LockHold, Input, Operation, SoakHistory } from './history.js';
 
-type OnRegister = HistoryOperation<KeyValueInput, KeyValueOutput>;
+type RegisterOperation = HistoryOperation<KeyValueInput, KeyValueOutput>;
 
 /** Lists all anomalies in a history. */
 export function anomaliesOf(history: SoakHistory): string[] {
-  return [...anomaliesOfEnds(history), ...ofRegisters(history), ...ofLock(history.holds)];
+  return [...finalStateAnomalies(history), ...checkRegisters(history), ...checkLock(history.holds)];
 }
 
 /**
  * Lists the anomalies in the processes' final data. Some may be temporary, since a process may still be catching up.
  */
-export function anomaliesOfEnds({ operations, ends }: SoakHistory): string[] {
+export function finalStateAnomalies({ operations, ends }: SoakHistory): string[] {
   const [[first, end] = [], ...others] = Object.entries(ends);
   if (end === undefined) return ['unchecked: the run ended before any process showed its data'];
   const differences = others.flatMap(([name, other]) => {
@@ -29,33 +29,34 @@ export function anomaliesOfEnds({ operations, ends }: SoakHistory): string[] {
     if (!byKey.has(operation.input.key)) byKey.set(operation.input.key, []);
     byKey.get(operation.input.key)!.push(operation);
   }
-  return [...differences, ...Array.from(byKey, ([key, calls]) => ofKey(key, calls, end)).flat()];
+  return [...differences, ...Array.from(byKey, ([key, calls]) => checkKey(key, calls, end)).flat()];
 }
 
 /**
  * Checks a set or counter key: a successful call took effect, a failed call did not, and any other call took effect at
  * most once.
  */
-function ofKey(key: string, calls: readonly Operation[], end: Contents): string[] {
+function checkKey(key: string, calls: readonly Operation[], end: Contents): string[] {
   if (calls.some(isOnRegister)) return [];
-  const sure = (op: Input['op']): number => calls.filter((one) => one.input.op === op && one.outcome === 'ok').length;
-  const most = (op: Input['op']): number =>
+  const atLeast = (op: Input['op']): number =>
+    calls.filter((one) => one.input.op === op && one.outcome === 'ok').length;
+  const atMost = (op: Input['op']): number =>
     calls.filter((one) => one.input.op === op && one.outcome !== 'failed').length;
   if (calls[0]?.input.op === 'count') {
-    const [value, low, high] = [Number(end[key] ?? 0), sure('count'), most('count')];
+    const [value, low, high] = [Number(end[key] ?? 0), atLeast('count'), atMost('count')];
     return value >= low && value <= high ? [] : [`miscounted: ${key} is ${value}, and must be ${low} to ${high}`];
   }
-  if (end[key] === undefined) return sure('add') > 0 && most('remove') === 0 ? [`lost: ${key} was added`] : [];
-  if (sure('remove') > 0) return [`back: ${key} was removed`];
-  return most('add') === 0 ? [`made up: ${key} was never added`] : [];
+  if (end[key] === undefined) return atLeast('add') > 0 && atMost('remove') === 0 ? [`lost: ${key} was added`] : [];
+  if (atLeast('remove') > 0) return [`back: ${key} was removed`];
+  return atMost('add') === 0 ? [`made up: ${key} was never added`] : [];
 }
 
-function isOnRegister(operation: Operation): operation is OnRegister {
+function isOnRegister(operation: Operation): operation is RegisterOperation {
   return !['add', 'remove', 'count'].includes(operation.input.op);
 }
 
 /** Checks linearizability. Each register's final value counts as one last read. */
-function ofRegisters({ operations, ends }: SoakHistory): string[] {
+function checkRegisters({ operations, ends }: SoakHistory): string[] {
   const history = operations.filter(isOnRegister);
   const [end = {}] = Object.values(ends);
   const at = 1 + history.reduce((last, { calledAt, returnedAt }) => Math.max(last, returnedAt ?? calledAt), 0);
@@ -70,11 +71,11 @@ function ofRegisters({ operations, ends }: SoakHistory): string[] {
 }
 
 /** Checks that, in token order, each lock holder starts after the previous holder has finished. */
-function ofLock(holds: readonly Hold[]): string[] {
+function checkLock(holds: readonly LockHold[]): string[] {
   // A paused process may learn of its grant only after the grant has expired.
-  const sure = holds.filter(({ from, until }) => from < until).sort((a, b) => a.token - b.token);
-  return sure.slice(1).flatMap((hold, at) => {
-    const before = sure[at]!;
+  const validHolds = holds.filter(({ from, until }) => from < until).sort((a, b) => a.token - b.token);
+  return validHolds.slice(1).flatMap((hold, at) => {
+    const before = validHolds[at]!;
     const isInOrder = before.token < hold.token && before.until <= hold.from;
     return isInOrder ? [] : [`two holders: ${JSON.stringify(before)} and ${JSON.stringify(hold)}`];
   });

@@ -11,7 +11,7 @@ export type Input = KeyValueInput | { readonly op: 'add' | 'remove' | 'count'; r
 export type Operation = HistoryOperation<Input, KeyValueOutput>;
 
 /** An interval during which a process certainly held the lock. */
-export interface Hold {
+export interface LockHold {
   readonly process: string;
   readonly token: number;
   readonly from: number;
@@ -24,7 +24,7 @@ export type Contents = Readonly<Record<string, string>>;
 /** The record of a soak test. */
 export interface SoakHistory {
   readonly operations: readonly Operation[];
-  readonly holds: readonly Hold[];
+  readonly holds: readonly LockHold[];
   /** The final data of each process. */
   readonly ends: Readonly<Record<string, Contents>>;
 }
@@ -33,13 +33,13 @@ export interface SoakHistory {
  * A line of a history file. An operation is written when it is called, and again under the same number when its outcome
  * is known.
  */
-type Line = { readonly number: number; readonly operation: Operation } | { readonly hold: Hold };
+type Line = { readonly number: number; readonly operation: Operation } | { readonly hold: LockHold };
 
 /** Reads a monotonic clock that all processes on this machine share, in milliseconds. */
 export const now = (): number => Number(process.hrtime.bigint()) / 1e6;
 
 /** Records one process's operations in a file. Writes are synchronous, so a kill loses no line. */
-export class Diary {
+export class OperationLog {
   /** The number of successful calls. */
   answers = 0;
   readonly #process: string;
@@ -70,7 +70,7 @@ export class Diary {
     }
   }
 
-  held(hold: Omit<Hold, 'process'>): void {
+  recordHold(hold: Omit<LockHold, 'process'>): void {
     this.#write({ hold: { process: this.#process, ...hold } });
   }
 
@@ -79,10 +79,10 @@ export class Diary {
   }
 }
 
-/** Reads the files written by {@link Diary}, ignoring a last line truncated by a kill. */
-export function readDiaries(paths: readonly string[]): Omit<SoakHistory, 'ends'> {
+/** Reads the files written by {@link OperationLog}, ignoring a last line truncated by a kill. */
+export function readOperationLogs(paths: readonly string[]): Omit<SoakHistory, 'ends'> {
   const operations = new Map<string, Operation>();
-  const holds: Hold[] = [];
+  const holds: LockHold[] = [];
   for (const path of paths) {
     for (const text of readFileSync(path, 'utf8').split('\n').slice(0, -1)) {
       const line = JSON.parse(text) as Line;

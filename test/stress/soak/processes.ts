@@ -6,16 +6,16 @@ import { basename, join } from 'node:path';
 import { freePorts } from '../../e2e/process/free-ports.js';
 import { Relay } from '../../support/relay.js';
 import type { Contents } from './history.js';
-import type { Bench, WORKLOADS } from './workloads.js';
+import type { WorkloadContext, WORKLOADS } from './workloads.js';
 
 /** The system under test. */
-export interface Subject extends Pick<Bench, 'engine'> {
+export interface Subject extends Pick<WorkloadContext, 'engine'> {
   readonly workload: keyof typeof WORKLOADS;
   readonly seed: number;
 }
 
 /** The startup settings of a process. */
-export interface Setup extends Subject, Pick<Bench, 'cluster' | 'members'> {
+export interface Setup extends Subject, Pick<WorkloadContext, 'cluster' | 'members'> {
   readonly id: string;
   /** A unique name for this incarnation. */
   readonly run: string;
@@ -26,10 +26,10 @@ export interface Setup extends Subject, Pick<Bench, 'cluster' | 'members'> {
 }
 
 /** A command to a process: `rest` stops its workload, and `show` requests its data. */
-export type Order = 'rest' | 'show';
+export type SoakCommand = 'rest' | 'show';
 
 /** A status update from a process. */
-export interface News {
+export interface ProcessStatus {
   readonly answers?: number;
   readonly leads?: boolean;
   readonly isResting?: boolean;
@@ -57,8 +57,8 @@ export class Processes {
   readonly #program: string;
   readonly #subject: Subject;
   readonly #folder = mkdtempSync(join(tmpdir(), 'quorate-soak-'));
-  readonly #running = new Map<string, { readonly child: ChildProcess; news: News }>();
-  readonly #diaries: string[] = [];
+  readonly #running = new Map<string, { readonly child: ChildProcess; status: ProcessStatus }>();
+  readonly #logPaths: string[] = [];
   #ports: readonly number[] = [];
 
   constructor(program: string, subject: Subject, members: number, clients: number) {
@@ -74,13 +74,13 @@ export class Processes {
   }
 
   /** The operation logs of all processes started so far. */
-  get diaries(): readonly string[] {
-    return this.#diaries.filter((path) => existsSync(path));
+  get logPaths(): readonly string[] {
+    return this.#logPaths.filter((path) => existsSync(path));
   }
 
   /** The number of restarts after kills. */
   get restarts(): number {
-    return this.#diaries.length - this.ids.length;
+    return this.#logPaths.length - this.ids.length;
   }
 
   async open(): Promise<void> {
@@ -93,7 +93,7 @@ export class Processes {
   }
 
   start(id: string): void {
-    const run = `${id}-${this.#diaries.length}`;
+    const run = `${id}-${this.#logPaths.length}`;
     const [diary, port] = [join(this.#folder, `${run}.jsonl`), this.#ports[this.members.indexOf(id)]];
     const links = this.links.filter(({ from }) => from === id);
     const members = Object.fromEntries(links.map(({ to, relay }) => [to, relay.address]));
@@ -103,30 +103,30 @@ export class Processes {
       execArgv: [],
       stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
     });
-    const running = { child, news: {} };
+    const running = { child, status: {} };
     let printed = '';
     child.stderr!.on('data', (text: Buffer) => (printed = (printed + text.toString()).slice(-2000)));
-    child.on('message', (news: News) => (running.news = { ...running.news, ...news }));
+    child.on('message', (news: ProcessStatus) => (running.news = { ...running.news, ...news }));
     child.once('close', (code, signal) => {
       if (!child.killed) this.crashes.push(`crash: ${run} ended with ${code ?? signal}\n${printed}`);
     });
-    this.#diaries.push(diary);
+    this.#logPaths.push(diary);
     this.#running.set(id, running);
   }
 
   /** The latest status that a process has reported. Each command clears `contents`. */
-  news(id: string): News {
-    return this.#running.get(id)!.news;
+  status(id: string): ProcessStatus {
+    return this.#running.get(id)!.status;
   }
 
   pid(id: string): number {
     return this.#running.get(id)!.child.pid!;
   }
 
-  orderAll(order: Order): void {
+  sendToAll(command: SoakCommand): void {
     for (const running of this.#running.values()) {
-      running.news = { ...running.news, contents: undefined };
-      running.child.send(order, () => {});
+      running.status = { ...running.status, contents: undefined };
+      running.child.send(command, () => {});
     }
   }
 

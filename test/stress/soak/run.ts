@@ -2,12 +2,12 @@ import { seededRandom } from '../../../src/base/core/random.js';
 import { pause } from '../../../src/base/waiting/index.js';
 import { systemClock } from '../../../src/entries/core.js';
 import { pause as freeze } from '../../e2e/process/pause.js';
-import { anomaliesOfEnds } from './check.js';
-import { now, readDiaries, type SoakHistory } from './history.js';
+import { finalStateAnomalies } from './check.js';
+import { now, readOperationLogs, type SoakHistory } from './history.js';
 import type { Processes } from './processes.js';
 
 /** How long processes may take to recover from a fault, or to converge at the end. Generous, for busy machines. */
-const PATIENCE_MS = 60_000;
+const TIMEOUT_MS = 60_000;
 
 /** Injects a fault, and resolves with a function that heals it. */
 type Fault = (processes: Processes, victim: string, other: string) => Promise<() => unknown>;
@@ -18,7 +18,7 @@ async function kill(processes: Processes, ids: readonly string[]): Promise<() =>
 }
 
 /** Stalls every link that touches all the given processes, without closing its connections. */
-async function cut({ links }: Processes, ends: readonly string[], heal: 'resume' | 'reset'): Promise<() => void> {
+async function partition({ links }: Processes, ends: readonly string[], heal: 'resume' | 'reset'): Promise<() => void> {
   const relays = links
     .filter(({ from, to }) => ends.every((end) => end === from || end === to))
     .map(({ relay }) => relay);
@@ -40,9 +40,9 @@ const KILLS: Readonly<Record<string, Fault>> = {
 const FAULTS: Readonly<Record<string, Fault>> = {
   ...KILLS,
   'pause VICTIM': (processes, victim) => freeze(processes.pid(victim)),
-  'cut VICTIM off, and deliver late': (processes, victim) => cut(processes, [victim], 'resume'),
-  'cut VICTIM off, and reset its connections': (processes, victim) => cut(processes, [victim], 'reset'),
-  'cut VICTIM from OTHER': (processes, victim, other) => cut(processes, [victim, other], 'resume'),
+  'cut VICTIM off, and deliver late': (processes, victim) => partition(processes, [victim], 'resume'),
+  'cut VICTIM off, and reset its connections': (processes, victim) => partition(processes, [victim], 'reset'),
+  'cut VICTIM from OTHER': (processes, victim, other) => partition(processes, [victim, other], 'resume'),
 };
 
 /**
@@ -56,7 +56,7 @@ export interface Plan {
 }
 
 /** The result of a soak test. */
-export interface Soaked {
+export interface SoakResult {
   readonly history: SoakHistory;
   readonly faults: number;
   /** Descriptions of the processes that crashed or got stuck. */
@@ -67,12 +67,12 @@ export interface Soaked {
 export async function soak(
   processes: Processes,
   { seconds, kills, seed }: Plan,
-  say: (line: string) => void,
-): Promise<Soaked> {
+  log: (line: string) => void,
+): Promise<SoakResult> {
   const { ids, members } = processes;
   const random = seededRandom(seed);
   const pick = <Item>(items: readonly Item[]): Item => items[Math.floor(random() * items.length)]!;
-  const stuck = await untilAnswered(processes);
+  const stuck = await waitForProgress(processes);
   const start = now();
   const isOver = (): boolean => (kills === undefined ? now() >= start + seconds * 1000 : processes.restarts >= kills);
   let faults = 0;
@@ -80,35 +80,35 @@ export async function soak(
     const [name, fault] = pick(Object.entries(kills === undefined ? FAULTS : KILLS));
     const anyone = pick(ids);
     const ms = 200 + random() * 3000;
-    const victim = (random() < 0.5 ? members.find((id) => processes.news(id).leads) : undefined) ?? anyone;
+    const victim = (random() < 0.5 ? members.find((id) => processes.status(id).leads) : undefined) ?? anyone;
     const other = pick(members.filter((id) => id !== victim));
-    const who = processes.news(victim).leads === true ? `the leader ${victim}` : victim;
+    const who = processes.status(victim).leads === true ? `the leader ${victim}` : victim;
     const heal = await fault(processes, victim, other);
     await pause(systemClock, ms);
     await heal();
     const healedAt = now();
-    stuck.push(...(await untilAnswered(processes)));
+    stuck.push(...(await waitForProgress(processes)));
     const what = `${name.replace('VICTIM', who).replace('OTHER', other)} (${Math.round(ms)} ms)`;
-    say(`${Math.round((now() - start) / 1000)} s: ${what}; all had answers ${Math.round(now() - healedAt)} ms later`);
+    log(`${Math.round((now() - start) / 1000)} s: ${what}; all had answers ${Math.round(now() - healedAt)} ms later`);
     await pause(systemClock, random() * 1000);
   }
-  processes.orderAll('rest');
-  stuck.push(...(await untilAll(processes, 'does not end its calls', (id) => processes.news(id).isResting === true)));
-  const calls = readDiaries(processes.diaries);
+  processes.sendToAll('rest');
+  stuck.push(...(await untilAll(processes, 'does not end its calls', (id) => processes.status(id).isResting === true)));
+  const calls = readOperationLogs(processes.logPaths);
   let history: SoakHistory = { ...calls, ends: {} };
-  for (const end = now() + PATIENCE_MS; stuck.length + processes.crashes.length === 0 && now() < end;) {
-    processes.orderAll('show');
+  for (const end = now() + TIMEOUT_MS; stuck.length + processes.crashes.length === 0 && now() < end;) {
+    processes.sendToAll('show');
     stuck.push(
-      ...(await untilAll(processes, 'does not show its data', (id) => processes.news(id).contents !== undefined)),
+      ...(await untilAll(processes, 'does not show its data', (id) => processes.status(id).contents !== undefined)),
     );
-    history = { ...calls, ends: Object.fromEntries(ids.map((id) => [id, processes.news(id).contents ?? {}])) };
-    if (anomaliesOfEnds(history).length === 0) break;
+    history = { ...calls, ends: Object.fromEntries(ids.map((id) => [id, processes.status(id).contents ?? {}])) };
+    if (finalStateAnomalies(history).length === 0) break;
   }
   return { history, faults, anomalies: [...processes.crashes, ...stuck] };
 }
 
-function untilAnswered(processes: Processes): Promise<string[]> {
-  const answers = (id: string): number => processes.news(id).answers ?? 0;
+function waitForProgress(processes: Processes): Promise<string[]> {
+  const answers = (id: string): number => processes.status(id).answers ?? 0;
   const before = new Map(processes.ids.map((id) => [id, answers(id)]));
   return untilAll(processes, 'gets no answer', (id) => answers(id) > before.get(id)!);
 }
@@ -116,11 +116,11 @@ function untilAnswered(processes: Processes): Promise<string[]> {
 /**
  * Waits until the condition holds for all processes, or one crashes. Returns a message for each process that timed out.
  */
-async function untilAll(processes: Processes, what: string, isSo: (id: string) => boolean): Promise<string[]> {
-  for (const end = now() + PATIENCE_MS; ;) {
+async function untilAll(processes: Processes, what: string, condition: (id: string) => boolean): Promise<string[]> {
+  for (const end = now() + TIMEOUT_MS; ;) {
     await pause(systemClock, 50);
-    const late = processes.ids.filter((id) => !isSo(id));
+    const late = processes.ids.filter((id) => !condition(id));
     if (late.length === 0 || processes.crashes.length > 0) return [];
-    if (now() > end) return late.map((id) => `stuck: ${id} ${what} within ${PATIENCE_MS / 1000} s`);
+    if (now() > end) return late.map((id) => `stuck: ${id} ${what} within ${TIMEOUT_MS / 1000} s`);
   }
 }

@@ -1,4 +1,4 @@
-import type { Bench } from './workloads.js';
+import type { WorkloadContext } from './workloads.js';
 
 /** Ignores background errors, which are expected under faults. */
 export const QUIET = { onError: () => {} };
@@ -16,5 +16,5 @@ export const TUNING = {
 };
 
 /** The replicated log must not store addresses: each process uses the addresses of its own relays. */
-export const withoutAddresses = ({ members }: Bench): Record<string, null> =>
+export const withoutAddresses = ({ members }: WorkloadContext): Record<string, null> =>
   Object.fromEntries(Object.keys(members).map((id) => [id, null]));

@@ -9,7 +9,7 @@ import { connectAppMembers } from '../../../src/services/app/node/member.js';
 import { DirectoryFiles } from '../../../src/services/stream/node/files.js';
 import { contentsOfBooks, DELIVERY, readSales, type Books, type Sale } from './books.js';
 import { QUIET, TTL_MS, TUNING, withoutAddresses } from './settings.js';
-import type { Bench, Workload } from './workloads.js';
+import type { WorkloadContext, Workload } from './workloads.js';
 
 /** A file that all processes append rows to. It simulates an external service that faults do not affect. */
 function sharedRows<Row>(path: string) {
@@ -25,22 +25,22 @@ function sharedRows<Row>(path: string) {
 }
 
 /** Like `openApp`, which cannot be used because its members would store their addresses and bypass the relays. */
-function openEngine(bench: Bench) {
-  const { parts, members, cluster, directory } = bench;
+function openEngine(context: WorkloadContext) {
+  const { parts, members, cluster, directory } = context;
   const options = { ...QUIET, state: shopState };
   if (parts === null) return connectAppMembers({ ...options, members, cluster });
   const files = new DirectoryFiles(directory!);
   // The shop's snapshots grow until sending one takes seconds. The leader must keep the entries written meanwhile.
   const tuning = { ...TUNING, maxTrailingEntries: 100_000 };
-  return openAppReplica({ ...options, ...tuning, ...parts, files, members: withoutAddresses(bench) });
+  return openAppReplica({ ...options, ...tuning, ...parts, files, members: withoutAddresses(context) });
 }
 
 /** Runs the shop example. Each order uses a new user name as its key. */
-export async function openShop(bench: Bench): Promise<Workload> {
-  const { folder, diary, random, unique } = bench;
+export async function openShop(context: WorkloadContext): Promise<Workload> {
+  const { folder, diary, random, unique } = context;
   const charges = sharedRows<Books['charges'][number]>(join(folder, 'charges'));
   const mails = sharedRows<string>(join(folder, 'mails'));
-  const app = createApp(await openEngine(bench), { ...QUIET, coordinator: { leaseMs: TTL_MS } });
+  const app = createApp(await openEngine(context), { ...QUIET, coordinator: { leaseMs: TTL_MS } });
   const shop = await startShop(app, {
     async charge(key, user, order) {
       if (user.startsWith('broke')) return false;

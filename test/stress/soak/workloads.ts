@@ -10,14 +10,14 @@ import { RaftNode } from '../../../src/entries/raft.js';
 import { defineState, map, openReplicaOn, type NodeParts, type ReplicaNode } from '../../../src/entries/state.js';
 import { connect } from '../../../src/entries/state/node.js';
 import { ZabNode } from '../../../src/entries/zab.js';
-import { now, type Contents, type Diary } from './history.js';
+import { now, type Contents, type OperationLog } from './history.js';
 import { CALL_TIMEOUT_MS, QUIET, TTL_MS, TUNING, withoutAddresses } from './settings.js';
 import { openShop } from './shop.js';
 
 export const ENGINES = ['raft', 'paxos', 'zab'] as const;
 
 /** The resources available to a workload in one process. */
-export interface Bench {
+export interface WorkloadContext {
   readonly engine: (typeof ENGINES)[number];
   readonly cluster: string;
   /** The members, with the addresses of this process's relays to them. */
@@ -29,7 +29,7 @@ export interface Bench {
   /** A folder that all processes share. */
   readonly folder: string;
   /** Records this process's operations. */
-  readonly diary: Diary;
+  readonly diary: OperationLog;
   readonly random: () => number;
   /** Returns a string that is unique across all processes. */
   readonly unique: () => string;
@@ -47,15 +47,15 @@ export interface Workload {
   readonly status?: () => ReturnType<ReplicaNode['status']>;
 }
 
-function nodeOf(bench: Bench): (parts: NodeParts) => Promise<ReplicaNode> {
-  const options = { ...TUNING, members: withoutAddresses(bench) };
-  const Node = { raft: RaftNode, paxos: MultiPaxosNode, zab: ZabNode }[bench.engine];
+function nodeOf(context: WorkloadContext): (parts: NodeParts) => Promise<ReplicaNode> {
+  const options = { ...TUNING, members: withoutAddresses(context) };
+  const Node = { raft: RaftNode, paxos: MultiPaxosNode, zab: ZabNode }[context.engine];
   return (parts) => Node.open({ ...parts, ...options });
 }
 
 /** Reads or writes one of two registers. The keys change every second, to keep each history short. */
-function onRegisters(
-  { diary, random, unique }: Bench,
+function registerStep(
+  { diary, random, unique }: WorkloadContext,
   op: 'put' | 'append',
   write: (key: string, value: string) => Promise<unknown>,
   read: (key: string) => Promise<string | undefined>,
@@ -67,19 +67,19 @@ function onRegisters(
   };
 }
 
-const texts = defineState(
+const stringsState = defineState(
   { values: map<string, string>() },
   { append: ({ values }, key: string, value: string) => void values.set(key, (values.get(key) ?? '') + value) },
   { get: ({ values }, key: string) => values.get(key), all: ({ values }) => Object.fromEntries(values.entries()) },
 );
 
 /** A workload that appends to strings, which reveals any lost, duplicated or reordered command. */
-async function openState(bench: Bench): Promise<Workload> {
-  const { parts, members, cluster } = bench;
-  const options = { ...QUIET, state: texts, callTimeoutMs: CALL_TIMEOUT_MS };
-  const member = parts && (await openReplicaOn({ ...options, ...parts }, nodeOf(bench)));
+async function openState(context: WorkloadContext): Promise<Workload> {
+  const { parts, members, cluster } = context;
+  const options = { ...QUIET, state: stringsState, callTimeoutMs: CALL_TIMEOUT_MS };
+  const member = parts && (await openReplicaOn({ ...options, ...parts }, nodeOf(context)));
   const { state } = member ?? (await connect({ ...options, members, cluster }));
-  const step = onRegisters(bench, 'append', state.append, state.get);
+  const step = registerStep(context, 'append', state.append, state.get);
   return {
     steps: [step, step],
     add: (key) => state.append(key, 'added'),
@@ -92,10 +92,10 @@ async function openState(bench: Bench): Promise<Workload> {
  * A workload with registers, a lock and tasks. Each task adds its key, and a process's view of the data comes from its
  * watch.
  */
-async function openStore(bench: Bench): Promise<Workload> {
-  const { parts, members, cluster, diary, random, unique } = bench;
+async function openStore(context: WorkloadContext): Promise<Workload> {
+  const { parts, members, cluster, diary, random, unique } = context;
   const options = { ...QUIET, callTimeoutMs: CALL_TIMEOUT_MS };
-  const member = parts && (await openStoreReplicaOn({ ...options, ...parts }, nodeOf(bench)));
+  const member = parts && (await openStoreReplicaOn({ ...options, ...parts }, nodeOf(context)));
   const store = member ?? (await connectStore({ ...options, members, cluster }));
   const put = (key: string, value: string): Promise<unknown> => store.put(`data/${key}`, value);
   const tasks = new Tasks(store, 'soak', { ttlMs: TTL_MS, maxAttempts: 1000, retryMs: 10, keepMs: 60_000 });
@@ -110,9 +110,9 @@ async function openStore(bench: Bench): Promise<Workload> {
   };
   return {
     steps: [
-      onRegisters(bench, 'put', put, async (key) => (await store.get(`data/${key}`))?.text),
+      registerStep(context, 'put', put, async (key) => (await store.get(`data/${key}`))?.text),
       addTask,
-      () => hold(store, bench),
+      () => holdLock(store, context),
     ],
     add: (key) => put(key, 'added'),
     contents: () => Object.fromEntries(Array.from(watched, ([key, text]) => [key.slice('data/'.length), text])),
@@ -132,7 +132,7 @@ async function follow(store: CoordinationStore, watched: Map<string, string>): P
   }
 }
 
-async function hold(store: CoordinationStore, { diary, random }: Bench): Promise<void> {
+async function holdLock(store: CoordinationStore, { diary, random }: WorkloadContext): Promise<void> {
   const grant = await new Mutex(store, 'soak', { ttlMs: TTL_MS })
     .lock({ timeoutMs: 2 * TTL_MS })
     .catch((error: unknown) => {
@@ -142,7 +142,7 @@ async function hold(store: CoordinationStore, { diary, random }: Bench): Promise
   const from = now();
   await pause(systemClock, random() * 200);
   const until = now() + Math.min(grant.validUntil - store.clock.now(), 0);
-  diary.held({ token: Number(grant.token), from, until });
+  diary.recordHold({ token: Number(grant.token), from, until });
   await grant.release();
 }
 
@@ -150,10 +150,10 @@ async function hold(store: CoordinationStore, { diary, random }: Bench): Promise
  * A CRDT workload: adds set elements, removes elements added by any replica, and increments a counter. A change is
  * acknowledged once it is in the journal.
  */
-async function openMerge(bench: Bench): Promise<Workload> {
-  const { parts, diary, random, unique } = bench;
+async function openMerge(context: WorkloadContext): Promise<Workload> {
+  const { parts, diary, random, unique } = context;
   const shape = { elements: set<string>(), visits: counter() };
-  const replica = await openMergeReplica({ ...QUIET, ...parts!, members: withoutAddresses(bench), shape });
+  const replica = await openMergeReplica({ ...QUIET, ...parts!, members: withoutAddresses(context), shape });
   const { elements, visits } = replica.data;
   const saved = (change: () => unknown): Promise<void> => (change(), replica.flush());
   const add = (key: string): Promise<void> => saved(() => elements.add(key));

@@ -42,7 +42,7 @@ const [, , id, directory, maxConnections] = process.argv;
 let transport: StreamTransport | null = null;
 let node: RaftNode<number> | null = null;
 
-function tell(message: FromServer): void {
+function sendToParent(message: FromServer): void {
   process.send?.(message);
 }
 
@@ -56,7 +56,7 @@ async function listen(over: TransportChoice): Promise<void> {
       return node?.propose(body);
     },
   });
-  tell({ type: 'listening', address: transport.address! });
+  sendToParent({ type: 'listening', address: transport.address! });
 }
 
 async function join(members: Readonly<Record<string, string>>): Promise<void> {
@@ -64,7 +64,7 @@ async function join(members: Readonly<Record<string, string>>): Promise<void> {
   const journal = await openFileJournal({ directory: directory!, cluster: 'test', node: id! });
   const options = { transport: transport!, journal, stateMachine, members, snapshotEveryEntries: 5000 };
   node = await RaftNode.open<number>(options);
-  node.on('failed', (error) => tell({ type: 'failed', message: String(error) }));
+  node.on('failed', (error) => sendToParent({ type: 'failed', message: String(error) }));
 }
 
 function sample(): ServerSample {
@@ -78,6 +78,6 @@ function sample(): ServerSample {
 process.on('message', (message: ToServer) => {
   if (message.type === 'listen') void listen(message.over);
   else if (message.type === 'join') void join(message.members);
-  else tell({ type: 'sample', sample: sample() });
+  else sendToParent({ type: 'sample', sample: sample() });
 });
 process.on('disconnect', () => process.exit());

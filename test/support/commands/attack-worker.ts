@@ -8,7 +8,7 @@ import type { Identity } from '../../io/transport/certificates.js';
 import type { TransportName } from '../../stress/attacks/attacked-transport.js';
 
 /** The test server to attack, and the certificates to use. */
-export interface AttackOrder {
+export interface AttackSetup {
   readonly address: string;
   readonly transport: TransportName;
   /** For `tls`: the certificate of each attack, by its name. */
@@ -19,7 +19,7 @@ export interface AttackOrder {
 
 const running: { readonly name: string; readonly attacker: Attacker }[] = [];
 
-function start({ certified, foreign, ...where }: AttackOrder): void {
+function start({ certified, foreign, ...where }: AttackSetup): void {
   for (const [name, attack] of Object.entries(attacksOn(where.transport))) {
     const identity = certified[name];
     const certificates = { ...(identity && { certified: identity }), ...(foreign && { foreign }) };
@@ -29,8 +29,8 @@ function start({ certified, foreign, ...where }: AttackOrder): void {
   }
 }
 
-process.once('message', (order: AttackOrder) => {
-  start(order);
+process.once('message', (setup: AttackSetup) => {
+  start(setup);
   process.on('message', () => {
     process.send?.(Object.fromEntries(running.map(({ name, attacker }) => [name, attacker.count])));
   });

@@ -4,11 +4,11 @@ import { fileURLToPath } from 'node:url';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { AttackedCluster } from '../../stress/attacks/attacked-cluster.js';
 import { TRANSPORTS, type TransportName } from '../../stress/attacks/attacked-transport.js';
-import { pause } from '../../stress/attacks/attacker.js';
+import { sleep } from '../../stress/attacks/attacker.js';
 import { attacksOn } from '../../stress/attacks/attacks.js';
 import { AttackCertificates } from '../../stress/attacks/certificates.js';
 import type { ServerSample } from './attack-server.js';
-import type { AttackOrder } from './attack-worker.js';
+import type { AttackSetup } from './attack-worker.js';
 import { bundledWorker } from './bundled-worker.js';
 
 interface Flags {
@@ -18,7 +18,7 @@ interface Flags {
 }
 
 /** One second of the run. */
-interface Second extends ServerSample {
+interface Sample extends ServerSample {
   readonly puts: number;
 }
 
@@ -54,12 +54,12 @@ function seconds(text: string): number {
 }
 
 /** Samples the server once per second. */
-async function watch(cluster: AttackedCluster, count: number): Promise<Second[]> {
-  const samples: Second[] = [];
+async function watch(cluster: AttackedCluster, count: number): Promise<Sample[]> {
+  const samples: Sample[] = [];
   const start = performance.now();
   let before = cluster.acknowledged;
   for (let second = 1; second <= count; second++) {
-    await pause(Math.max(0, start + second * 1000 - performance.now()));
+    await sleep(Math.max(0, start + second * 1000 - performance.now()));
     const sample = { ...(await cluster.sample()), puts: cluster.acknowledged - before };
     before = cluster.acknowledged;
     samples.push(sample);
@@ -85,14 +85,14 @@ function median(values: readonly number[]): number {
 }
 
 /** How much the median of the last quarter is above that of the first one, in MiB. */
-function growth(samples: readonly Second[], of: (sample: Second) => number): number {
+function growth(samples: readonly Sample[], of: (sample: Sample) => number): number {
   const quarter = Math.max(1, samples.length >> 2);
   return mib(median(samples.slice(-quarter).map(of)) - median(samples.slice(0, quarter).map(of)));
 }
 
 function summary(
-  samples: readonly Second[],
-  quiet: readonly Second[],
+  samples: readonly Sample[],
+  quiet: readonly Sample[],
   attacks: Record<string, number>,
 ): Record<string, unknown> {
   const settled = samples.slice(Math.ceil(samples.length * WARM_UP));
@@ -149,8 +149,8 @@ try {
   const quiet = await watch(cluster, 3);
   const attackers = fork(attacker, { execArgv: [], stdio: ['ignore', 'ignore', 'inherit', 'ipc'] });
   try {
-    const papers = (await certificates?.ofAttackers(Object.keys(attacksOn(transport)))) ?? { certified: {} };
-    attackers.send({ address: cluster.address, transport, ...papers } satisfies AttackOrder);
+    const credentials = (await certificates?.ofAttackers(Object.keys(attacksOn(transport)))) ?? { certified: {} };
+    attackers.send({ address: cluster.address, transport, ...credentials } satisfies AttackSetup);
     const samples = await watch(cluster, flags.seconds);
     const result = summary(samples, quiet, await countsOf(attackers));
     console.log(flags.json ? JSON.stringify(result) : JSON.stringify(result, null, 2));

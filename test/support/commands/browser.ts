@@ -27,22 +27,22 @@ async function bundle(folder: string): Promise<string> {
 }
 
 /** Runs the bundle in a browser context, and resolves with its report as a JSON string. */
-type Place = (browser: Browser, script: string, settings: WebSocketSettings) => Promise<string>;
+type BrowserRunner = (browser: Browser, script: string, settings: WebSocketSettings) => Promise<string>;
 
-const inPage: Place = async (browser, script, settings) => {
+const inPage: BrowserRunner = async (browser, script, settings) => {
   const page = await browser.newPage();
   await page.goto(settings.origin);
   await page.addScriptTag({ content: script });
   return page.evaluate(
-    (given) => (globalThis as unknown as { report(settings: object): Promise<string> }).report(given),
+    (args) => (globalThis as unknown as { report(settings: object): Promise<string> }).report(args),
     settings,
   );
 };
 
-const inWorker: Place = async (browser, script, settings) => {
+const inWorker: BrowserRunner = async (browser, script, settings) => {
   const page = await browser.newPage();
   await page.goto(settings.origin);
-  const given = { script, settings };
+  const args = { script, settings };
   return page.evaluate(({ script, settings }) => {
     const worker = new Worker(URL.createObjectURL(new Blob([script], { type: 'text/javascript' })));
     return new Promise<string>((resolve, reject) => {
@@ -50,7 +50,7 @@ const inWorker: Place = async (browser, script, settings) => {
       worker.onerror = ({ message }) => reject(new Error(message));
       worker.postMessage(settings);
     });
-  }, given);
+  }, args);
 };
 
 /** Runs `use` with a fresh test site and nodes. */
@@ -75,7 +75,7 @@ async function inNode(settings: WebSocketSettings): Promise<Report> {
 }
 
 /** Prints a browser's report, and returns whether it matches Node's and has no failures. */
-function tell(text: string, expected: Report): boolean {
+function printReport(text: string, expected: Report): boolean {
   if (!text.startsWith('{')) {
     console.log(`  FAILED  ${text}`);
     return false;
@@ -84,11 +84,11 @@ function tell(text: string, expected: Report): boolean {
   const equal = isDeepStrictEqual(found.findings, expected.findings);
   console.log(`  ${equal ? 'ok    ' : 'FAILED'}  findings as in Node`);
   if (!equal) console.log(`found ${JSON.stringify(found.findings)}\nbut in Node ${JSON.stringify(expected.findings)}`);
-  return tellKits(found, expected) && equal;
+  return printKits(found, expected) && equal;
 }
 
 /** Prints each kit's results, and returns whether none failed and the same cases passed as in Node. */
-function tellKits(found: Report, expected = found): boolean {
+function printKits(found: Report, expected = found): boolean {
   const results = found.kits.map(({ implementation, passed, failed }, i) => {
     const good = failed.length === 0 && passed.length > 0 && isDeepStrictEqual(passed, expected.kits[i]?.passed);
     const count = `${passed.length} of ${passed.length + failed.length} cases`;
@@ -106,12 +106,12 @@ async function main(): Promise<number> {
   try {
     const expected = await withSite(inNode);
     console.log('in Node');
-    let good = tellKits(expected);
+    let good = printKits(expected);
     const script = await bundle(folder);
-    for (const [place, run] of Object.entries<Place>({ page: inPage, worker: inWorker })) {
-      console.log(`in a ${place} of Chromium ${browser.version()}`);
+    for (const [context, run] of Object.entries<BrowserRunner>({ page: inPage, worker: inWorker })) {
+      console.log(`in a ${context} of Chromium ${browser.version()}`);
       const text = await withSite((settings) => run(browser, script, settings));
-      good = tell(text, expected) && good;
+      good = printReport(text, expected) && good;
     }
     console.log('the playground, from a folder');
     good = (await checkPlayground(browser, join(folder, 'site'))) && good;

@@ -3,7 +3,7 @@ import { models } from '../../stress/models/index.js';
 import type { ExploreRun } from './explore-run.js';
 
 /** The parsed arguments of `npm run explore`. */
-export interface ExploreCall {
+export interface ExploreArgs {
   readonly runs: readonly ExploreRun[];
   /** Whether to print JSON lines instead of tables. */
   readonly json: boolean;
@@ -25,12 +25,12 @@ const bugs = Object.entries(models)
   .flatMap(([name, model]) => (model.bugs === undefined ? [] : [`${name} has ${model.bugs.join(' and ')}`]))
   .join('; ');
 
-function number(least: number, most: number, whole = true): (text: string) => number {
+function number(min: number, max: number, whole = true): (text: string) => number {
   return (text) => {
     const value = Number(text);
-    const fits = text.trim() !== '' && value >= least && value <= most && (!whole || Number.isInteger(value));
+    const fits = text.trim() !== '' && value >= min && value <= max && (!whole || Number.isInteger(value));
     if (fits) return value;
-    throw new InvalidArgumentError(`It must be a ${whole ? 'whole ' : ''}number from ${least} to ${most}.`);
+    throw new InvalidArgumentError(`It must be a ${whole ? 'whole ' : ''}number from ${min} to ${max}.`);
   };
 }
 
@@ -47,7 +47,7 @@ function sizes(text: string): readonly number[] {
  *
  * @throws CommanderError for invalid arguments, or with exit code 0 after printing the help
  */
-export function exploreCall(args: readonly string[]): ExploreCall {
+export function parseExploreArgs(args: readonly string[]): ExploreArgs {
   const program = exploreProgram().parse(args, { from: 'user' });
   const flags = program.opts<Flags & Record<string, unknown>>();
   return { runs: runsOf(program, flags), json: flags.json === true };
@@ -74,9 +74,9 @@ function exploreProgram(): Command {
 
 /** Lists one run for each requested model and size, grouped by model. */
 function runsOf(program: Command, flags: Flags): readonly ExploreRun[] {
-  const asked = program.args;
-  if (asked.length === 0) program.error(`which model? choose one of: ${names.join(', ')}`);
-  const chosen = asked.flatMap((name) => (name === 'all' ? names : [name]));
+  const requested = program.args;
+  if (requested.length === 0) program.error(`which model? choose one of: ${names.join(', ')}`);
+  const chosen = requested.flatMap((name) => (name === 'all' ? names : [name]));
   const { size, json: _, ...options } = flags;
   return chosen.flatMap((model) => {
     checkModel(program, flags, model);

@@ -13,17 +13,17 @@ export class ExplorePool {
   readonly #children = new Set<ChildProcess>();
   #next = 0;
   #ended = false;
-  #told = 0;
+  #reportedCount = 0;
 
   constructor(runs: readonly ExploreRun[]) {
     this.#runs = runs;
   }
 
   /** Calls `onReport` for each run in order, as soon as all earlier runs have been reported. */
-  async run(tell: (report: ExploreReport) => void): Promise<void> {
+  async run(onReport: (report: ExploreReport) => void): Promise<void> {
     const count = Math.min(availableParallelism(), this.#runs.length);
     try {
-      await Promise.all(Array.from({ length: count }, () => this.#work(tell)));
+      await Promise.all(Array.from({ length: count }, () => this.#work(onReport)));
     } finally {
       await this.end();
     }
@@ -38,15 +38,19 @@ export class ExplorePool {
     await Promise.all(ended);
   }
 
-  async #work(tell: (report: ExploreReport) => void): Promise<void> {
+  async #work(onReport: (report: ExploreReport) => void): Promise<void> {
     while (this.#next < this.#runs.length && !this.#ended) {
-      const place = this.#next++;
-      const report = await this.#explore(this.#runs[place]!);
+      const index = this.#next++;
+      const report = await this.#explore(this.#runs[index]!);
       if (report === null) return;
-      this.#reports[place] = report;
-      for (let next = this.#reports[this.#told]; next !== undefined; next = this.#reports[this.#told]) {
-        this.#told++;
-        tell(next);
+      this.#reports[index] = report;
+      for (
+        let next = this.#reports[this.#reportedCount];
+        next !== undefined;
+        next = this.#reports[this.#reportedCount]
+      ) {
+        this.#reportedCount++;
+        onReport(next);
       }
     }
   }

@@ -52,7 +52,7 @@ const PROGRESS_MS = 1000;
  */
 export function exploreRun(run: ExploreRun, onProgress: () => void = () => {}): ExploreReport {
   const { model, size, symmetry, bug } = run;
-  let told = performance.now();
+  let lastPrintedAt = performance.now();
   const options: ExploreOptions = {
     order: run.depthFirst === true ? 'depth-first' : 'breadth-first',
     maxStates: run.maxStates,
@@ -61,8 +61,8 @@ export function exploreRun(run: ExploreRun, onProgress: () => void = () => {}): 
     memory: memoryInUse,
     onProgress: (progress) => {
       onProgress();
-      if (performance.now() - told < PROGRESS_MS) return;
-      told = performance.now();
+      if (performance.now() - lastPrintedAt < PROGRESS_MS) return;
+      lastPrintedAt = performance.now();
       process.stderr.write(`${model} ${size}: ${describeProgress(progress)}\n`);
     },
   };

@@ -1,18 +1,18 @@
 import { CommanderError } from 'commander';
 import { models } from '../../stress/models/index.js';
-import { exploreCall, type ExploreCall } from './explore-call.js';
+import { parseExploreArgs, type ExploreArgs } from './explore-call.js';
 import { ExplorePool } from './explore-pool.js';
 import { exploreRun, type ExploreReport, type ExploreRun } from './explore-run.js';
 
 const SIGNALS = { SIGINT: 130, SIGTERM: 143, SIGHUP: 129 } as const;
 
-const { runs, json } = callOrExit();
-if (runs.length === 1) runHere(runs[0]!);
-else await runApart(runs);
+const { runs, json } = parseOrExit();
+if (runs.length === 1) runInProcess(runs[0]!);
+else await runInPool(runs);
 
-function callOrExit(): ExploreCall {
+function parseOrExit(): ExploreArgs {
   try {
-    return exploreCall(process.argv.slice(2));
+    return parseExploreArgs(process.argv.slice(2));
   } catch (error) {
     if (!(error instanceof CommanderError)) throw error;
     if (error.exitCode === 0) process.exit(0); // the help was printed
@@ -22,7 +22,7 @@ function callOrExit(): ExploreCall {
 }
 
 /** Runs a single exploration in this process. */
-function runHere(run: ExploreRun): void {
+function runInProcess(run: ExploreRun): void {
   const { line, outcomes, remarks } = exploreRun(run);
   if (json) {
     console.log(JSON.stringify(line));
@@ -36,7 +36,7 @@ function runHere(run: ExploreRun): void {
 }
 
 /** Runs several explorations in child processes. */
-async function runApart(all: readonly ExploreRun[]): Promise<void> {
+async function runInPool(all: readonly ExploreRun[]): Promise<void> {
   const pool = new ExplorePool(all);
   let stopped = false;
   for (const [signal, exitCode] of Object.entries(SIGNALS)) {

@@ -48,10 +48,10 @@ export class FuzzPool {
   /** Calls `progress` with the share of inputs that is done, about once a second. */
   async run(progress: (share: number, decoder: string) => void): Promise<DecoderReport[]> {
     const script = await bundledWorker(WORKER);
-    let told = performance.now();
+    let lastReportedAt = performance.now();
     const done = (block: FuzzBlock): void => {
-      if (performance.now() - told < 1000) return;
-      told = performance.now();
+      if (performance.now() - lastReportedAt < 1000) return;
+      lastReportedAt = performance.now();
       progress(this.#next / this.#blocks.length, block.decoder);
     };
     const count = Math.min(availableParallelism(), this.#blocks.length);
@@ -70,7 +70,7 @@ export class FuzzPool {
       const report = this.#reports.get(block.decoder)!;
       if (report.findings.length > 0) continue;
       report.startedAt ||= performance.now();
-      const result = await ask(worker, block);
+      const result = await runBlock(worker, block);
       report.endedAt = performance.now();
       if (typeof result === 'string') {
         report.findings.push({
@@ -100,7 +100,7 @@ export class FuzzPool {
 }
 
 /** Runs a block in a worker. Resolves with the result, or with a message if the worker exits or times out. */
-function ask(worker: ChildProcess, block: FuzzBlock): Promise<FuzzBlockResult | string> {
+function runBlock(worker: ChildProcess, block: FuzzBlock): Promise<FuzzBlockResult | string> {
   return new Promise((resolve) => {
     const settle = (result: FuzzBlockResult | string): void => {
       cancel();

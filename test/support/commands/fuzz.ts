@@ -16,11 +16,11 @@ interface Flags {
 
 const corpus = new Corpus(fileURLToPath(new URL('../../stress/fuzz/kept', import.meta.url)));
 
-function number(most: number): (text: string) => number {
+function number(max: number): (text: string) => number {
   return (text) => {
     const value = Number(text);
-    if (text.trim() !== '' && Number.isInteger(value) && value >= 0 && value <= most) return value;
-    throw new InvalidArgumentError(`It must be a whole number from 0 to ${most}.`);
+    if (text.trim() !== '' && Number.isInteger(value) && value >= 0 && value <= max) return value;
+    throw new InvalidArgumentError(`It must be a whole number from 0 to ${max}.`);
   };
 }
 
@@ -58,13 +58,13 @@ async function replay(decoder: string, path: string): Promise<void> {
 }
 
 /** Runs a decoder's regression corpus. Inputs that still fail count as findings. */
-async function replayKept(decoder: string): Promise<string[]> {
-  const wrong: string[] = [];
+async function replayCorpus(decoder: string): Promise<string[]> {
+  const failures: string[] = [];
   for (const path of corpus.paths(decoder)) {
     const outcome = await tryInput(targets.get(decoder)!, readInput(path));
-    if (outcome instanceof Error) wrong.push(`${outcome.message}\n  ${replayCommand(decoder, path)}`);
+    if (outcome instanceof Error) failures.push(`${outcome.message}\n  ${replayCommand(decoder, path)}`);
   }
-  return wrong;
+  return failures;
 }
 
 function replayCommand(decoder: string, path: string): string {
@@ -72,7 +72,7 @@ function replayCommand(decoder: string, path: string): string {
 }
 
 /** Saves each finding's input, and returns messages with the command to reproduce it. */
-function explain({ decoder, findings }: DecoderReport, { seed }: Flags): string[] {
+function saveFindings({ decoder, findings }: DecoderReport, { seed }: Flags): string[] {
   return findings.map((finding) => {
     const { input, message } = finding!;
     if (input === '') return `${message} of seed ${seed}`;
@@ -81,17 +81,17 @@ function explain({ decoder, findings }: DecoderReport, { seed }: Flags): string[
 }
 
 async function fuzz(decoders: readonly string[], flags: Flags): Promise<void> {
-  const kept = new Map<string, string[]>();
-  for (const decoder of decoders) kept.set(decoder, await replayKept(decoder));
+  const corpusFailures = new Map<string, string[]>();
+  for (const decoder of decoders) corpusFailures.set(decoder, await replayCorpus(decoder));
   const reports = await new FuzzPool({ decoders, ...flags }).run((share, decoder) => {
     process.stderr.write(`${Math.floor(share * 100)} %, ${decoder}\n`);
   });
   const lines = reports.map((report) => {
     const { decoder, inputs, rejected, startedAt, endedAt } = report;
-    const wrong = [...kept.get(decoder)!, ...explain(report, flags)];
-    for (const one of wrong) process.stderr.write(`${decoder}: ${one}\n`);
+    const failures = [...corpusFailures.get(decoder)!, ...saveFindings(report, flags)];
+    for (const one of failures) process.stderr.write(`${decoder}: ${one}\n`);
     const inputsPerSecond = Math.round(inputs / Math.max(0.001, (endedAt - startedAt) / 1000));
-    return { decoder, inputs, rejected, findings: wrong.length, inputsPerSecond };
+    return { decoder, inputs, rejected, findings: failures.length, inputsPerSecond };
   });
   if (flags.json) for (const line of lines) console.log(JSON.stringify(line));
   else console.table(lines);

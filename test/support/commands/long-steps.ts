@@ -41,20 +41,21 @@ const SOAKS = [
 export function longSteps(seed: number, folder?: string): LongStep[] {
   const path = folder === undefined ? '' : `${folder}/`;
   const seeded = ['--seed', `${seed}`];
-  const ofFolder = (own: string, step: LongStep): LongStep[] => (`${own}/`.startsWith(path) ? [step] : []);
+  const ifSelected = (stepFolder: string, step: LongStep): LongStep[] =>
+    `${stepFolder}/`.startsWith(path) ? [step] : [];
   const steps: LongStep[] = [
     { script: 'test:thorough', args: [`test/${path}`], env: { TEST_SEED: `${seed}` } },
     ...Object.entries(simulations).flatMap(([name, protocol]) =>
-      ofFolder(protocol.folder, { script: 'sim', args: [name, ...seeded] }),
+      ifSelected(protocol.folder, { script: 'sim', args: [name, ...seeded] }),
     ),
-    ...SOAKS.flatMap((soak) => ofFolder(soak.folder, { script: 'soak', args: [...soak.args, ...seeded] })),
-    ...ofFolder('stress/fuzz', { script: 'fuzz', args: seeded }),
-    ...ofFolder('compat/previous', { script: 'test:previous', args: ['--all'] }),
-    ...ofFolder('compat/released', { script: 'test:released', args: [], env: { TEST_BUDGET: 'thorough' } }),
-    ...ofFolder('e2e/browser', { script: 'test:browser', args: [] }),
-    ...ofFolder('tooling', { script: 'test:site', args: [] }),
-    ...ofFolder('services/app', { script: 'test:versions', args: [] }),
-    ...ofFolder('tooling', { script: 'matrix', args: [] }),
+    ...SOAKS.flatMap((soak) => ifSelected(soak.folder, { script: 'soak', args: [...soak.args, ...seeded] })),
+    ...ifSelected('stress/fuzz', { script: 'fuzz', args: seeded }),
+    ...ifSelected('compat/previous', { script: 'test:previous', args: ['--all'] }),
+    ...ifSelected('compat/released', { script: 'test:released', args: [], env: { TEST_BUDGET: 'thorough' } }),
+    ...ifSelected('e2e/browser', { script: 'test:browser', args: [] }),
+    ...ifSelected('tooling', { script: 'test:site', args: [] }),
+    ...ifSelected('services/app', { script: 'test:versions', args: [] }),
+    ...ifSelected('tooling', { script: 'matrix', args: [] }),
     { script: 'mutants', args: folder === undefined ? [] : ['--folder', folder] },
   ];
   return steps.filter(({ script }) => hasWork(script, folder));

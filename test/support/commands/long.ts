@@ -22,7 +22,7 @@ function seedOf(text: string): number {
   }
 }
 
-function passes(step: LongStep): boolean {
+function runStep(step: LongStep): boolean {
   console.log(`== ${commandOf(step)}`);
   const { status, signal } = spawnSync('npm', ['run', '--silent', step.script, '--', ...step.args], {
     stdio: 'inherit',
@@ -50,7 +50,7 @@ console.log(`Seed ${seed}. Repeat this run with --seed ${seed}.`);
 if (list) {
   for (const step of steps) console.log(commandOf(step));
 } else {
-  const failed = steps.filter((step) => !passes(step));
+  const failed = steps.filter((step) => !runStep(step));
   for (const step of failed) console.log(`Failed: ${commandOf(step)}`);
   console.log(`Seed ${seed}: ${steps.length - failed.length} of ${steps.length} steps passed.`);
   process.exitCode = failed.length === 0 ? 0 : 1;

@@ -35,7 +35,7 @@ function parse(): { groups: [string, readonly Mutant[]][]; json: boolean } {
 }
 
 /** Plants each mutant in turn, and runs the suite that they share. */
-async function judge(folder: string, runner: SuiteRunner, mutants: readonly Mutant[]): Promise<void> {
+async function testMutants(folder: string, runner: SuiteRunner, mutants: readonly Mutant[]): Promise<void> {
   const suite = mutants[0]?.suite;
   if (suite === undefined) return;
   const start = performance.now();
@@ -45,9 +45,9 @@ async function judge(folder: string, runner: SuiteRunner, mutants: readonly Muta
   }
   const timeoutMs = Math.ceil(3 * (performance.now() - start)) + HANG_MS;
   for (const mutant of mutants) {
-    const uproot = plantIn(folder, mutant);
+    const restore = plantIn(folder, mutant);
     const outcome = await runner.run(suite, timeoutMs);
-    uproot();
+    restore();
     verdicts.set(mutant, ({ passes: 'SURVIVES', fails: 'found', hangs: 'hangs' } as const)[outcome]);
   }
 }
@@ -64,8 +64,8 @@ async function work(lane: number): Promise<void> {
   });
   for (let suite = suites.shift(); suite !== undefined; suite = suites.shift()) {
     const mutants = chosen.filter((mutant) => mutant.suite === suite);
-    await judge(folder, quick, mutants);
-    await judge(folder, thorough, mutants.filter(isMissed));
+    await testMutants(folder, quick, mutants);
+    await testMutants(folder, thorough, mutants.filter(isMissed));
     for (const mutant of mutants)
       process.stderr.write(`${verdicts.get(mutant)!.padEnd(8)} ${mutant.name} (${suite})\n`);
   }

@@ -22,11 +22,11 @@ const PROTOCOLS = Object.keys(simulations);
 const BLOCK = 25;
 const WORKER = fileURLToPath(new URL('./sim-worker.ts', import.meta.url));
 
-function number(least: number, most: number): (text: string) => number {
+function number(min: number, max: number): (text: string) => number {
   return (text) => {
     const value = Number(text);
-    if (text.trim() !== '' && value >= least && value <= most) return value;
-    throw new InvalidArgumentError(`It must be a number from ${least} to ${most}.`);
+    if (text.trim() !== '' && value >= min && value <= max) return value;
+    throw new InvalidArgumentError(`It must be a number from ${min} to ${max}.`);
   };
 }
 
@@ -73,7 +73,7 @@ class Runner {
   /** The exclusive end of the seed range. It is lowered when a seed fails. */
   #end: number;
   #done = 0;
-  #reported = performance.now();
+  #lastReportedAt = performance.now();
 
   constructor(flags: Flags) {
     this.#flags = flags;
@@ -101,14 +101,14 @@ class Runner {
       worker.on('error', reject);
       worker.on('exit', (code) => reject(new Error(`a worker ended with exit code ${code}`)));
       worker.on('message', (result: BlockResult) => {
-        this.#take(result);
-        if (!this.#give(worker)) resolve();
+        this.#recordResult(result);
+        if (!this.#sendNextBlock(worker)) resolve();
       });
-      if (!this.#give(worker)) resolve();
+      if (!this.#sendNextBlock(worker)) resolve();
     });
   }
 
-  #give(worker: ChildProcess): boolean {
+  #sendNextBlock(worker: ChildProcess): boolean {
     if (this.#next >= this.#end) return false;
     const { protocol, runs, seed, twice } = this.#flags;
     const count = Math.min(BLOCK, seed + runs - this.#next);
@@ -118,12 +118,12 @@ class Runner {
     return true;
   }
 
-  #take(result: BlockResult): void {
+  #recordResult(result: BlockResult): void {
     this.#results.set(result.first, result);
     this.#done += result.runs;
     if (result.failed !== null) this.#end = Math.min(this.#end, result.failed.seed);
-    if (performance.now() - this.#reported < 1000) return;
-    this.#reported = performance.now();
+    if (performance.now() - this.#lastReportedAt < 1000) return;
+    this.#lastReportedAt = performance.now();
     process.stderr.write(`${this.#done} of ${this.#flags.runs} seeds\n`);
   }
 }
@@ -146,11 +146,11 @@ function summary(protocol: string, results: readonly BlockResult[], seconds: num
 
 /** Explains a failure: the command that reproduces it, and a minimal scenario if the protocol can shrink one. */
 function explain(flags: Flags, seed: number): string {
-  const again = process.argv.slice(2).filter((word) => /^--(moderate|twice)$/.test(word));
+  const repeatArgs = process.argv.slice(2).filter((word) => /^--(moderate|twice)$/.test(word));
   for (const name of ['nodes', 'seconds', 'proposals'] as const) {
-    if (flags[name] !== undefined) again.push(`--${name}`, String(flags[name]));
+    if (flags[name] !== undefined) repeatArgs.push(`--${name}`, String(flags[name]));
   }
-  const command = [`npm run sim -- ${flags.protocol} --runs 1 --seed`, seed, ...again].join(' ');
+  const command = [`npm run sim -- ${flags.protocol} --runs 1 --seed`, seed, ...repeatArgs].join(' ');
   const { explain: more } = simulations[flags.protocol]!;
   if (more === undefined) return `run again: ${command}`;
   process.stderr.write('looking for what it needs ...\n');

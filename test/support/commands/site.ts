@@ -7,7 +7,7 @@ import { Command } from 'commander';
 import type { Browser, Page } from 'playwright-core';
 import { launchChromium } from '../../e2e/browser/chromium.js';
 import { siteChecks } from '../../e2e/browser/site-checks.js';
-import { faultsOfPages } from '../../e2e/browser/site-links.js';
+import { checkPages } from '../../e2e/browser/site-links.js';
 
 const FOLDER = 'docs/site';
 const site = { origin: 'http://site.test', file: pathToFileURL(join(FOLDER, 'index.html')).href };
@@ -33,7 +33,7 @@ async function openStartPage(browser: Browser, faults: string[]): Promise<Page> 
   return page;
 }
 
-function tell(name: string, faults: readonly string[]): boolean {
+function printResult(name: string, faults: readonly string[]): boolean {
   console.log(`  ${faults.length === 0 ? 'ok    ' : 'FAILED'}  ${name}`);
   for (const fault of faults.slice(0, 100)) console.log(`          ${fault}`);
   return faults.length === 0;
@@ -41,17 +41,17 @@ function tell(name: string, faults: readonly string[]): boolean {
 
 async function main(): Promise<number> {
   if (flags.build) execFileSync('npm', ['run', '--silent', 'site'], { stdio: 'inherit' });
-  const { pages, faults } = faultsOfPages(FOLDER);
-  let good = tell(`has no dead link and no raw Markdown in its ${pages} pages`, faults);
+  const { pages, faults } = checkPages(FOLDER);
+  let allPassed = printResult(`has no dead link and no raw Markdown in its ${pages} pages`, faults);
   await using browser = await launchChromium();
   if (browser === null) return 2;
   for (const [name, check] of Object.entries(siteChecks)) {
     const found: string[] = [];
     await using page = await openStartPage(browser, found);
     await check(page, site).catch((error: unknown) => found.push(String(error)));
-    good = tell(name, found) && good;
+    allPassed = printResult(name, found) && allPassed;
   }
-  return good ? 0 : 1;
+  return allPassed ? 0 : 1;
 }
 
 process.exitCode = await main();

@@ -5,26 +5,26 @@ import { pause } from '../../../src/base/waiting/index.js';
 import { systemClock } from '../../../src/entries/core.js';
 import { openFileJournal } from '../../../src/entries/storage/file.js';
 import { openTcpTransport } from '../../../src/entries/transport/tcp.js';
-import { Diary } from '../../stress/soak/history.js';
-import type { News, Order, Setup } from '../../stress/soak/processes.js';
-import { WORKLOADS, type Bench } from '../../stress/soak/workloads.js';
+import { OperationLog } from '../../stress/soak/history.js';
+import type { ProcessStatus, SoakCommand, Setup } from '../../stress/soak/processes.js';
+import { WORKLOADS, type WorkloadContext } from '../../stress/soak/workloads.js';
 
 const setup = JSON.parse(process.argv[2]!) as Setup;
 const { id, run, cluster, members, home } = setup;
-const tell = (news: News): void => void process.send!(news, () => {});
+const sendStatus = (update: ProcessStatus): void => void process.send!(update, () => {});
 process.once('disconnect', () => process.exit(0));
 if (!process.connected) process.exit(0);
 
-async function openParts({ directory, port }: NonNullable<Setup['home']>): Promise<Bench['parts']> {
+async function openParts({ directory, port }: NonNullable<Setup['home']>): Promise<WorkloadContext['parts']> {
   const journal = await openFileJournal({ directory, cluster, node: id });
   const listen = { host: '127.0.0.1', port };
   return { journal, transport: await openTcpTransport({ id, cluster, listen, addresses: members }) };
 }
 
-const diary = new Diary(run, setup.diary);
+const diary = new OperationLog(run, setup.diary);
 const random = seededRandom(setup.seed, streamOf(run));
-let texts = 0;
-const unique = (): string => `${run}.${++texts}`;
+let uniqueCount = 0;
+const unique = (): string => `${run}.${++uniqueCount}`;
 const parts = home && (await openParts(home));
 const workload = await WORKLOADS[setup.workload]({
   engine: setup.engine,
@@ -44,28 +44,28 @@ const loops = workload.steps.map(async (step) => {
 });
 
 /** Stops the workload, then adds a marker key. A process that sees the marker has all of this process's writes. */
-async function rest(): Promise<void> {
+async function stopWork(): Promise<void> {
   isWorking = false;
   await Promise.all(loops);
   for (let isAdded = false; !isAdded; await pause(systemClock, 50)) {
     const key = `last-${unique()}`;
     isAdded = await diary.record({ op: 'add', key }, () => workload.add(key));
   }
-  tell({ isResting: true });
+  sendStatus({ isResting: true });
 }
 
-async function show(): Promise<void> {
+async function sendContents(): Promise<void> {
   for (; ; await pause(systemClock, 100)) {
     const contents = await Promise.resolve(workload.contents()).catch(() => undefined); // can fail in a client, which queries the members
-    if (contents !== undefined) return tell({ contents });
+    if (contents !== undefined) return sendStatus({ contents });
   }
 }
 
-process.on('message', (order: Order) => void (order === 'rest' ? rest() : show()));
+process.on('message', (command: SoakCommand) => void (command === 'rest' ? stopWork() : sendContents()));
 for (; ; await pause(systemClock, 100)) {
   const status = workload.status?.();
   if (status?.failed) throw status.failed;
   const difference = status?.problems?.find(({ reason }) => reason === 'state-differs');
   if (difference !== undefined) throw new Error(difference.message);
-  tell({ answers: diary.answers, leads: status?.leader === id });
+  sendStatus({ answers: diary.answers, leads: status?.leader === id });
 }

@@ -4,7 +4,7 @@ import { Command, InvalidArgumentError, Option } from 'commander';
 import { anomaliesOf } from '../../stress/soak/check.js';
 import type { SoakHistory } from '../../stress/soak/history.js';
 import { Processes, type Subject } from '../../stress/soak/processes.js';
-import { soak, type Plan, type Soaked } from '../../stress/soak/run.js';
+import { soak, type Plan, type SoakResult } from '../../stress/soak/run.js';
 import { ENGINES, WORKLOADS } from '../../stress/soak/workloads.js';
 import { bundledWorker } from './bundled-worker.js';
 
@@ -18,12 +18,12 @@ interface Flags extends Subject, Plan {
 const PROGRAM = fileURLToPath(new URL('./soak-process.ts', import.meta.url));
 const CLIENTS = 2;
 /** How many anomalies are printed. */
-const SHOWN = 20;
+const MAX_SHOWN = 20;
 
-function number(least: number, most: number): (text: string) => number {
+function number(min: number, max: number): (text: string) => number {
   return (text) => {
-    if (/^\d+$/.test(text) && Number(text) >= least && Number(text) <= most) return Number(text);
-    throw new InvalidArgumentError(`It must be a whole number from ${least} to ${most}.`);
+    if (/^\d+$/.test(text) && Number(text) >= min && Number(text) <= max) return Number(text);
+    throw new InvalidArgumentError(`It must be a whole number from ${min} to ${max}.`);
   };
 }
 
@@ -58,13 +58,13 @@ function withFile<Result>(path: string, use: (path: string) => Result): Result {
   }
 }
 
-function load(path: string): Soaked {
+function load(path: string): SoakResult {
   const { operations, holds, ends } = JSON.parse(readFileSync(path, 'utf8')) as Partial<SoakHistory>;
   if (!operations || !holds || !ends) throw new Error('it is not a history; make one with --save');
   return { history: { operations, holds, ends }, faults: 0, anomalies: [] };
 }
 
-async function run(flags: Flags): Promise<Soaked> {
+async function run(flags: Flags): Promise<SoakResult> {
   const { workload, engine, seed, members, save } = flags;
   if (save !== undefined) withFile(save, (path) => writeFileSync(path, '')); // fail early if the file is not writable
   const clients = workload === 'merge' ? 0 : CLIENTS;
@@ -94,7 +94,7 @@ const counts = {
 };
 if (flags.json) console.log(JSON.stringify({ ...counts, anomalies }));
 else {
-  for (const anomaly of anomalies.slice(0, SHOWN)) console.log(anomaly);
+  for (const anomaly of anomalies.slice(0, MAX_SHOWN)) console.log(anomaly);
   const figures = Object.entries({ ...counts, anomalies: anomalies.length });
   console.log(figures.map(([name, value]) => `${name}: ${value}`).join(', '));
 }

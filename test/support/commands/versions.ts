@@ -68,7 +68,7 @@ const VERSIONS: Readonly<Record<string, Version>> = {
   },
 };
 
-function passes(name: string, only?: readonly string[]): boolean {
+function testVersion(name: string, only?: readonly string[]): boolean {
   console.log(`== ${name}`);
   const { install, tests, env } = VERSIONS[name]!;
   const folder = mkdtempSync(join(tmpdir(), 'quorate-version-'));
@@ -95,6 +95,6 @@ const program = new Command('npm run test:versions --')
   .exitOverride((error) => process.exit(error.exitCode === 0 ? 0 : 2))
   .parse();
 const { tests } = program.opts<{ tests?: string[] }>();
-const failed = (program.args.length > 0 ? program.args : names).filter((name) => !passes(name, tests));
+const failed = (program.args.length > 0 ? program.args : names).filter((name) => !testVersion(name, tests));
 for (const name of failed) console.log(`Failed: ${name}`);
 process.exitCode = failed.length === 0 ? 0 : 1;

@@ -83,18 +83,21 @@ export interface ConsulCluster {
 /** Starts three servers. Each binds to one loopback address and advertises another, where a relay listens. */
 export async function startConsulCluster(): Promise<ConsulCluster> {
   const [server, gossip] = (await freePorts(2)) as [number, number];
-  const [own, told] = [1, 2].map((net) => [1, 2, 3].map((n) => `127.0.${net}.${n}`)) as [string[], string[]];
+  const [bindHosts, advertisedHosts] = [1, 2].map((net) => [1, 2, 3].map((n) => `127.0.${net}.${n}`)) as [
+    string[],
+    string[],
+  ];
   const sockets = new Set<Socket>();
-  let cut: string | undefined;
-  const relays = own.map((host, at) =>
+  let isolatedHost: string | undefined;
+  const relays = bindHosts.map((host, at) =>
     createServer((socket) => {
       const [target, ends] = [connect(server, host), [host, socket.remoteAddress]];
       for (const [from, to] of [[socket, target] as const, [target, socket] as const]) {
         sockets.add(from);
-        from.on('data', (data) => void ((cut !== undefined && ends.includes(cut)) || to.write(data)));
+        from.on('data', (data) => void ((isolatedHost !== undefined && ends.includes(isolatedHost)) || to.write(data)));
         from.on('error', () => {}).on('close', () => (sockets.delete(from), to.destroy()));
       }
-    }).listen(server, told[at]),
+    }).listen(server, advertisedHosts[at]),
   );
   await Promise.all(relays.map((relay) => once(relay, 'listening')));
   const httpPorts = await freePorts(3);
@@ -103,12 +106,17 @@ export async function startConsulCluster(): Promise<ConsulCluster> {
       ports: { server, serf_lan: gossip, http: httpPorts[at]! },
       settings: {
         ...{ node_name: `server-${at}`, bootstrap: false, bootstrap_expect: 3, retry_interval: '200ms' },
-        ...{ bind_addr: host, advertise_addr: told[at], serf_lan: told[at], retry_join: [`${told[0]}:${gossip}`] },
+        ...{
+          bind_addr: host,
+          advertise_addr: advertisedHosts[at],
+          serf_lan: advertisedHosts[at],
+          retry_join: [`${advertisedHosts[0]}:${gossip}`],
+        },
       },
     });
-  const servers = await Promise.all(own.map(start));
+  const servers = await Promise.all(bindHosts.map(start));
   const cutOff = (index: number | null): void => {
-    cut = own[index ?? -1];
+    isolatedHost = bindHosts[index ?? -1];
     if (index === null) for (const socket of sockets) socket.destroy(); // some of these connections have lost bytes
   };
   return {
@@ -118,7 +126,7 @@ export async function startConsulCluster(): Promise<ConsulCluster> {
       let index = -1;
       await until(async () => {
         await servers[0]!.ask('catalog/nodes?consistent');
-        index = told.indexOf(((await servers[0]!.ask('status/leader')) as string).split(':')[0]!);
+        index = advertisedHosts.indexOf(((await servers[0]!.ask('status/leader')) as string).split(':')[0]!);
         return index >= 0;
       });
       return index;

@@ -73,9 +73,9 @@ export class FakeConsul {
     if (pathname.startsWith('/v1/catalog/node/')) return { body: { Node: { Meta: null } } };
     if (pathname.startsWith('/v1/kv/')) return this.#read(decodeURIComponent(pathname.slice(7)), searchParams);
     const [, , , action, id = ''] = pathname.split('/');
-    if (action === 'create') return this.#open(Number.parseInt((body as { readonly TTL: string }).TTL));
+    if (action === 'create') return this.#createSession(Number.parseInt((body as { readonly TTL: string }).TTL));
     const session = this.#sessions.get(id);
-    if (action === 'destroy') this.#end(id);
+    if (action === 'destroy') this.#destroySession(id);
     else if (session === undefined) return { status: 404, body: `Session id '${id}' not found` };
     else this.#expireLater(id, session.ttlMs);
     return { body: action === 'destroy' ? true : [{ ID: id, TTL: `${session!.ttlMs}ms` }] };
@@ -88,9 +88,9 @@ export class FakeConsul {
     while (this.#index <= after && systemClock.now() < deadline) {
       await pauseInBackground(systemClock, deadline - systemClock.now(), this.#change.signal);
     }
-    const isMeant = (name: string): boolean =>
+    const matches = (name: string): boolean =>
       options.has('recurse') || options.has('keys') ? name.startsWith(key) : name === key;
-    const found = [...this.#pairs.values()].filter(({ Key }) => isMeant(Key));
+    const found = [...this.#pairs.values()].filter(({ Key }) => matches(Key));
     if (found.length === 0) return { status: 404, body: '', index: this.#index };
     return { body: options.has('keys') ? found.map(({ Key }) => Key) : found, index: this.#index };
   }
@@ -114,7 +114,7 @@ export class FakeConsul {
       const pair = this.#pairs.get(KV.Key);
       if (pair !== undefined) results.push({ KV: KV.Verb === 'get' ? pair : { ...pair, Value: null } });
     }
-    this.#changed(index);
+    this.#notifyChange(index);
     return { body: { Results: results, Errors: null } };
   }
 
@@ -138,14 +138,14 @@ export class FakeConsul {
     return null;
   }
 
-  #changed(index: number): void {
+  #notifyChange(index: number): void {
     this.#index = index;
     const before = this.#change;
     this.#change = new AbortController();
     before.abort();
   }
 
-  #open(ttlMs: number): Answer {
+  #createSession(ttlMs: number): Answer {
     const ID = randomUUID();
     this.#sessions.set(ID, { ttlMs, cancel: () => {} });
     this.#expireLater(ID, ttlMs);
@@ -156,13 +156,13 @@ export class FakeConsul {
   #expireLater(id: string, ttlMs: number): void {
     const session = this.#sessions.get(id)!;
     session.cancel();
-    session.cancel = systemClock.after(2 * ttlMs, () => this.#end(id));
+    session.cancel = systemClock.after(2 * ttlMs, () => this.#destroySession(id));
   }
 
-  #end(id: string): void {
+  #destroySession(id: string): void {
     this.#sessions.get(id)?.cancel();
     this.#sessions.delete(id);
     for (const [key, { Session }] of this.#pairs) if (Session === id) this.#pairs.delete(key);
-    this.#changed(this.#index + 1);
+    this.#notifyChange(this.#index + 1);
   }
 }

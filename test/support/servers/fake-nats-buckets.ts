@@ -110,10 +110,10 @@ export class FakeNatsBuckets {
     return messages.find(({ subject, seq }) => seq >= query.seq && matches(query.next_by_subj, subject));
   }
 
-  #remove(name: string, isMeant: (message: Message) => boolean): number {
+  #remove(name: string, predicate: (message: Message) => boolean): number {
     const stream = this.stream(name);
     const before = stream.messages.length;
-    stream.messages = stream.messages.filter((message) => !isMeant(message));
+    stream.messages = stream.messages.filter((message) => !predicate(message));
     return before - stream.messages.length;
   }
 

@@ -40,12 +40,12 @@ class Tree {
   }
 
   /** Applies the changes atomically under one zxid, and then fires watches. */
-  change<Result>(make: () => Result): Result {
+  change<Result>(operation: () => Result): Result {
     const before = new Map(this.nodes);
     this.#zxid++;
     this.#changed = [];
     try {
-      const result = make();
+      const result = operation();
       for (const [kind, path] of this.#changed) {
         for (const watcher of this.#watchers.get(kind + path) ?? []) queueMicrotask(() => watcher({ path }));
         this.#watchers.delete(kind + path);
@@ -221,17 +221,17 @@ class FakeClient extends EventEmitter implements Client {
     return mode === this.#server.CreateMode.EPHEMERAL ? this.#id : long(0);
   }
 
-  #write<Results extends [] | unknown[]>(done: Done<Results>, make: (tree: Tree) => Results): void {
+  #write<Results extends [] | unknown[]>(done: Done<Results>, operation: (tree: Tree) => Results): void {
     this.#stale = null;
-    this.#answer(done, (tree) => tree.change(() => make(tree)));
+    this.#answer(done, (tree) => tree.change(() => operation(tree)));
   }
 
-  #answer<Results extends [] | unknown[]>(done: Done<Results>, make: (tree: Tree) => Results): void {
+  #answer<Results extends [] | unknown[]>(done: Done<Results>, operation: (tree: Tree) => Results): void {
     const sendsPings = !Object.hasOwn(this.connectionManager, 'onSocketTimeout');
     this.#cancelExpiry();
     if (!sendsPings) this.#cancelExpiry = this.#server.clock.after(this.#timeoutMs, this.expire);
     try {
-      done(null, ...make(this.#stale ?? this.#server.tree));
+      done(null, ...operation(this.#stale ?? this.#server.tree));
     } catch (error) {
       Reflect.apply(done, undefined, [error]);
     }
@@ -242,8 +242,8 @@ class FakeClient extends EventEmitter implements Client {
     if (this.#state !== State.SYNC_CONNECTED) return;
     this.#cancelExpiry();
     this.#state = state;
-    const own = [...tree.nodes].filter(([, { ephemeralOwner }]) => ephemeralOwner.equals(this.#id));
-    tree.change(() => own.forEach(([path]) => tree.remove(path, -1)));
+    const ephemerals = [...tree.nodes].filter(([, { ephemeralOwner }]) => ephemeralOwner.equals(this.#id));
+    tree.change(() => ephemerals.forEach(([path]) => tree.remove(path, -1)));
     this.emit('state', state);
   }
 }

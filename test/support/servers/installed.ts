@@ -57,13 +57,13 @@ export function condaFolder(name: string): string {
 export function findProgram(name: string): string | null {
   if (areHidden) return null;
   // Skip MariaDB's `mysqld` symlink. For RabbitMQ, the tests support only conda-forge's layout.
-  const isIt = (path: string): boolean =>
+  const isUsable = (path: string): boolean =>
     existsSync(path) &&
     (name !== 'mysqld' || !realpathSync(path).endsWith('mariadbd')) &&
     (name !== 'rabbitmqctl' || realpathSync(path).includes('/lib/rabbitmq/sbin/'));
   const conda = Object.values<Engine>(engines).find(({ files }) => files.includes(name))?.conda;
   const searched = conda === undefined ? folders : [...folders, join(condaFolder(conda), 'bin')];
-  return searched.map((folder) => join(folder, name)).find(isIt) ?? null;
+  return searched.map((folder) => join(folder, name)).find(isUsable) ?? null;
 }
 
 /** Whether an engine's tests can run on this machine. Throws if the engine is missing and servers are required. */

@@ -50,7 +50,7 @@ async function start(program: string): Promise<KafkaMock> {
   const ended = once(child, 'exit');
   const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
   const brokers = String((await lines.next()).value).split(',');
-  const tell = async (...words: readonly (string | number)[]): Promise<void> => {
+  const sendCommand = async (...words: readonly (string | number)[]): Promise<void> => {
     child.stdin.write(`${words.join(' ')}\n`);
     const answer = String((await lines.next()).value);
     if (answer !== '0') throw new Error(`the mock of Kafka answers ${answer} to: ${words.join(' ')}`);
@@ -60,13 +60,14 @@ async function start(program: string): Promise<KafkaMock> {
     brokers,
     client: () => new kafkajs.Kafka({ brokers, retry, connectionTimeout: 10_000, logLevel: kafkajs.logLevel.NOTHING }),
     async topic(name, leaders) {
-      await tell('topic', name, leaders.length);
-      for (const [partition, broker] of leaders.entries()) await tell('leader', name, partition, broker);
+      await sendCommand('topic', name, leaders.length);
+      for (const [partition, broker] of leaders.entries()) await sendCommand('leader', name, partition, broker);
     },
-    lead: (topic, partition, broker) => tell('leader', topic, partition, broker),
-    coordinate: (groupId, broker) => tell('coordinator', groupId, broker),
-    setUp: (broker, isUp) => tell(isUp ? 'up' : 'down', broker),
-    fail: (broker, request, error, delayMs = 0) => tell('fail', broker, REQUESTS[request], ERRORS[error], delayMs),
+    lead: (topic, partition, broker) => sendCommand('leader', topic, partition, broker),
+    coordinate: (groupId, broker) => sendCommand('coordinator', groupId, broker),
+    setUp: (broker, isUp) => sendCommand(isUp ? 'up' : 'down', broker),
+    fail: (broker, request, error, delayMs = 0) =>
+      sendCommand('fail', broker, REQUESTS[request], ERRORS[error], delayMs),
     async stop() {
       child.stdin.end();
       await ended;

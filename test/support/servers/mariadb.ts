@@ -16,7 +16,10 @@ export const asRoot = process.getuid?.() === 0 ? ['--user=root'] : [];
 /**
  * Each server needs its own `tmpdir`: at startup it deletes all temporary tables there, which can crash another server.
  */
-export const filesIn = (data: string, temporary: string): string[] => [`--datadir=${data}`, `--tmpdir=${temporary}`];
+export const directoryArgs = (data: string, temporary: string): string[] => [
+  `--datadir=${data}`,
+  `--tmpdir=${temporary}`,
+];
 
 /** Creates the `test` database. Also serves as the readiness check. */
 export async function createTestDatabase(port: number): Promise<boolean> {
@@ -31,19 +34,19 @@ export async function createTestDatabase(port: number): Promise<boolean> {
 }
 
 function initialize(folder: string): Promise<unknown> {
-  const how = ['--auth-root-authentication-method=normal', '--skip-test-db', ...asRoot, ...SMALL];
-  return run(findProgram('mariadb-install-db')!, ['--no-defaults', ...filesIn(folder, dirname(folder)), ...how]);
+  const args = ['--auth-root-authentication-method=normal', '--skip-test-db', ...asRoot, ...SMALL];
+  return run(findProgram('mariadb-install-db')!, ['--no-defaults', ...directoryArgs(folder, dirname(folder)), ...args]);
 }
 
 /**
  * Starts MariaDB for tests, with a `test` database and a passwordless `root` user.
  *
  * @param isDurable - whether to keep InnoDB's defaults, so that commits wait for the disk
- * @param more - extra server arguments
+ * @param extraArgs - extra server arguments
  */
 export async function startMariadb(
   isDurable = false,
-  more: readonly string[] = [],
+  extraArgs: readonly string[] = [],
 ): Promise<EngineServer & { readonly port: number }> {
   const [port] = (await freePorts(1)) as [number];
   const server = await startServer({
@@ -51,12 +54,12 @@ export async function startMariadb(
     args: (folder) => [
       ...[
         '--no-defaults',
-        ...filesIn(`${folder}/data`, folder),
+        ...directoryArgs(`${folder}/data`, folder),
         `--socket=${folder}/socket`,
         `--pid-file=${folder}/pid`,
       ],
       ...[`--port=${port}`, '--bind-address=127.0.0.1', '--skip-name-resolve', ...asRoot, ...(isDurable ? [] : SMALL)],
-      ...more,
+      ...extraArgs,
     ],
     stopSignal: 'SIGKILL', // its files are removed anyway
     prepare: (folder) => createEmptyDatabase('mariadbd', initialize, join(folder, 'data')),

@@ -5,7 +5,7 @@ import { promisify } from 'node:util';
 import { freePorts } from '../../e2e/process/free-ports.js';
 import { createEmptyDatabase } from './empty-database.js';
 import { findProgram } from './installed.js';
-import { asRoot, createTestDatabase, filesIn } from './mariadb.js';
+import { asRoot, createTestDatabase, directoryArgs } from './mariadb.js';
 import { startServer, type EngineServer } from './server.js';
 
 const SMALL = [
@@ -22,19 +22,19 @@ async function initialize(folder: string): Promise<void> {
  * Starts MySQL for tests, with a `test` database and a passwordless `root` user.
  *
  * @param isDurable - whether to keep InnoDB's defaults, so that commits wait for the disk
- * @param more - extra server arguments
+ * @param extraArgs - extra server arguments
  */
 export async function startMysql(
   isDurable = false,
-  more: readonly string[] = [],
+  extraArgs: readonly string[] = [],
 ): Promise<EngineServer & { readonly port: number }> {
   const [port] = (await freePorts(1)) as [number];
   const server = await startServer({
     command: findProgram('mysqld')!,
     args: (folder) => [
-      ...['--no-defaults', ...filesIn(`${folder}/data`, folder), `--socket=${folder}/socket`, '--mysqlx=OFF'],
+      ...['--no-defaults', ...directoryArgs(`${folder}/data`, folder), `--socket=${folder}/socket`, '--mysqlx=OFF'],
       ...[`--port=${port}`, '--bind-address=127.0.0.1', ...asRoot, ...(isDurable ? [] : SMALL)],
-      ...more,
+      ...extraArgs,
     ],
     stopSignal: 'SIGKILL', // a graceful shutdown takes seconds
     async prepare(folder) {

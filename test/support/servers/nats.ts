@@ -54,11 +54,11 @@ export async function startNatsCluster() {
   const ports = await freePorts(3);
   const pairs = [[0, 1] as const, [0, 2] as const, [1, 2] as const];
   const relays = await Promise.all(pairs.map(([, to]) => Relay.open(ports[to]!)));
-  const [nowhere] = await freePorts(1); // advertise an unused port, or the servers would bypass the relays
+  const [unusedPort] = await freePorts(1); // advertise an unused port, or the servers would bypass the relays
   const start = (port: number, at: number): Promise<NatsServer> => {
     const routes = relays.filter((_, n) => pairs[n]![0] === at).map((relay) => relay.port);
-    const urls = [...routes, nowhere].map((each) => `"nats://127.0.0.1:${each}"`).join();
-    const cluster = `name: test, listen: 127.0.0.1:${port}, advertise: "127.0.0.1:${nowhere}", routes: [${urls}]`;
+    const urls = [...routes, unusedPort].map((each) => `"nats://127.0.0.1:${each}"`).join();
+    const cluster = `name: test, listen: 127.0.0.1:${port}, advertise: "127.0.0.1:${unusedPort}", routes: [${urls}]`;
     return startNatsWith(`server_name: "${at}"\ncluster { ${cluster} }`, { page: 'varz' });
   };
   const servers = await Promise.all(ports.map(start));
@@ -67,9 +67,9 @@ export async function startNatsCluster() {
   return {
     servers,
     /** Silently partitions a server from the others, or heals the partition. */
-    isolate(at: number, isCut: boolean): void {
+    isolate(at: number, isIsolated: boolean): void {
       for (const [n, relay] of relays.entries())
-        if (pairs[n]!.some((end) => end === at)) relay[isCut ? 'stall' : 'resume']();
+        if (pairs[n]!.some((end) => end === at)) relay[isIsolated ? 'stall' : 'resume']();
     },
     async stop(): Promise<void> {
       for (const server of servers) server.process.kill('SIGKILL');

@@ -41,18 +41,18 @@ export async function postgresUser(): Promise<{ readonly uid?: number; readonly 
  */
 export async function startPostgres(isDurable = false, setup: PostgresSetup = {}): Promise<PostgresServer> {
   const port = setup.port ?? (await freePorts(1))[0]!;
-  const as = await postgresUser();
+  const runAs = await postgresUser();
   const fsync = `fsync=${isDurable ? 'on' : 'off'}`;
   const server = await startServer({
     command: findProgram('postgres')!,
     args: (folder) => ['-D', `${folder}/data`, '-p', `${port}`, '-h', '127.0.0.1', '-k', folder, '-c', fsync],
-    options: as,
+    options: runAs,
     stopSignal: 'SIGINT', // fast shutdown, which also closes connections
     killSignal: 'SIGQUIT', // like a crash, but also stops all backend processes
     async prepare(folder) {
-      if (as.uid !== undefined) await chown(folder, as.uid, as.gid!);
+      if (runAs.uid !== undefined) await chown(folder, runAs.uid, runAs.gid!);
       const args = ['-D', `${folder}/data`, '-U', 'postgres', '-A', 'trust', '-E', 'UTF8', '--locale=C', '--no-sync'];
-      const copying = [
+      const backupArgs = [
         '-D',
         `${folder}/data`,
         '-d',
@@ -63,15 +63,16 @@ export async function startPostgres(isDurable = false, setup: PostgresSetup = {}
         '--no-sync',
       ];
       const initdb = realpathSync(findProgram('initdb')!);
-      const initialize = () => run(initdb, args, { ...as, cwd: folder });
-      if (setup.standbyOf !== undefined) await run(join(initdb, '../pg_basebackup'), copying, { ...as, cwd: folder });
+      const initialize = () => run(initdb, args, { ...runAs, cwd: folder });
+      if (setup.standbyOf !== undefined)
+        await run(join(initdb, '../pg_basebackup'), backupArgs, { ...runAs, cwd: folder });
       else if (setup.isUnique === true) await initialize();
       else await createEmptyDatabase('postgres', initialize, `${folder}/data`);
       const settings = ['max_prepared_transactions = 64', ...(setup.settings ?? [])];
       await appendFile(join(folder, 'data/postgresql.conf'), `${settings.join('\n')}\n`);
       for (const [name, text] of Object.entries(setup.files ?? {})) {
         await writeFile(join(folder, 'data', name), text, { mode: 0o600 });
-        if (as.uid !== undefined) await chown(join(folder, 'data', name), as.uid, as.gid!);
+        if (runAs.uid !== undefined) await chown(join(folder, 'data', name), runAs.uid, runAs.gid!);
       }
     },
     async isReady() {
@@ -130,9 +131,9 @@ export async function startReplicated(mode: 'sync' | 'async') {
     primary,
     standby,
     /** Disconnects the standby from its primary, or reconnects it. */
-    async setAway(isAway: boolean): Promise<void> {
-      await set(standby.port, `SET primary_conninfo = '${isAway ? '' : postgresUrl(primary.port)}'`);
-      await untilStandbys(isAway ? 0 : 1);
+    async setAway(isDisconnected: boolean): Promise<void> {
+      await set(standby.port, `SET primary_conninfo = '${isDisconnected ? '' : postgresUrl(primary.port)}'`);
+      await untilStandbys(isDisconnected ? 0 : 1);
     },
     /** Kills the primary, and promotes the standby. */
     async failOver(): Promise<void> {
@@ -146,7 +147,7 @@ export async function startReplicated(mode: 'sync' | 'async') {
 /** Starts PgBouncer in transaction pooling mode in front of a server. */
 export async function startPgbouncer(serverPort: number): Promise<PostgresServer> {
   const [port] = (await freePorts(1)) as [number];
-  const as = await postgresUser();
+  const runAs = await postgresUser();
   const lines = [
     ...['[databases]', `postgres = host=127.0.0.1 port=${serverPort} user=postgres`, '[pgbouncer]'],
     ...['listen_addr = 127.0.0.1', `listen_port = ${port}`, 'unix_socket_dir =', 'auth_type = any'],
@@ -155,10 +156,10 @@ export async function startPgbouncer(serverPort: number): Promise<PostgresServer
   const pooler = await startServer({
     command: findProgram('pgbouncer')!,
     args: (folder) => [join(folder, 'pgbouncer.ini')],
-    options: as,
+    options: runAs,
     stopSignal: 'SIGKILL',
     async prepare(folder) {
-      if (as.uid !== undefined) await chown(folder, as.uid, as.gid!);
+      if (runAs.uid !== undefined) await chown(folder, runAs.uid, runAs.gid!);
       await writeFile(join(folder, 'pgbouncer.ini'), `${lines.join('\n')}\n`);
     },
     isReady: async () => (await administer(port, 'SELECT 1')).length === 1,

@@ -24,18 +24,18 @@ export interface RabbitMqServer {
 export async function startRabbitMq(): Promise<RabbitMqServer> {
   const scripts = dirname(realpathSync(findProgram('rabbitmqctl')!));
   const erlang = join(scripts, '../../erlang/bin');
-  const [port, namesPort, clusterPort] = (await freePorts(3)) as [number, number, number];
-  const names = await startServer({
+  const [port, epmdPort, clusterPort] = (await freePorts(3)) as [number, number, number];
+  const epmd = await startServer({
     command: join(erlang, 'epmd'),
-    args: () => ['-d', '-address', '127.0.0.1', '-port', `${namesPort}`],
+    args: () => ['-d', '-address', '127.0.0.1', '-port', `${epmdPort}`],
     isReady: 'epmd running',
   });
-  const { folder } = names;
+  const { folder } = epmd;
   const env = {
     PATH: `${erlang}${delimiter}${process.env['PATH']}`,
     HOME: folder,
     LANG: 'C.UTF-8',
-    ERL_EPMD_PORT: `${namesPort}`,
+    ERL_EPMD_PORT: `${epmdPort}`,
     RUNNING_UNDER_SYSTEMD: 'true', // makes the script exec the server, so that signals reach it
     RABBITMQ_NODENAME: 'test@localhost',
     RABBITMQ_DIST_PORT: `${clusterPort}`,
@@ -57,7 +57,7 @@ export async function startRabbitMq(): Promise<RabbitMqServer> {
     stopSignal: 'SIGKILL',
   });
   const connect = (to = port): Promise<ChannelModel> => amqp.connect(`amqp://127.0.0.1:${to}`, { noDelay: true });
-  const stop = (): Promise<void> => server.stop().then(() => names.stop());
+  const stop = (): Promise<void> => server.stop().then(() => epmd.stop());
   const untilReady = async (): Promise<void> => {
     await until(async () => server.process.exitCode !== null || (await (await connect()).close(), true));
     if (server.process.exitCode === null) return;

@@ -16,7 +16,7 @@ export interface RedisServer extends EngineServer {
 export async function startRedis(...config: readonly string[]): Promise<RedisServer> {
   const [port] = (await freePorts(1)) as [number];
   const isSentinel = config.some((line) => line.startsWith('sentinel '));
-  const own = isSentinel ? [] : ['save ""', 'repl-diskless-sync-delay 0'];
+  const defaults = isSentinel ? [] : ['save ""', 'repl-diskless-sync-delay 0'];
   const call: RedisServer['call'] = async (command, ...args) => {
     const options = { lazyConnect: true, retryStrategy: null, disconnectTimeout: 0 };
     const redis = new Redis(port, '127.0.0.1', options).on('error', () => {});
@@ -32,7 +32,7 @@ export async function startRedis(...config: readonly string[]): Promise<RedisSer
     prepare: (folder) =>
       writeFile(
         join(folder, 'redis.conf'),
-        [`port ${port}`, 'bind 127.0.0.1', `dir ${folder}`, ...own, ...config].join('\n'),
+        [`port ${port}`, 'bind 127.0.0.1', `dir ${folder}`, ...defaults, ...config].join('\n'),
       ),
     args: (folder) => [join(folder, 'redis.conf'), ...(isSentinel ? ['--sentinel'] : [])],
     stopSignal: 'SIGKILL',
@@ -42,7 +42,7 @@ export async function startRedis(...config: readonly string[]): Promise<RedisSer
 }
 
 /** Waits until a replica has reached its primary's current offset. */
-export async function untilCopied(primary: RedisServer, replica: RedisServer): Promise<void> {
+export async function untilReplicated(primary: RedisServer, replica: RedisServer): Promise<void> {
   const offsetOf = async (server: RedisServer): Promise<number> =>
     Number(/master_repl_offset:(\d+)/.exec(String(await server.call('INFO', 'replication')))![1]);
   await until(async () => String(await replica.call('INFO', 'replication')).includes('master_link_status:up'));
@@ -58,7 +58,7 @@ export async function untilCopied(primary: RedisServer, replica: RedisServer): P
 export async function startSentinels(...config: readonly string[]) {
   const primary = await startRedis();
   const replica = await startRedis(`replicaof 127.0.0.1 ${primary.port}`);
-  await untilCopied(primary, replica);
+  await untilReplicated(primary, replica);
   const settings = [
     `monitor main 127.0.0.1 ${primary.port} 1`,
     'down-after-milliseconds main 2000',
@@ -100,7 +100,7 @@ export async function startRedisCluster() {
     await until(async () => String(await node.call('CLUSTER', 'INFO')).includes('cluster_state:ok'));
     await until(async () => String(await node.call('CLUSTER', 'SLOTS')).includes(`,${replica.port},`));
   }
-  await untilCopied(primary, replica);
+  await untilReplicated(primary, replica);
   return {
     nodes,
     primary,

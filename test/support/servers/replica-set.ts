@@ -60,7 +60,7 @@ export async function startMember(engine: ReplicatingEngine, id: number, primary
 
 function postgresMember(server: SetMember['server']): SetMember {
   const run = (...statements: readonly string[]): Promise<Rows> => administer(server.port, ...statements);
-  const untilSo = (condition: string): Promise<void> =>
+  const untilTrue = (condition: string): Promise<void> =>
     until(async () => (await run(`SELECT WHERE ${condition}`)).length > 0);
   const receiveFrom = (url: string): Promise<Rows> =>
     run(`ALTER SYSTEM SET primary_conninfo = '${url}'`, 'SELECT pg_reload_conf()');
@@ -69,16 +69,16 @@ function postgresMember(server: SetMember['server']): SetMember {
     run,
     async holdBack() {
       await run('SELECT pg_wal_replay_pause()');
-      await untilSo("pg_get_wal_replay_pause_state() = 'paused'");
+      await untilTrue("pg_get_wal_replay_pause_state() = 'paused'");
     },
     resume: async () => void (await run('SELECT pg_wal_replay_resume()')),
     async cut() {
       await receiveFrom('');
-      await untilSo('NOT EXISTS (SELECT FROM pg_stat_wal_receiver)');
+      await untilTrue('NOT EXISTS (SELECT FROM pg_stat_wal_receiver)');
     },
     async follow({ server: { port } }) {
       await receiveFrom(postgresUrl(port));
-      await untilSo(`EXISTS (SELECT FROM pg_stat_wal_receiver WHERE status = 'streaming' AND sender_port = ${port})`);
+      await untilTrue(`EXISTS (SELECT FROM pg_stat_wal_receiver WHERE status = 'streaming' AND sender_port = ${port})`);
     },
     promote: async () => void (await run('SELECT pg_promote()')),
   };

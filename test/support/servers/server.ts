@@ -48,11 +48,11 @@ export async function startServer(program: ServerProgram): Promise<EngineServer>
         return process;
       },
       async restart() {
-        await end(process, program.killSignal ?? 'SIGKILL');
+        await terminate(process, program.killSignal ?? 'SIGKILL');
         process = await run(program, folder);
       },
       async stop() {
-        await end(process, program.stopSignal);
+        await terminate(process, program.stopSignal);
         await remove();
       },
     };
@@ -71,15 +71,15 @@ async function run(program: ServerProgram, folder: string): Promise<ChildProcess
   const { isReady, readyWithinMs = 30_000 } = program;
   const started =
     typeof isReady === 'string'
-      ? prints(child, readyWithinMs, () => output.includes(isReady))
-      : answers(child, readyWithinMs, () => isReady(folder));
+      ? waitForOutput(child, readyWithinMs, () => output.includes(isReady))
+      : pollUntilReady(child, readyWithinMs, () => isReady(folder));
   if (await started) return child;
-  await end(child, program.stopSignal);
+  await terminate(child, program.stopSignal);
   throw new Error(`${program.command} did not start: ${output}`);
 }
 
 /** Resolves with whether the program printed the expected output before it exited or timed out. */
-function prints(child: ChildProcess, withinMs: number, hasPrinted: () => boolean): Promise<boolean> {
+function waitForOutput(child: ChildProcess, withinMs: number, hasPrinted: () => boolean): Promise<boolean> {
   return new Promise((resolve) => {
     const cancel = systemClock.after(withinMs, () => resolve(false));
     const settle = (): void => {
@@ -92,14 +92,14 @@ function prints(child: ChildProcess, withinMs: number, hasPrinted: () => boolean
 }
 
 /** Resolves with whether the readiness check passed before the program exited or timed out. */
-async function answers(child: ChildProcess, withinMs: number, ask: () => Promise<boolean>): Promise<boolean> {
+async function pollUntilReady(child: ChildProcess, withinMs: number, check: () => Promise<boolean>): Promise<boolean> {
   for (const deadline = systemClock.now() + withinMs; ; await pauseInBackground(systemClock, 20)) {
-    if (await ask().catch(() => false)) return true;
+    if (await check().catch(() => false)) return true;
     if (child.exitCode !== null || systemClock.now() >= deadline) return false;
   }
 }
 
-async function end(child: ChildProcess, signal: NodeJS.Signals = 'SIGTERM'): Promise<void> {
+async function terminate(child: ChildProcess, signal: NodeJS.Signals = 'SIGTERM'): Promise<void> {
   const ended = child.exitCode !== null || child.signalCode !== null ? null : once(child, 'exit');
   child.kill(signal);
   await ended;

@@ -27,13 +27,13 @@ export type ZooKeeper = EngineServer & { readonly port: number };
 /**
  * Starts ZooKeeper for tests.
  *
- * @param more - extra settings; `FOLDER` in a value is replaced by the server's folder
+ * @param extraSettings - extra settings; `FOLDER` in a value is replaced by the server's folder
  */
 export async function startZooKeeper(
-  more: Readonly<Record<string, unknown>> = {},
+  extraSettings: Readonly<Record<string, unknown>> = {},
   files: Readonly<Record<string, string>> = {},
 ): Promise<ZooKeeper> {
-  const port = (more['clientPort'] as number | undefined) ?? (await freePorts(1))[0]!;
+  const port = (extraSettings['clientPort'] as number | undefined) ?? (await freePorts(1))[0]!;
   const server = await startServer({
     command: 'java',
     args: (folder) => [
@@ -46,7 +46,7 @@ export async function startZooKeeper(
       const settings = {
         ...{ tickTime: 500, dataDir: folder, clientPort: port, clientPortAddress: '127.0.0.1' },
         ...{ 'admin.enableServer': false, maxClientCnxns: 0, forceSync: 'no' },
-        ...more,
+        ...extraSettings,
       };
       const lines = Object.entries(settings).map(([name, value]) => `${name}=${value}\n`);
       const config = lines.join('').replaceAll('FOLDER', folder);
@@ -77,13 +77,13 @@ export interface ZooKeeperCluster {
 export async function startZooKeeperCluster(): Promise<ZooKeeperCluster> {
   const ports = await freePorts(9);
   const relays = await Promise.all([Relay.open(ports[0]!), Relay.open(ports[1]!)]);
-  const start = (own: number): Promise<ZooKeeper> => {
+  const start = (index: number): Promise<ZooKeeper> => {
     const peers = [0, 1, 2].map((at): [string, string] => {
-      const port = (own === 2 ? relays[at]?.port : undefined) ?? ports[at];
+      const port = (index === 2 ? relays[at]?.port : undefined) ?? ports[at];
       return [`server.${at + 1}`, `127.0.0.1:${port}:${ports[3 + at]}`];
     });
-    const settings = { initLimit: 40, syncLimit: 20, clientPort: ports[6 + own], ...Object.fromEntries(peers) };
-    return startZooKeeper(settings, { myid: `${own + 1}` });
+    const settings = { initLimit: 40, syncLimit: 20, clientPort: ports[6 + index], ...Object.fromEntries(peers) };
+    return startZooKeeper(settings, { myid: `${index + 1}` });
   };
   const servers = [...(await Promise.all([start(0), start(1)])), await start(2)];
   return {

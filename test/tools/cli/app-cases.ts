@@ -1,7 +1,7 @@
 import { expect, onTestFinished, vi } from 'vitest';
 import { openApp, type App } from '../../../src/entries/app.js';
 import { IdBlocks, Mutex } from '../../../src/entries/coordination.js';
-import { temporaryDirectory } from '../../io/storage/temporary-place.js';
+import { temporaryDirectory } from '../../io/storage/temporary-journal.js';
 import { freePorts } from '../../e2e/process/free-ports.js';
 import { quorate } from './in-process.js';
 
@@ -22,7 +22,7 @@ async function openAt(url: string): Promise<App> {
 }
 
 /** Generates an id, and the fencing tokens of a lock, a job and a partition. */
-async function drawNumbers({ store, jobs, streams }: App): Promise<bigint[]> {
+async function generateIdAndTokens({ store, jobs, streams }: App): Promise<bigint[]> {
   const unsafe = { unsafe: true };
   const queue = jobs.queue<number, number>('fenced');
   const { id } = await queue.add(1, { key: 'ann' });
@@ -41,7 +41,7 @@ async function drawNumbers({ store, jobs, streams }: App): Promise<bigint[]> {
 }
 
 /** Moves jobs that have failed, died or lost their worker to an app that has jobs of its own, and runs them there. */
-export async function expectOpenWorkMoves(fromUrl: string, toUrl: string): Promise<void> {
+export async function expectUnfinishedJobsMove(fromUrl: string, toUrl: string): Promise<void> {
   await using from = await openAt(fromUrl);
   await using to = await openAt(toUrl);
   const [old, fresh] = [from.jobs.queue('hooks'), to.jobs.queue('hooks', { maxJobs: 10 })];
@@ -85,7 +85,7 @@ export async function expectMove(fromUrl: string, toUrl: string): Promise<void> 
   await using to = await openAt(toUrl); // first, so that a store in PostgreSQL has an early revision
   await using from = await openAt(fromUrl);
   await from.jobs.engine.raiseTokens?.(1e15);
-  const before = await drawNumbers(from);
+  const before = await generateIdAndTokens(from);
   await from.store.put('held by one', '', { session: await from.store.openSession() });
   await from.store.put('bytes', Uint8Array.of(255, 0));
   const mail = from.jobs.queue('mail');
@@ -111,8 +111,8 @@ export async function expectMove(fromUrl: string, toUrl: string): Promise<void> 
   const entries = (await to.store.list('')).entries.filter(({ key }) => !key.includes('stream'));
   expect([entries.map(({ key }) => key), entries[0]!.bytes]).toEqual([['bytes', 'ids/orders'], Uint8Array.of(255, 0)]);
   await to.jobs.engine.raiseTokens!(5); // must not lower the tokens
-  const after = await drawNumbers(to);
+  const after = await generateIdAndTokens(to);
   for (const [at, number] of after.entries()) expect(number).toBeGreaterThan(before[at]!);
   expect(after[2]).toBeGreaterThan(1e15); // as high as after a restore
-  expect((await drawNumbers(to))[2]).toBeGreaterThan(after[2]!);
+  expect((await generateIdAndTokens(to))[2]).toBeGreaterThan(after[2]!);
 }

@@ -4,10 +4,10 @@ import { openApp } from '../../../src/entries/app.js';
 import { engineLocationOf } from '../../../src/tools/cli/engines.js';
 import { findGroup } from '../../../src/tools/cli/store/groups.js';
 import { parseTransactionCommand } from '../../../src/tools/cli/transactions/arguments.js';
-import { temporaryDirectory } from '../../io/storage/temporary-place.js';
+import { temporaryDirectory } from '../../io/storage/temporary-journal.js';
 import { freePorts } from '../../e2e/process/free-ports.js';
 import { memberUrl, runAt } from './app-cases.js';
-import { hangUpOfLast } from './in-process.js';
+import { latestSighupHandler } from './in-process.js';
 
 it('starts an app member and reaches all its components through QUORATE_URL', async () => {
   const url = await memberUrl();
@@ -15,7 +15,7 @@ it('starts an app member and reaches all its components through QUORATE_URL', as
   const member = runAt(url, `cluster start --id a --directory ${folder}/a --http-port 0`);
   await using client = await openApp(url, { log: () => {} });
   await client.streams.stream('sales').append({ data: 'sold' });
-  const hangUp = hangUpOfLast();
+  const hangUp = latestSighupHandler();
   for (const [line, printed] of [
     ['cluster status', 'leads'],
     ['kv put greeting hello', ''],

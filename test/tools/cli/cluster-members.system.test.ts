@@ -1,9 +1,9 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { temporaryDirectory } from '../../io/storage/temporary-place.js';
+import { temporaryDirectory } from '../../io/storage/temporary-journal.js';
 import { freePorts } from '../../e2e/process/free-ports.js';
-import { hangUpOfLast, quorate, start } from './in-process.js';
+import { latestSighupHandler, quorate, start } from './in-process.js';
 
 /** Addresses and folders for the members a, b and c, which run in this process. */
 async function newCluster() {
@@ -18,7 +18,7 @@ async function newCluster() {
     const own = ['--id', id, '--directory', join(root, id)];
     const { printed, code } = start(['cluster', 'start', ...own, ...flagsOf(members), ...flags]);
     await expect.poll(() => printed.out + printed.error).toContain(`${id} listens on`);
-    const hangUp = hangUpOfLast();
+    const hangUp = latestSighupHandler();
     const stop = async (): Promise<void> => {
       hangUp();
       expect(await code).toBe(0);
@@ -38,7 +38,7 @@ async function newCluster() {
 }
 
 /** A cluster that has grown from one member to three. */
-async function grown(...flagsOfC: string[]) {
+async function growCluster(...flagsOfC: string[]) {
   const cluster = await newCluster();
   await cluster.startMember('a', 'a');
   await cluster.startMember('b', 'ab', '--join');
@@ -50,7 +50,7 @@ async function grown(...flagsOfC: string[]) {
 
 describe('quorate cluster', () => {
   it('adds, promotes and removes members, and transfers leadership', async () => {
-    const { call, named, votes } = await grown('--learner');
+    const { call, named, votes } = await growCluster('--learner');
     expect(await votes()).toEqual({ a: true, b: true, c: false });
     await call('cluster', 'add', named('c'));
     await expect.poll(() => call('cluster', 'transfer', 'c')).toMatchObject({ code: 0, out: 'c leads\n' });
@@ -60,7 +60,7 @@ describe('quorate cluster', () => {
   });
 
   it('reports a member that lost its disk, protects the quorum, and readmits it with --rejoin', async () => {
-    const { root, c, call, startMember, votes } = await grown();
+    const { root, c, call, startMember, votes } = await growCluster();
     await c.stop();
     rmSync(join(root, 'c'), { recursive: true });
     const problem = { code: 1, out: expect.stringContaining('PROBLEM') };

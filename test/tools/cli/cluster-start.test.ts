@@ -5,11 +5,11 @@ import { join } from 'node:path';
 import { afterEach, expect, it, vi } from 'vitest';
 import { systemClock } from '../../../src/entries/core.js';
 import { RaftNode } from '../../../src/replication/raft/node.js';
-import { temporaryDirectory } from '../../io/storage/temporary-place.js';
+import { temporaryDirectory } from '../../io/storage/temporary-journal.js';
 import { Authority } from '../../io/transport/certificates.js';
 import { freePorts } from '../../e2e/process/free-ports.js';
 import { bearer, TOKEN } from '../inspect/ask.js';
-import { hangUpOfLast, quorate, start } from './in-process.js';
+import { latestSighupHandler, quorate, start } from './in-process.js';
 
 afterEach(() => void vi.restoreAllMocks());
 
@@ -28,7 +28,7 @@ async function startMember(directory: string, ...flags: string[]) {
   await expect.poll(() => printed.out + printed.error, { interval: 2 }).toContain('a leads');
   const node = status.mock.contexts.at(-1) as RaftNode;
   status.mockRestore();
-  const hangUp = hangUpOfLast();
+  const hangUp = latestSighupHandler();
   const stop = async (): Promise<void> => {
     hangUp();
     await code;

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, it, vi } from 'vitest';
 import { withEngine, type EngineLocation } from '../../../src/tools/cli/engines.js';
 import { natsOptions, urlOf } from '../../../src/tools/cli/store/connect.js';
-import { temporaryDirectory } from '../../io/storage/temporary-place.js';
+import { temporaryDirectory } from '../../io/storage/temporary-journal.js';
 
 async function fileWith(text: string): Promise<string> {
   const path = join(await temporaryDirectory(), 'file');
@@ -12,14 +12,14 @@ async function fileWith(text: string): Promise<string> {
 }
 
 /** Runs a failing command on mock engines, and returns what happened, in order. */
-async function stepsAt(place: EngineLocation): Promise<unknown[]> {
+async function recordSteps(location: EngineLocation): Promise<unknown[]> {
   const steps: unknown[] = [];
   const open = (name: string, options: unknown): AsyncDisposable => {
     steps.push({ [name]: options });
     return { [Symbol.asyncDispose]: () => Promise.resolve(void steps.push('closed')) };
   };
   await withEngine(
-    place,
+    location,
     {
       noun: 'queues',
       tables: ['usual', 'jobs'],
@@ -42,7 +42,7 @@ it.each(['redis', 'rediss', 'redis+sentinel', 'rediss+cluster'])(
   'a %s URL passes its prefix and TLS options to the engine',
   async (scheme) => {
     const url = `${scheme}://me:pw@a:1,b:2/3`;
-    expect(await stepsAt({ url: `${url}?prefix=shop&servername=c`, members: {}, secretFile: null })).toEqual([
+    expect(await recordSteps({ url: `${url}?prefix=shop&servername=c`, members: {}, secretFile: null })).toEqual([
       { redis: { url, prefix: 'shop', tls: { servername: 'c' }, timeoutMs: 10_000 } },
       'used',
       'closed',
@@ -53,7 +53,7 @@ it.each(['redis', 'rediss', 'redis+sentinel', 'rediss+cluster'])(
 
 it('connects to members with the cluster name and the secret', async () => {
   const given = { members: { a: 'a:1', b: 'b:2' }, cluster: 'shop' };
-  const [opened] = await stepsAt({ ...given, url: null, secretFile: await fileWith('word\n') });
+  const [opened] = await recordSteps({ ...given, url: null, secretFile: await fileWith('word\n') });
   expect(opened).toEqual({ members: { ...given, secret: 'word', timeoutMs: 10_000, callTimeoutMs: 4000 } });
 });
 
@@ -61,7 +61,7 @@ it.each([
   [undefined, 'usual'],
   ['shop', 'shop'],
 ])('rejects a database that lacks the tables for --prefix %s', async (prefix, used) => {
-  expect(await stepsAt({ database: `sqlite:${await fileWith('')}`, prefix })).toEqual([
+  expect(await recordSteps({ database: `sqlite:${await fileWith('')}`, prefix })).toEqual([
     { sql: used },
     'closed',
     expect.stringContaining(`no table ${used}_jobs`),

@@ -6,7 +6,7 @@ import { defineState, map } from '../../../src/entries/state.js';
 import { openMember } from '../../../src/entries/state/node.js';
 import { readKeyFile } from '../../../src/entries/storage/encrypted.js';
 import { runCommand } from '../../../src/tools/cli/run.js';
-import { temporaryDirectory } from '../../io/storage/temporary-place.js';
+import { temporaryDirectory } from '../../io/storage/temporary-journal.js';
 import { freePorts } from '../../e2e/process/free-ports.js';
 import { quorate } from './in-process.js';
 
@@ -18,7 +18,7 @@ describe('the backup of an encrypted journal', () => {
   );
 
   /** Creates a journal that was written first without encryption and then with it, and its key file. */
-  async function encryptedLater(): Promise<{ root: string; members: Record<string, string>; keyFile: string }> {
+  async function partlyEncryptedJournal(): Promise<{ root: string; members: Record<string, string>; keyFile: string }> {
     const [root, [port]] = [await temporaryDirectory(), await freePorts(1)];
     const members = { a: `127.0.0.1:${port}` };
     const keyFile = join(root, 'keys');
@@ -33,7 +33,7 @@ describe('the backup of an encrypted journal', () => {
   }
 
   it('restores a partly plaintext backup with --accept-plain into fully encrypted journals', async () => {
-    const { root, members, keyFile } = await encryptedLater();
+    const { root, members, keyFile } = await partlyEncryptedJournal();
     await quorate('journal', 'backup', join(root, 'a'), join(root, 'backup'));
     const target = ['--as-new-cluster', 'new', '--member', `a=${members['a']}`, '--key-file', keyFile];
     const restore = ['journal', 'restore', join(root, 'backup'), join(root, 'new'), ...target];
@@ -47,7 +47,7 @@ describe('the backup of an encrypted journal', () => {
   });
 
   it('is verified by --every with --accept-plain, rereading the key file on retry', async () => {
-    const { root, keyFile } = await encryptedLater();
+    const { root, keyFile } = await partlyEncryptedJournal();
     const key = await readFile(keyFile);
     await writeFile(keyFile, '02'.repeat(32));
     const regularly = ['--every', '1', '--key-file', keyFile, '--accept-plain'];

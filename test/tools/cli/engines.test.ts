@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import Sqlite from 'libsql';
 import { expect, it, vi } from 'vitest';
 import { withEngine } from '../../../src/tools/cli/engines.js';
-import { temporaryDirectory } from '../../io/storage/temporary-place.js';
+import { temporaryDirectory } from '../../io/storage/temporary-journal.js';
 
 it('`withEngine` requires the tables for the prefix, and always closes the engine', async () => {
   const path = join(await temporaryDirectory(), 'shop.db');

@@ -27,7 +27,7 @@ export async function quorate(...args: readonly string[]): Promise<Printed & { c
 }
 
 /** Returns a function that calls only the most recently registered SIGHUP handler, to stop a single command. */
-export function hangUpOfLast(): () => void {
+export function latestSighupHandler(): () => void {
   const handler = process.listeners('SIGHUP').at(-1)!;
   return () => handler('SIGHUP');
 }

@@ -3,7 +3,7 @@ import type { Jobs, Queue } from '../../../src/entries/jobs.js';
 import { quorate } from './in-process.js';
 
 /** A jobs instance and the CLI flags that connect to it. */
-export interface Place {
+export interface JobsCliFixture {
   readonly jobs: Jobs;
   readonly flags: readonly string[];
   readonly stop: () => unknown;
@@ -12,20 +12,20 @@ export interface Place {
 export const quiet = { onError: () => {}, log: () => {} };
 
 /** The tests that `quorate jobs` passes on each engine. */
-export function testJobsCommands(start: () => Promise<Place>, { hasTables = false } = {}): void {
-  let place: Place;
-  beforeAll(async () => void (place = await start()));
-  afterAll(async () => void (await place.jobs.close(), await place.stop()));
+export function testJobsCommands(start: () => Promise<JobsCliFixture>, { hasTables = false } = {}): void {
+  let fixture: JobsCliFixture;
+  beforeAll(async () => void (fixture = await start()));
+  afterAll(async () => void (await fixture.jobs.close(), await fixture.stop()));
 
-  const call = (...args: readonly string[]): ReturnType<typeof quorate> => quorate('jobs', ...args, ...place.flags);
+  const call = (...args: readonly string[]): ReturnType<typeof quorate> => quorate('jobs', ...args, ...fixture.flags);
   const lines = async (...args: readonly string[]): Promise<unknown[]> => {
     const { code, out } = await call(...args, '--json');
     expect(code, out).toBe(0);
     return JSON.parse(`[${out.trim().split('\n').join()}]`) as unknown[];
   };
 
-  async function withDead(name: string, ids: readonly string[], message = 'no such address'): Promise<Queue> {
-    const queue = place.jobs.queue(name, { maxAttempts: 1 });
+  async function queueWithDeadJobs(name: string, ids: readonly string[], message = 'no such address'): Promise<Queue> {
+    const queue = fixture.jobs.queue(name, { maxAttempts: 1 });
     await queue.addMany(ids.map((id) => ({ id, key: id, input: { to: id } })));
     const worker = queue.work(() => Promise.reject(new Error(message)));
     for (const id of ids) await expect(queue.result(id)).rejects.toMatchObject({ code: 'job-failed' });
@@ -55,7 +55,7 @@ export function testJobsCommands(start: () => Promise<Place>, { hasTables = fals
   it.runIf(hasTables)('creates no tables for a misspelt prefix', async () => {
     const refusal = { code: 1, out: '', error: expect.stringContaining('has no table shpo_jobs') as string };
     for (const args of [['add', 'mail', '--create'], []])
-      expect(await quorate('jobs', ...args, ...place.flags, '--prefix', 'shpo')).toEqual(refusal);
+      expect(await quorate('jobs', ...args, ...fixture.flags, '--prefix', 'shpo')).toEqual(refusal);
   });
 
   it('adds and counts jobs, and pauses and resumes a queue', async () => {
@@ -71,7 +71,7 @@ export function testJobsCommands(start: () => Promise<Place>, { hasTables = fals
   });
 
   it('lists, shows, retries and removes dead jobs', async () => {
-    const mail = await withDead('mail', ['a', 'b', 'c', 'd']);
+    const mail = await queueWithDeadJobs('mail', ['a', 'b', 'c', 'd']);
     expect((await call('list', 'mail')).out).toMatch(/\na +dead +a +1 +\S+Z +\{"to":"a"\} +no such address\n/);
     expect((await call('show', 'mail', 'a')).out).toMatch(/\nerror +no such address\n[^]*\| +at /);
     expect(await lines('list', 'mail', '--limit', '3')).toHaveLength(3);
@@ -87,7 +87,7 @@ export function testJobsCommands(start: () => Promise<Place>, { hasTables = fals
   });
 
   it('retries and removes only the specified jobs', async () => {
-    const queue = await withDead('named', [...'abcdefg']);
+    const queue = await queueWithDeadJobs('named', [...'abcdefg']);
     expect(await lines('retry', 'named', 'a', 'c', 'e')).toMatchObject([{ retried: 3 }]);
     expect(await lines('remove', 'named', 'b', 'd', 'f')).toMatchObject([{ removed: 3 }]);
     expect(await queue.counts()).toMatchObject({ waiting: 3, dead: 1 });
@@ -95,7 +95,7 @@ export function testJobsCommands(start: () => Promise<Place>, { hasTables = fals
   });
 
   it('shows why jobs are waiting, and runs, cancels and clears them', async () => {
-    await place.jobs.queue('held').addMany([...'abc'].map((id) => ({ id, input: id, key: 'k', delayMs: 3_600_000 })));
+    await fixture.jobs.queue('held').addMany([...'abc'].map((id) => ({ id, input: id, key: 'k', delayMs: 3_600_000 })));
     await lines('run-now', 'held', 'a', 'b');
     const reasons = ['worker', 'key', 'delay'].map((waitsFor) => ({ waitsFor }));
     expect(await lines('list', 'held', '--key', 'k')).toMatchObject(reasons);
@@ -105,19 +105,19 @@ export function testJobsCommands(start: () => Promise<Place>, { hasTables = fals
   });
 
   it('lists more than one page of jobs', async () => {
-    await place.jobs.queue('many').addMany(Array.from({ length: 1001 }, (_, input) => ({ input })));
+    await fixture.jobs.queue('many').addMany(Array.from({ length: 1001 }, (_, input) => ({ input })));
     expect(await lines('list', 'many', '--limit', '2000')).toHaveLength(1001);
   });
 
   it('lists schedules', async () => {
-    await place.jobs.queue('reports').schedule('nightly', { cron: '0 3 * * *', zone: 'Europe/Berlin' });
+    await fixture.jobs.queue('reports').schedule('nightly', { cron: '0 3 * * *', zone: 'Europe/Berlin' });
     expect((await call('schedules')).out).toMatch(/\nreports +nightly +0 3 \* \* \* \(Europe\/Berlin\) +\S+Z +0 +0\n/);
     expect(await lines('schedules', 'reports')).toMatchObject([{ queue: 'reports', name: 'nightly' }]);
   });
 
   it('escapes control characters, even when the output is piped', async () => {
     const odd = 'a\u001b[2J\u009b\u202e\nforged';
-    await withDead('odd', [odd], odd);
+    await queueWithDeadJobs('odd', [odd], odd);
     for (const args of [
       ['list', 'odd'],
       ['show', 'odd', odd],

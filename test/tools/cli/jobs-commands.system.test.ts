@@ -5,18 +5,18 @@ import { budget } from '../../support/budget.js';
 import { isInstalled } from '../../support/servers/installed.js';
 import { startRedis } from '../../support/servers/redis.js';
 import { bundledForTests } from '../../e2e/process/bundle.js';
-import { dialectsHere, startDatabase } from '../../services/transaction/databases.js';
-import { quiet, testJobsCommands, type Place } from './jobs-command-cases.js';
+import { availableDialects, startDatabase } from '../../services/transaction/databases.js';
+import { quiet, testJobsCommands, type JobsCliFixture } from './jobs-command-cases.js';
 import { Operator } from './operator.js';
 
-async function redis(): Promise<Place> {
+async function redis(): Promise<JobsCliFixture> {
   const server = await startRedis();
   const url = `redis://127.0.0.1:${server.port}`;
   const jobs = await connectRedisJobs({ url, prefix: 'shop:', ...quiet });
   return { jobs, flags: ['--store', `${url}?prefix=shop:`], stop: () => server.stop() };
 }
 
-async function sql(dialect: (typeof dialectsHere)[number]): Promise<Place> {
+async function sql(dialect: (typeof availableDialects)[number]): Promise<JobsCliFixture> {
   const host = await startDatabase(dialect);
   const jobs = sqlJobs({ database: host.open(), prefix: 'shop', pollMs: 20, ...quiet });
   await jobs.createTables();
@@ -25,8 +25,8 @@ async function sql(dialect: (typeof dialectsHere)[number]): Promise<Place> {
 
 describe.each(
   budget(
-    dialectsHere.filter((name) => name === 'sqlite'),
-    dialectsHere,
+    availableDialects.filter((name) => name === 'sqlite'),
+    availableDialects,
   ),
 )('quorate jobs on %s', (dialect) => testJobsCommands(() => sql(dialect), { hasTables: true }));
 

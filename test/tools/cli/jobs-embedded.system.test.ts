@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { describe } from 'vitest';
 import { openJobs } from '../../../src/entries/jobs/node.js';
 import { freePorts } from '../../e2e/process/free-ports.js';
-import { quiet, testJobsCommands, type Place } from './jobs-command-cases.js';
+import { quiet, testJobsCommands, type JobsCliFixture } from './jobs-command-cases.js';
 
-async function embedded(): Promise<Place> {
+async function embedded(): Promise<JobsCliFixture> {
   const folder = mkdtempSync(join(tmpdir(), 'quorate-jobs-'));
   const [secret, file, address] = ['s'.repeat(32), join(folder, 'secret'), `127.0.0.1:${(await freePorts(1))[0]}`];
   writeFileSync(file, secret);

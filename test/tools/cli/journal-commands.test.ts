@@ -7,7 +7,7 @@ import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
 import { parseCommand } from '../../../src/tools/cli/arguments.js';
 import { runCommand } from '../../../src/tools/cli/run.js';
 import { entry, source } from '../../io/storage/records.js';
-import { journalOptions, temporaryDirectory, withJournal } from '../../io/storage/temporary-place.js';
+import { journalOptions, temporaryDirectory, withJournal } from '../../io/storage/temporary-journal.js';
 
 /** Runs a command in this process. */
 async function quorate(...args: readonly string[]): Promise<{ code: number; out: string; error: string }> {
@@ -27,7 +27,7 @@ async function prepare(): Promise<{ root: string; directory: string }> {
   return { root, directory };
 }
 
-async function spoil(path: string): Promise<void> {
+async function corruptFile(path: string): Promise<void> {
   await using file = await open(path, 'r+');
   await file.write('S', 0);
 }
@@ -90,7 +90,7 @@ describe('quorate journal check', () => {
   it('reports the file and byte offset of corruption, and exits with 1', async () => {
     const { directory } = await prepare();
     const path = join(directory, 'checkpoint-0000000001-g');
-    await spoil(path);
+    await corruptFile(path);
     const { code, out, error } = await quorate('journal', 'check', directory, '--json');
     expect(code).toBe(1);
     expect(error).toContain(`${path} is corrupt at byte 0`);

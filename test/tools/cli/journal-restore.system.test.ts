@@ -16,9 +16,14 @@ import { encodeRecords } from '../../../src/replication/consensus/leader-log/rec
 import type { RestoreCommand } from '../../../src/tools/cli/arguments.js';
 import { runJournalCommand } from '../../../src/tools/cli/journal.js';
 import { runCommand } from '../../../src/tools/cli/run.js';
-import { faultyLayer, notingLayer, systemError } from '../../io/storage/faulty-layer.js';
-import { journalOptions, sharedIn, temporaryDirectory, withJournal } from '../../io/storage/temporary-place.js';
-import { hangUpOfLast, start } from './in-process.js';
+import { faultyLayer, trackingLayer, systemError } from '../../io/storage/faulty-layer.js';
+import {
+  journalOptions,
+  nonPrivateFilesIn,
+  temporaryDirectory,
+  withJournal,
+} from '../../io/storage/temporary-journal.js';
+import { latestSighupHandler, start } from './in-process.js';
 
 async function quorate(...args: readonly string[]): Promise<string[]> {
   let out = '';
@@ -29,7 +34,7 @@ async function quorate(...args: readonly string[]): Promise<string[]> {
 const voters = (...ids: string[]) => configurationOf(ids.map((id) => ({ id, address: `${id}.example:4100` })));
 
 /** Writes a journal with a snapshot, followed by a membership change. */
-function fill(directory: string, group = 'store', options = {}): Promise<void> {
+function fillJournal(directory: string, group = 'store', options = {}): Promise<void> {
   return withJournal(
     journalOptions(directory, { cluster: 'shop-2', segmentBytes: 4096, ...options }),
     async (journal) => {
@@ -51,7 +56,7 @@ describe('a truncated last segment', () => {
     'is left untouched in a %s, and backed up only with --accept-truncated',
     async (name) => {
       const root = await temporaryDirectory();
-      await fill(join(root, 'journal'));
+      await fillJournal(join(root, 'journal'));
       const { takenAt } = await backupFileJournal(join(root, 'journal'), join(root, 'backup'));
       const directory = join(root, name);
       const segment = join(directory, (await readdir(directory)).sort().at(-1)!);
@@ -77,7 +82,7 @@ describe('suggested next commands', () => {
 
   it('suggests restoring a backup with the latest members and a new cluster name', async () => {
     const root = await temporaryDirectory();
-    await fill(join(root, 'journal'));
+    await fillJournal(join(root, 'journal'));
     const expected = [`quorate journal restore '${root}/a b'\\''s' shop-3 --as-new-cluster shop-3 ${members}`];
     expect(await quorate('journal', 'backup', join(root, 'journal'), join(root, "a b's"))).toEqual(expected);
     expect(await quorate('journal', 'check', join(root, "a b's"))).toEqual(expected);
@@ -88,7 +93,7 @@ describe('suggested next commands', () => {
     'suggests `cluster start` for each member only after restoring a store (group %s)',
     async (group) => {
       const root = await temporaryDirectory();
-      await fill(join(root, 'journal'), group);
+      await fillJournal(join(root, 'journal'), group);
       await backupFileJournal(join(root, 'journal'), join(root, 'backup'));
       const paths = [join(root, 'backup'), join(root, 'new')];
       const lines = await quorate('journal', 'restore', ...paths, '--as-new-cluster', 'next', ...members.split(' '));
@@ -96,51 +101,51 @@ describe('suggested next commands', () => {
         `quorate cluster start --id ${id} --directory ${root}/new/${id} --cluster next ${members}`;
       const expected = [start('a'), start('b'), `quorate cluster status --cluster next ${members}`];
       expect(lines).toEqual(group === 'store' ? expected : []);
-      expect(await sharedIn(root)).toEqual([]);
+      expect(await nonPrivateFilesIn(root)).toEqual([]);
     },
   );
 });
 
 describe('a disk that fills up at each possible write', () => {
   /** Runs `action` on a disk that allows 0 writes, then 1, and so on until the action succeeds. */
-  async function withEachRoom(
-    action: (layer: FileLayer, room: number) => Promise<unknown>,
-    check: (error: Error, room: number) => Promise<void>,
+  async function withEachWriteLimit(
+    action: (layer: FileLayer, maxWrites: number) => Promise<unknown>,
+    check: (error: Error, maxWrites: number) => Promise<void>,
   ): Promise<void> {
-    for (let room = 0; ; room++) {
-      let left = room;
+    for (let maxWrites = 0; ; maxWrites++) {
+      let left = maxWrites;
       const held: string[] = [];
       const use = async (): Promise<void> => {
         if (left-- <= 0) throw systemError('ENOSPC');
       };
-      const faulty = faultyLayer(notingLayer(held), { write: (bytes, put) => use().then(() => put(bytes)) });
+      const faulty = faultyLayer(trackingLayer(held), { write: (bytes, put) => use().then(() => put(bytes)) });
       const layer = { ...faulty, makeDirectory: (path: string) => use().then(() => nodeFileLayer.makeDirectory(path)) };
-      const error = await action(layer, room).then(
+      const error = await action(layer, maxWrites).then(
         () => null,
         (reason: Error) => reason,
       );
-      if (error === null) return expect(room).toBeGreaterThan(2);
+      if (error === null) return expect(maxWrites).toBeGreaterThan(2);
       expect(error).toMatchObject({ code: 'journal-full', message: expect.stringMatching(/disk is full.*make room/) });
       expect(held).toEqual([]);
-      await check(error, room);
+      await check(error, maxWrites);
     }
   }
 
   it('leaves no temporary files, and the journal opens once there is free space', async () => {
     const root = await temporaryDirectory();
-    await withEachRoom(
-      (fileLayer, room) => fill(join(root, `${room}`), 'store', { fileLayer }),
-      async (_, room) => {
+    await withEachWriteLimit(
+      (fileLayer, maxWrites) => fillJournal(join(root, `${maxWrites}`), 'store', { fileLayer }),
+      async (_, maxWrites) => {
         expect((await readdir(root, { recursive: true })).filter((name) => name.endsWith('.temporary'))).toEqual([]);
-        await (await openFileJournal(journalOptions(join(root, `${room}`), { cluster: 'shop-2' }))).close();
+        await (await openFileJournal(journalOptions(join(root, `${maxWrites}`), { cluster: 'shop-2' }))).close();
       },
     );
   });
 
   it('leaves no partial backup behind', async () => {
     const root = await temporaryDirectory();
-    await fill(join(root, 'journal'));
-    await withEachRoom(
+    await fillJournal(join(root, 'journal'));
+    await withEachWriteLimit(
       (layer) => backUp(join(root, 'journal'), join(root, 'backup'), layer),
       async ({ message }) => {
         expect(message).toContain(`The backup cannot be written to ${root}/backup:`);
@@ -152,11 +157,11 @@ describe('a disk that fills up at each possible write', () => {
   it('leaves no partial restore behind', async () => {
     const root = await temporaryDirectory();
     const [backup, target] = [join(root, 'backup'), join(root, 'new')];
-    await fill(join(root, 'journal'));
+    await fillJournal(join(root, 'journal'));
     await backupFileJournal(join(root, 'journal'), backup);
     const members = { x: null, y: null };
     const command: RestoreCommand = { type: 'restore', backup, target, cluster: 'c', members, keys: null, json: true };
-    await withEachRoom(
+    await withEachWriteLimit(
       (layer) => runJournalCommand(command, { out() {}, error() {} }, layer),
       async ({ message }) => {
         expect(message).toContain(`The new cluster cannot be written to ${target}:`);
@@ -172,7 +177,7 @@ describe('a journal with encryption enabled after its first writes', () => {
     const path = (name: string): string => join(root, name);
     const key = Buffer.alloc(32, 7);
     await writeFile(path('keys'), key.toString('hex'));
-    await fill(path('journal'));
+    await fillJournal(path('journal'));
     await withJournal(journalOptions(path('journal'), { cluster: 'shop-2' }), async (plain) => {
       const journal = new EncryptedJournal(plain, { keys: [key], acceptPlain: true });
       await journal.append(
@@ -199,7 +204,7 @@ describe('a journal with encryption enabled after its first writes', () => {
     const { path, keys } = await prepare();
     const { printed, code } = start(['journal', 'backup', path('journal'), path('all'), '--every', '3600', ...keys]);
     await expect.poll(() => printed.out + printed.error, { interval: 2 }).not.toBe('');
-    hangUpOfLast()();
+    latestSighupHandler()();
     expect([await code, printed]).toEqual([0, { out: expect.stringContaining('can be restored'), error: '' }]);
   });
 

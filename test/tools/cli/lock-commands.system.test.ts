@@ -10,7 +10,7 @@ import { accessOf } from '../../../src/services/coordination/embedded/access.js'
 import { parseStoreCommand } from '../../../src/tools/cli/store/arguments.js';
 import { runLocked } from '../../../src/tools/cli/store/locked-command.js';
 import { freePorts } from '../../e2e/process/free-ports.js';
-import { hangUpOfLast, quorate as run } from './in-process.js';
+import { latestSighupHandler, quorate as run } from './in-process.js';
 
 describe('quorate lock and quorate elect', () => {
   let member: string;
@@ -61,7 +61,7 @@ describe('quorate lock and quorate elect', () => {
     await new Mutex(store, 'queue').run(async () => {
       const waiting = quorate('lock', 'queue', '--', 'true');
       await expect.poll(async () => (await store.list('locks/queue/')).entries, { interval: 2 }).toHaveLength(2);
-      hangUpOfLast()();
+      latestSighupHandler()();
       expect((await waiting).code).toBe(129);
     });
   });
@@ -91,9 +91,9 @@ describe('quorate lock and quorate elect', () => {
     const file = join(folder, 'started');
     const running = quorate('lock', 'lost', '--ttl', '1', '--', 'sh', '-c', `sleep 60 & echo $! > ${file}; wait`);
     await expect.poll(() => readFile(file, 'utf8').catch(() => '')).toMatch(/\d/);
-    const [place] = (await store.list('locks/lost/')).entries;
+    const [lockEntry] = (await store.list('locks/lost/')).entries;
     const calls = accessOf(store).with({});
-    await calls.revoke((await calls.get(place!.key))![4]);
+    await calls.revoke((await calls.get(lockEntry!.key))![4]);
     expect(await running).toMatchObject({ code: 75, error: expect.stringContaining('lost was lost') as string });
     const pid = (await readFile(file, 'utf8')).trim();
     const commandOf = (): Promise<string> => readFile(`/proc/${pid}/cmdline`, 'utf8').catch(() => '');
@@ -111,11 +111,11 @@ describe('quorate lock and quorate elect', () => {
     const tokens = async () => (await readFile(file, 'utf8')).match(/\d+/g)!.map(BigInt);
     const running = quorate('elect', 'boss', '--ttl', '1', '--', 'sh', '-c', script);
     await expect.poll(tokens).not.toEqual([]);
-    const [place] = (await store.list('locks/election')).entries;
+    const [lockEntry] = (await store.list('locks/election')).entries;
     const calls = accessOf(store).with({});
-    await calls.revoke((await calls.get(place!.key))![4]);
+    await calls.revoke((await calls.get(lockEntry!.key))![4]);
     await expect.poll(async () => (await tokens()).length).toBeGreaterThan(1);
-    hangUpOfLast()();
+    latestSighupHandler()();
     await running;
     const [first, second] = await tokens();
     expect(second).toBeGreaterThan(first!);
@@ -132,9 +132,9 @@ describe('quorate lock and quorate elect', () => {
     const script = `trap '' TERM; echo > ${file}; sleep 4; echo late > ${file}`;
     const running = quorate('lock', 'stubborn', '--ttl', '1', '--grace', '0', '--', 'sh', '-c', script);
     await expect.poll(() => readFile(file, 'utf8').catch(() => null)).toBe('\n');
-    const [place] = (await store.list('locks/stubborn/')).entries;
+    const [lockEntry] = (await store.list('locks/stubborn/')).entries;
     const calls = accessOf(store).with({});
-    await calls.revoke((await calls.get(place!.key))![4]);
+    await calls.revoke((await calls.get(lockEntry!.key))![4]);
     expect((await running).code).toBe(75);
     expect(await readFile(file, 'utf8')).toBe('\n');
   });

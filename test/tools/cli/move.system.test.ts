@@ -4,13 +4,13 @@ import { budget } from '../../support/budget.js';
 import { isInstalled } from '../../support/servers/installed.js';
 import { administer, postgresUrl, startPostgres } from '../../support/servers/postgres.js';
 import { startRedis } from '../../support/servers/redis.js';
-import { temporaryDirectory } from '../../io/storage/temporary-place.js';
-import { dialectsHere, startDatabase } from '../../services/transaction/databases.js';
-import { expectMove, expectOpenWorkMoves, memberUrl, runAt } from './app-cases.js';
+import { temporaryDirectory } from '../../io/storage/temporary-journal.js';
+import { availableDialects, startDatabase } from '../../services/transaction/databases.js';
+import { expectMove, expectUnfinishedJobsMove, memberUrl, runAt } from './app-cases.js';
 
 const dialects = budget(
-  dialectsHere.filter((name) => name === 'postgres'),
-  dialectsHere,
+  availableDialects.filter((name) => name === 'postgres'),
+  availableDialects,
 );
 
 it.runIf(isInstalled('redis')).each(dialects)('moves apps between %s and Redis in both directions', async (dialect) => {
@@ -21,8 +21,8 @@ it.runIf(isInstalled('redis')).each(dialects)('moves apps between %s and Redis i
   const redis = `redis://127.0.0.1:${server.port}`;
   await expectMove(host.address, redis);
   await expectMove(`${redis}?prefix=second:`, `${host.address}?prefix=second`);
-  await expectOpenWorkMoves(host.address, redis);
-  await expectOpenWorkMoves(`${redis}?prefix=second:`, `${host.address}?prefix=second`);
+  await expectUnfinishedJobsMove(host.address, redis);
+  await expectUnfinishedJobsMove(`${redis}?prefix=second:`, `${host.address}?prefix=second`);
   expect(await runAt(host.address, 'transactions')).toMatchObject({ code: 0, error: '' });
   expect((await runAt(redis, 'transactions')).error).toContain('Redis cannot keep sagas');
 });
@@ -31,11 +31,14 @@ it.runIf(isInstalled('postgres'))('moves unfinished jobs between two schemas of 
   const server = await startPostgres();
   onTestFinished(() => server.stop());
   await administer(server.port, 'CREATE SCHEMA other');
-  await expectOpenWorkMoves(`${postgresUrl(server.port)}?schema=public`, `${postgresUrl(server.port)}?schema=other`);
+  await expectUnfinishedJobsMove(
+    `${postgresUrl(server.port)}?schema=public`,
+    `${postgresUrl(server.port)}?schema=other`,
+  );
 });
 
 it('moves unfinished jobs from an embedded member to SQLite', async () =>
-  expectOpenWorkMoves(await memberUrl(), `sqlite:${await temporaryDirectory()}/shop.db`));
+  expectUnfinishedJobsMove(await memberUrl(), `sqlite:${await temporaryDirectory()}/shop.db`));
 
 it('moves an app from an embedded member to SQLite, and creates nothing for a misspelt URL', async () => {
   const folder = await temporaryDirectory();

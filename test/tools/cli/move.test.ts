@@ -10,7 +10,7 @@ import { copyKeys } from '../../../src/tools/cli/move/keys.js';
 import { Remarks, printMoveReport } from '../../../src/tools/cli/move/report.js';
 
 /** Summarizes each remark as its names and the first clause of its reason. */
-const brief = (remarks: Remarks) =>
+const summarize = (remarks: Remarks) =>
   remarks.list().map(({ names, reason }) => `${names.join()} ${reason.split(/[;,]/)[0]}`);
 
 describe('jobs move', () => {
@@ -60,7 +60,7 @@ describe('jobs move', () => {
     await old.add(1, { id: 'f', key: 'bob', children: [from.queue('other').child(1)] });
     await fresh.addMany([{ id: 'g', input: 'other' }, ...jobsOf('h', 'other')]);
     const { left, counts } = await move();
-    expect(brief(left)).toEqual([
+    expect(summarize(left)).toEqual([
       'a is running or has lost its worker',
       'g,h the new engine has another job with this id',
       'f has a parent or children',
@@ -75,7 +75,7 @@ describe('jobs move', () => {
     await old.addMany(jobsOf('a'));
     await claim('first');
     await from.engine.settle('mail', [{ id: 'a', claim: 'first', type: 'retry', delayMs: 0, checkpoint: '1' }]);
-    expect(brief((await move()).left)).toEqual(['a has a checkpoint']);
+    expect(summarize((await move()).left)).toEqual(['a has a checkpoint']);
   });
 
   it('stops workers from claiming copied jobs, and reports a job added during the move', async () => {
@@ -86,7 +86,7 @@ describe('jobs move', () => {
       await old.addMany(jobsOf('d'));
       return [null, null, null];
     });
-    expect(brief((await move()).left)).toEqual(['d changed during the move']);
+    expect(summarize((await move()).left)).toEqual(['d changed during the move']);
   });
 
   it('moves the paused state and schedules, without overwriting a schedule in the target', async () => {
@@ -95,7 +95,7 @@ describe('jobs move', () => {
     await (await fresh.schedule('c', { everyMs: 7_200_000 })).close();
     await old.pause();
     const expected = [...(await old.schedules({ limit: 2 })), ...(await fresh.schedules())];
-    expect(brief((await move()).notes)).toEqual(['mail was paused', 'c the new engine has this schedule already']);
+    expect(summarize((await move()).notes)).toEqual(['mail was paused', 'c the new engine has this schedule already']);
     expect([await old.schedules(), await fresh.schedules()]).toEqual([[], expected]);
     expect((await to.engine.dueSchedules!('mail', 0)).nextAt).toBe(expected[0]!.next);
     expect([await old.counts(), await fresh.counts()]).toMatchObject([{ isPaused: true }, { isPaused: true }]);
@@ -130,7 +130,7 @@ describe('kv copy', () => {
     const { counts, left, notes } = await copyKeys(from, to, true);
     expect(await contents(to)).toBe('m=3 n=1 ids/b=10 ids/c=11 z=1 a=2 ids/a=10');
     expect(counts).toEqual({ copied: 3, keys: 7 });
-    expect([brief(left), brief(notes)]).toEqual([
+    expect([summarize(left), summarize(notes)]).toEqual([
       ['n the new store keeps its own value'],
       ['ids/a the new store had a lower counter'],
     ]);
@@ -141,7 +141,7 @@ describe('kv copy', () => {
     const to = await storeWith({ 'ids/own': '5', lock: '' }, { sessionKeys: async () => ['lock'] });
     await copyKeys(from, to, true);
     await from.delete('b');
-    expect(brief((await copyKeys(from, to, true)).left)).toEqual(['b only the new store has it']);
+    expect(summarize((await copyKeys(from, to, true)).left)).toEqual(['b only the new store has it']);
   });
 
   it.each<Record<string, string>>([{}, { 'ids/a': '5' }])(
@@ -162,7 +162,7 @@ describe('kv copy', () => {
     sessionKeys.mockImplementationOnce(() => from.put('new', '1').then(() => []));
     sessionKeys.mockImplementationOnce(() => Promise.all([from.put('a', '2'), from.delete('b')]).then(() => []));
     const to = await storeWith({});
-    expect(brief((await copyKeys(from, to, true)).left)).toEqual(['a,b,new changed during the copy']);
+    expect(summarize((await copyKeys(from, to, true)).left)).toEqual(['a,b,new changed during the copy']);
     expect(await to.get('new')).toBeNull();
   });
 

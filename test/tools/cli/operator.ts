@@ -3,11 +3,11 @@ import { once } from 'node:events';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
-import { temporaryDirectory } from '../../io/storage/temporary-place.js';
+import { temporaryDirectory } from '../../io/storage/temporary-journal.js';
 import { freePorts } from '../../e2e/process/free-ports.js';
 
 /** A command running as a child process. */
-export interface Started {
+export interface RunningCommand {
   readonly child: ChildProcess;
   /** The stdout and stderr printed so far. */
   text: string;
@@ -16,11 +16,11 @@ export interface Started {
 }
 
 /** Poll options that allow for an election or two on a busy machine. */
-export const PATIENCE = { timeout: 60_000, interval: 100 };
+export const SLOW_POLL = { timeout: 60_000, interval: 100 };
 
 /** A shell with `quorate` on its PATH. Maps the guide's hosts to local ports, and its folders to temporary folders. */
 export class Operator {
-  readonly members = new Map<string, Started>();
+  readonly members = new Map<string, RunningCommand>();
   readonly #environment: NodeJS.ProcessEnv;
   readonly #root: string;
   readonly #ports: number[];
@@ -41,7 +41,7 @@ export class Operator {
   }
 
   /** Replaces the guide's addresses and folders in `text` with their local equivalents. */
-  here(text: string): string {
+  localize(text: string): string {
     const addressOf = (machine: string): string => {
       if (!this.#machines.includes(machine)) this.#machines.push(machine);
       return `127.0.0.1:${this.#ports[this.#machines.indexOf(machine)]}`;
@@ -50,12 +50,16 @@ export class Operator {
   }
 
   /** Starts a command line. It is killed after the test. */
-  start(line: string, before = ''): Started {
-    const child = spawn('sh', ['-c', `${before}\nexec env ${this.here(line)}`], {
+  start(line: string, before = ''): RunningCommand {
+    const child = spawn('sh', ['-c', `${before}\nexec env ${this.localize(line)}`], {
       env: this.#environment,
       cwd: this.#root,
     });
-    const started: Started = { child, text: '', ended: once(child, 'close').then(([code]) => code as number | null) };
+    const started: RunningCommand = {
+      child,
+      text: '',
+      ended: once(child, 'close').then(([code]) => code as number | null),
+    };
     for (const stream of [child.stdout, child.stderr]) stream.on('data', (data) => (started.text += String(data)));
     onTestFinished(async () => void (child.kill('SIGKILL'), await started.ended));
     return started;
@@ -75,16 +79,16 @@ export class Operator {
     const [, name, value] = /^export (\w+)=(\S+)$/.exec(line) ?? [];
     if (name !== undefined) {
       const expanded = value!.replaceAll('"', '').replace(/\$(\w+)/g, (_, known: string) => this.#environment[known]!);
-      return void (this.#environment[name] = this.here(expanded));
+      return void (this.#environment[name] = this.localize(expanded));
     }
     const id = /quorate cluster start --id (\w+)/.exec(line)?.[1];
     if (id !== undefined) {
       const member = this.start(line, before);
       this.members.set(id, member);
-      return expect.poll(() => member.text, PATIENCE).toContain(`${id} listens on`);
+      return expect.poll(() => member.text, SLOW_POLL).toContain(`${id} listens on`);
     }
     const expected = { code: line.includes('# ends with 1') ? 1 : 0, text: expect.any(String) as string };
-    if (line.startsWith('quorate cluster status')) await expect.poll(() => this.run(line), PATIENCE).toEqual(expected);
+    if (line.startsWith('quorate cluster status')) await expect.poll(() => this.run(line), SLOW_POLL).toEqual(expected);
     else expect(await this.run(line)).toEqual(expected);
   }
 
@@ -111,14 +115,14 @@ export class Operator {
    * Waits until the cluster has exactly these members, all of them voters, and reports no problems.
    * @param members - comma-separated `ID=HOST:PORT` entries
    */
-  async expectWell(members: string): Promise<void> {
+  async expectHealthy(members: string): Promise<void> {
     const found = async (): Promise<string> => {
       const { code, text } = await this.run('quorate cluster status --json');
       if (code !== 0) return text;
       const status = JSON.parse(text) as { members: { id: string; address: string; voter: boolean }[] };
       return String(status.members.map(({ id, address, voter }) => (voter ? `${id}=${address}` : id)).sort());
     };
-    await expect.poll(found, PATIENCE).toBe(this.here(members));
+    await expect.poll(found, SLOW_POLL).toBe(this.localize(members));
   }
 }
 
@@ -126,7 +130,7 @@ export class Operator {
 export const MEMBERS = 'a=10.0.0.1:4100,b=10.0.0.2:4100,c=10.0.0.3:4100';
 
 /** Starts the cluster of the guide, with `a` as its leader and one key. */
-export async function onCall(main: string): Promise<Operator> {
+export async function startGuideCluster(main: string): Promise<Operator> {
   const operator = await Operator.open(main);
   await operator.read('operations')();
   await operator.type('quorate cluster transfer a');

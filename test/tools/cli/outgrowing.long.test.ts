@@ -3,7 +3,7 @@ import { isInstalled } from '../../support/servers/installed.js';
 import { postgresUrl, startPostgres } from '../../support/servers/postgres.js';
 import { bundledForTests } from '../../e2e/process/bundle.js';
 import { freePorts } from '../../e2e/process/free-ports.js';
-import { MEMBERS, Operator, PATIENCE, type Started } from './operator.js';
+import { MEMBERS, Operator, SLOW_POLL, type RunningCommand } from './operator.js';
 
 const program = bundledForTests(['src/tools/cli/main.ts']);
 const example = bundledForTests(['examples/shop/main.ts']);
@@ -12,7 +12,7 @@ const example = bundledForTests(['examples/shop/main.ts']);
 class Shops {
   readonly confirmed: string[] = [];
   readonly #operator: Operator;
-  readonly #started: Started[] = [];
+  readonly #started: RunningCommand[] = [];
   #ports: number[] = [];
 
   constructor(operator: Operator) {
@@ -28,7 +28,7 @@ class Shops {
   }
 
   async listening(): Promise<void> {
-    for (const shop of this.#started) await expect.poll(() => shop.text, PATIENCE).toContain('the shop is at');
+    for (const shop of this.#started) await expect.poll(() => shop.text, SLOW_POLL).toContain('the shop is at');
   }
 
   async call(method: string, input: unknown, turn = 0): Promise<unknown> {
@@ -47,7 +47,7 @@ class Shops {
 
   async expectAllMailedOnce(): Promise<void> {
     const mailed = () => this.#started.flatMap(({ text }) => text.match(/(?<=^mailed )\S+/gm) ?? []).sort();
-    await expect.poll(mailed, PATIENCE).toEqual([...this.confirmed].sort());
+    await expect.poll(mailed, SLOW_POLL).toEqual([...this.confirmed].sort());
     expect(new Set(this.confirmed).size).toBe(this.confirmed.length);
   }
 
@@ -76,7 +76,7 @@ it.runIf(isInstalled('postgres'))(
 
     await shops.start('bc', '/var/lib/quorate', `JOIN=1 QUORATE_URL=quorate://${MEMBERS}?secret-file=secret`);
     await next();
-    await operator.expectWell(MEMBERS);
+    await operator.expectHealthy(MEMBERS);
     await shops.sell();
     await shops.expectAllMailedOnce();
 
@@ -94,7 +94,7 @@ it.runIf(isInstalled('postgres'))(
       BigInt((await operator.run('quorate lock books -- printenv QUORATE_TOKEN')).text.match(/^\d+$/m)![0]);
     const oldToken = await token();
     await expect
-      .poll(async () => (await operator.run('quorate stream groups --json')).text, PATIENCE)
+      .poll(async () => (await operator.run('quorate stream groups --json')).text, SLOW_POLL)
       .not.toMatch(/"lag":[1-9]/);
     await next();
     await next();

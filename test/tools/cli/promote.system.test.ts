@@ -6,7 +6,7 @@ import { RaftNode } from '../../../src/entries/raft.js';
 import { defineState } from '../../../src/entries/state.js';
 import { openMemberOn } from '../../../src/entries/state/node.js';
 import { ZabNode } from '../../../src/entries/zab.js';
-import { temporaryDirectory } from '../../io/storage/temporary-place.js';
+import { temporaryDirectory } from '../../io/storage/temporary-journal.js';
 import { freePorts } from '../../e2e/process/free-ports.js';
 import { quorate } from './in-process.js';
 

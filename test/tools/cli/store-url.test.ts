@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { connectTo, urlOf } from '../../../src/tools/cli/store/connect.js';
 import { driverUrl, readStoreUrl } from '../../../src/services/app/node/url.js';
-import { temporaryDirectory } from '../../io/storage/temporary-place.js';
+import { temporaryDirectory } from '../../io/storage/temporary-journal.js';
 import { serve } from '../inspect/serve.js';
 
 async function fileWith(text: string): Promise<string> {

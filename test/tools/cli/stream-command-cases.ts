@@ -3,12 +3,12 @@ import type { StreamRecord, Streams } from '../../../src/entries/stream.js';
 import { quorate, start } from './in-process.js';
 
 /** A streams instance and the CLI flags that connect to it. */
-export type Place = readonly [streams: Streams, flags: string];
+export type StreamCliFixture = readonly [streams: Streams, flags: string];
 
 export const quiet = { onError: () => {}, log: () => {} };
 
 /** Inspects and controls a stream and its consumer group with `quorate stream`, which must not create either. */
-export async function showAndSteer([streams, flags]: Place): Promise<void> {
+export async function exerciseStreamCommands([streams, flags]: StreamCliFixture): Promise<void> {
   onTestFinished(() => streams.close());
   const call = (text: string): ReturnType<typeof quorate> => quorate(...`stream ${text} ${flags}`.split(' '));
   const lines = async (text: string): Promise<unknown[]> => {

@@ -7,41 +7,41 @@ import { isInstalled } from '../../support/servers/installed.js';
 import { startNats } from '../../support/servers/nats.js';
 import { startRedis } from '../../support/servers/redis.js';
 import { bundledForTests } from '../../e2e/process/bundle.js';
-import { dialectsHere, startDatabase } from '../../services/transaction/databases.js';
+import { availableDialects, startDatabase } from '../../services/transaction/databases.js';
 import { Operator } from './operator.js';
-import { quiet, showAndSteer, type Place } from './stream-command-cases.js';
+import { quiet, exerciseStreamCommands, type StreamCliFixture } from './stream-command-cases.js';
 
-async function redis(): Promise<Place> {
+async function redis(): Promise<StreamCliFixture> {
   const server = await startRedis();
   onTestFinished(() => server.stop());
   const url = `redis://127.0.0.1:${server.port}`;
   return [await connectRedisStreams({ url, prefix: 'shop:', ...quiet }), `--store ${url}?prefix=shop:`];
 }
 
-async function nats(): Promise<Place> {
+async function nats(): Promise<StreamCliFixture> {
   const server = await startNats();
   onTestFinished(() => server.stop());
   const host = `127.0.0.1:${server.port}`;
   return [await connectNatsStreams({ servers: host, prefix: 'shop', ...quiet }), `--store nats://${host}?prefix=shop`];
 }
 
-async function sql(dialect: (typeof dialectsHere)[number]): Promise<Place> {
+async function sql(dialect: (typeof availableDialects)[number]): Promise<StreamCliFixture> {
   const host = await startDatabase(dialect);
   onTestFinished(() => host.stop());
   const streams = sqlStreams({ database: host.open(), prefix: 'shop', pollMs: 20, ...quiet });
   return [streams, `--database ${host.address} --prefix shop`];
 }
 
-const places: (readonly [string, () => Promise<Place>])[] = [
-  ...dialectsHere
+const fixtures: (readonly [string, () => Promise<StreamCliFixture>])[] = [
+  ...availableDialects
     .filter((dialect) => isThorough || dialect !== 'mysql')
     .map((dialect) => [dialect, () => sql(dialect)] as const),
   ...(isInstalled('redis') ? [['Redis', redis] as const] : []),
   ...(isInstalled('nats') ? [['NATS', nats] as const] : []),
 ];
 
-it.each(places)('quorate stream inspects and controls streams on %s without creating any', async (_, open) => {
-  await showAndSteer(await open());
+it.each(fixtures)('quorate stream inspects and controls streams on %s without creating any', async (_, open) => {
+  await exerciseStreamCommands(await open());
 });
 
 describe('quorate cluster start --group streams', { timeout: 120_000 }, () => {

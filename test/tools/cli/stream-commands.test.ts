@@ -2,7 +2,7 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { memoryStreams, type Streams } from '../../../src/entries/stream.js';
 import { STREAM_ENGINES } from '../../../src/tools/cli/stream/connect.js';
 import { quorate } from './in-process.js';
-import { quiet, showAndSteer } from './stream-command-cases.js';
+import { quiet, exerciseStreamCommands } from './stream-command-cases.js';
 
 const call = (line: string) => quorate(...`stream ${line} --member a=mock`.split(' '));
 
@@ -17,7 +17,7 @@ function mockStreams(): Streams {
 }
 
 it('quorate stream inspects and controls in-memory streams', async () => {
-  await showAndSteer([mockStreams(), '--member a=mock']);
+  await exerciseStreamCommands([mockStreams(), '--member a=mock']);
 });
 
 it('lists only the specified stream, with its limits and partitions', async () => {

@@ -5,7 +5,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { openStreams } from '../../../src/entries/stream/node.js';
 import { freePorts } from '../../e2e/process/free-ports.js';
 import { quorate } from './in-process.js';
-import { quiet, showAndSteer, type Place } from './stream-command-cases.js';
+import { quiet, exerciseStreamCommands, type StreamCliFixture } from './stream-command-cases.js';
 
 function folder(): string {
   const path = mkdtempSync(join(tmpdir(), 'quorate-stream-'));
@@ -13,14 +13,14 @@ function folder(): string {
   return path;
 }
 
-async function embedded(directory = folder(), cluster = 'shop', at?: string): Promise<Place> {
+async function embedded(directory = folder(), cluster = 'shop', at?: string): Promise<StreamCliFixture> {
   const a = at ?? `127.0.0.1:${(await freePorts(1))[0]}`;
   const streams = await openStreams({ id: 'a', members: { a }, directory, cluster, ...quiet });
   return [streams, `--member a=${a} --cluster ${cluster}`];
 }
 
 it('quorate stream inspects and controls embedded streams without creating any', async () => {
-  await showAndSteer(await embedded());
+  await exerciseStreamCommands(await embedded());
 });
 
 it('a streams cluster restored from `cluster backup` keeps its records', async () => {

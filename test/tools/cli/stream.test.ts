@@ -40,7 +40,7 @@ it('prints help, and parses timestamps and stream positions', async () => {
 
 describe('tail', () => {
   /** Creates a stream with a record per key, 1 ms apart. Each record's data is its index. */
-  async function filled(keys: string): Promise<Stream> {
+  async function streamWithKeys(keys: string): Promise<Stream> {
     const clock = new VirtualClock();
     const streams = memoryStreams({ clock });
     onTestFinished(() => streams.close());
@@ -58,7 +58,7 @@ describe('tail', () => {
   const dataOf = (records: readonly StreamRecord[]): unknown[] => records.map(({ data }) => data);
 
   it('returns the latest records of all partitions in time order, with resumable positions', async () => {
-    const stream = await filled('abcdefghijkl');
+    const stream = await streamWithKeys('abcdefghijkl');
     const last = await read(stream, '--last 5');
     expect(dataOf(last)).toEqual([7, 8, 9, 10, 11]);
     expect(new Set(dataOf(await read(stream, `--from ${last[1]!.position}`)))).toEqual(new Set([9, 10, 11]));
@@ -66,18 +66,18 @@ describe('tail', () => {
   });
 
   it.each([0, 1, 2])('reads only --partition %i', async (partition) => {
-    const stream = await filled('abcdefghijkl');
+    const stream = await streamWithKeys('abcdefghijkl');
     const own = dataOf((await read(stream, '--from start')).filter((record) => record.partition === partition));
     expect(dataOf(await read(stream, `--from start --partition ${partition}`))).toEqual(own);
     expect(dataOf(await read(stream, `--last 2 --partition ${partition}`))).toEqual(own.slice(-2));
   });
 
   it('refuses a partition that the stream does not have', async () => {
-    await expect(read(await filled('a'), '--partition 3')).rejects.toThrow('--partition is 3');
+    await expect(read(await streamWithKeys('a'), '--partition 3')).rejects.toThrow('--partition is 3');
   });
 
   it('does not duplicate a record appended while the latest records are being read', async () => {
-    const stream = await filled('aaa');
+    const stream = await streamWithKeys('aaa');
     const earlier = await stream.status();
     await stream.append({ key: 'a', data: 3 });
     vi.spyOn(stream, 'status').mockResolvedValueOnce(earlier);
@@ -88,13 +88,13 @@ describe('tail', () => {
   });
 
   it('finds earlier records across a gap in the offsets', async () => {
-    const stream = await filled(`abcdefghijkl${'z'.repeat(20)}`);
+    const stream = await streamWithKeys(`abcdefghijkl${'z'.repeat(20)}`);
     await stream.erase('z');
     expect(dataOf(await read(stream, '--last 12'))).toEqual([...Array(12).keys()]);
   });
 
   it('follows from the last record that it has printed', async () => {
-    const stream = await filled('abc');
+    const stream = await streamWithKeys('abc');
     const batches = tail(stream, actionOf('tail a -n 1 -f') as TailAction, undefined);
     expect((await batches.next()).value).toMatchObject([{ data: 2 }]);
     await stream.append({ key: 'a', data: 3 });

@@ -4,7 +4,7 @@ import { TransactionTable } from '../../../src/entries/transaction.js';
 import { runCommand } from '../../../src/tools/cli/run.js';
 import { drivers, openWithFirstDriver } from '../../../src/services/app/node/databases.js';
 import { CLI_POOL_SETTINGS } from '../../../src/tools/cli/transactions/load.js';
-import type { DatabasesHere } from '../../services/transaction/databases.js';
+import type { DatabaseFixture } from '../../services/transaction/databases.js';
 
 export async function quorate(...args: readonly string[]): Promise<{ code: number; out: string; error: string }> {
   let [out, error] = ['', ''];
@@ -18,14 +18,14 @@ export const linesOf = (out: string): unknown[] =>
     .split('\n')
     .map((line) => JSON.parse(line) as unknown);
 
-export function transactionCommandCases(here: DatabasesHere): void {
+export function transactionCommandCases(fixture: DatabaseFixture): void {
   let store: TransactionTable;
   let address: string;
   const call = (...args: readonly string[]): ReturnType<typeof quorate> => quorate('--database', address, ...args);
 
   beforeAll(async () => {
-    address = here.address;
-    store = new TransactionTable(here.database);
+    address = fixture.address;
+    store = new TransactionTable(fixture.database);
     await store.createTables();
   });
   beforeEach(async () => {

@@ -17,7 +17,7 @@ const listen = (id: string): Promise<TcpTransport> =>
   openTcpTransport({ id, cluster: 'orders', listen: { host: '127.0.0.1', port: 0 } });
 
 /** A node with transactions in doubt, whose coordinator is gone. */
-async function openInDoubt(on: TcpTransport, told: string[], count = 2): Promise<CommitNode> {
+async function openInDoubt(on: TcpTransport, decisions: string[], count = 2): Promise<CommitNode> {
   const journal = new MemoryJournal();
   const prepared = { type: 'prepared', attempt: 1, coordinator: 'shop', participants: [on.id, 'shop'] };
   const records = Array.from({ length: count }, (_, i) => `order-${i + 1}`).map((transaction) => ({
@@ -27,8 +27,8 @@ async function openInDoubt(on: TcpTransport, told: string[], count = 2): Promise
   await journal.append(records);
   const participant = {
     prepare: () => 'yes' as const,
-    commit: (transaction: string) => void told.push(`commit ${transaction}`),
-    abort: (transaction: string) => void told.push(`abort ${transaction}`),
+    commit: (transaction: string) => void decisions.push(`commit ${transaction}`),
+    abort: (transaction: string) => void decisions.push(`abort ${transaction}`),
   };
   return CommitNode.open({ transport: on, journal, participant });
 }
@@ -74,14 +74,14 @@ it('lists in-doubt transactions, aborts one manually, and records the operator a
 });
 
 it('commits a transaction manually on every node where it is in doubt', async () => {
-  const told: string[] = [];
+  const decisions: string[] = [];
   await using a = await listen('a');
   await using b = await listen('b');
-  await using _first = await openInDoubt(a, told);
-  await using _second = await openInDoubt(b, told);
+  await using _first = await openInDoubt(a, decisions);
+  await using _second = await openInDoubt(b, decisions);
   const nodes = ['--cluster', 'orders', '--node', `a=${a.address!}`, '--node', `b=${b.address!}`];
   await quorate('commit', 'order-1', ...nodes, '--reason', 'test');
-  expect(told).toEqual(['commit order-1', 'commit order-1']);
+  expect(decisions).toEqual(['commit order-1', 'commit order-1']);
 });
 
 it.each([
@@ -149,14 +149,14 @@ it('reports an unresponsive node in the JSON list and in the error from `abort`'
 });
 
 it("settles a transaction that is missing from a node's truncated report", async () => {
-  const told: string[] = [];
+  const decisions: string[] = [];
   await using a = await listen('a');
-  await using node = await openInDoubt(a, told, 501);
+  await using node = await openInDoubt(a, decisions, 501);
   const last = node.status().inDoubt.at(-1)!;
   const args = [...at, '--node', `a=${a.address!}`, '--reason', 'test'];
   expect((await quorate('commit', last, ...args)).code).toBe(0);
   expect((await quorate('commit', 'unknown', ...args)).error).toMatch(/not in doubt at (a, bank|bank, a)/);
-  expect(told).toEqual([`commit ${last}`]);
+  expect(decisions).toEqual([`commit ${last}`]);
 });
 
 it.each([

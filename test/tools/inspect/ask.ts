@@ -6,7 +6,7 @@ export const TOKEN = 'a-token-of-a-test';
 export const bearer = { authorization: `Bearer ${TOKEN}` };
 
 /** A parsed response from an inspection handler. */
-export interface Answer {
+export interface InspectionReply {
   readonly status: number;
   readonly type: string | null;
   readonly text: string;
@@ -15,7 +15,7 @@ export interface Answer {
 }
 
 /** Sends a request to the inspection handler, with `http://localhost` as the base URL. */
-export async function ask(inspection: Inspection, path: string, init: RequestInit = {}): Promise<Answer> {
+export async function ask(inspection: Inspection, path: string, init: RequestInit = {}): Promise<InspectionReply> {
   const response = await inspection(new Request(new URL(path, 'http://localhost'), init));
   const [type, text] = [response.headers.get('content-type'), await response.text()];
   return {
@@ -32,7 +32,7 @@ export function command(
   path: string,
   args: object = {},
   headers: object = {},
-): Promise<Answer> {
+): Promise<InspectionReply> {
   return ask(inspection, `/commands/${path}`, {
     method: 'POST',
     headers: { ...bearer, 'content-type': 'application/json', ...headers },

@@ -18,54 +18,66 @@ const members = ['a', 'b', 'c'];
 const read = (status: unknown): LogStatus | null => readLogStatus({ log: { status } } as never, 'log');
 
 /** Builds the status that member `id` reports. */
-function says(id: string, leader: string | null, more: object = {}): LogStatus {
+function memberStatus(id: string, leader: string | null, more: object = {}): LogStatus {
   const addresses = Object.fromEntries(members.map((member) => [member, `${member}:1`]));
   return read({ id, leader, members, learners: [], addresses, problems: [], ...more })!;
 }
 
-const away = (member: string): object => ({
+const unreachable = (member: string): object => ({
   problems: [{ member, reason: 'not-listening', message: `${member} cannot be reached`, remedy: 'start it' }],
 });
 
 it('reports a healthy cluster and how many members may fail', () => {
-  const view = clusterViewOf('log', says('a', 'b'), [says('b', 'b'), says('c', 'b')]);
+  const view = clusterViewOf('log', memberStatus('a', 'b'), [memberStatus('b', 'b'), memberStatus('c', 'b')]);
   expect(view).toMatchObject({ level: 'well', leader: 'b', mayFail: 1 });
   expect(view.verdict).toBe('All is well, and 1 more member may fail.');
 });
 
 it('warns about clock skew but counts the member as healthy', () => {
   const problems = [{ member: 'c', reason: 'clock-differs', message: 'its clock is ahead', remedy: 'set it' }];
-  const view = clusterViewOf('log', says('a', 'a', { problems }), [says('b', 'a'), says('c', 'a')]);
+  const view = clusterViewOf('log', memberStatus('a', 'a', { problems }), [
+    memberStatus('b', 'a'),
+    memberStatus('c', 'a'),
+  ]);
   expect(view).toMatchObject({ level: 'warning', mayFail: 1 });
   expect(view.members[2]).toMatchObject({ state: 'well', problem: { message: 'its clock is ahead' } });
 });
 
 it('warns about corrupt records on a follower but counts it as healthy', () => {
   const problems = [{ member: 'c', reason: 'journal-corrupt', message: 'lost', remedy: 'trim', isRunning: true }];
-  const view = clusterViewOf('log', says('a', 'a'), [says('b', 'a'), says('c', 'a', { problems })]);
+  const view = clusterViewOf('log', memberStatus('a', 'a'), [
+    memberStatus('b', 'a'),
+    memberStatus('c', 'a', { problems }),
+  ]);
   expect(view).toMatchObject({ verdict: 'The cluster works, but some records are damaged.', mayFail: 1 });
 });
 
 it('counts a member as healthy if it keeps running despite a problem', () => {
   const problems = [{ member: 'c', reason: 'other-cluster', message: 'it drops packets', remedy: '', isRunning: true }];
-  const view = clusterViewOf('log', says('a', 'a'), [says('b', 'a'), says('c', 'a', { problems })]);
+  const view = clusterViewOf('log', memberStatus('a', 'a'), [
+    memberStatus('b', 'a'),
+    memberStatus('c', 'a', { problems }),
+  ]);
   expect(view).toMatchObject({ level: 'warning', mayFail: 1 });
 });
 
 it('shows a stalled member as behind and excludes it from `mayFail`', () => {
   const problems = [{ member: 'c', reason: 'not-answering', message: 'it is stuck', remedy: '', isRunning: true }];
-  const view = clusterViewOf('log', says('a', 'a', { problems }), [says('b', 'a'), says('c', 'a')]);
+  const view = clusterViewOf('log', memberStatus('a', 'a', { problems }), [
+    memberStatus('b', 'a'),
+    memberStatus('c', 'a'),
+  ]);
   expect(view).toMatchObject({ mayFail: 0, members: [{}, {}, { state: 'behind' }] });
 });
 
 it('reports that a two-member cluster tolerates no failure', () => {
   const two = { members: ['a', 'b'], addresses: { a: 'a:1', b: 'b:1' } };
-  const view = clusterViewOf('log', says('a', 'a', two), [says('b', 'a', two)]);
+  const view = clusterViewOf('log', memberStatus('a', 'a', two), [memberStatus('b', 'a', two)]);
   expect(view.verdict).toBe('All is well, but the cluster stops if one member fails.');
 });
 
 it('shows on a follower the members that the leader reports as unavailable', () => {
-  const view = clusterViewOf('log', says('a', 'b'), [says('b', 'b', away('c'))]);
+  const view = clusterViewOf('log', memberStatus('a', 'b'), [memberStatus('b', 'b', unreachable('c'))]);
   expect(view).toMatchObject({ level: 'warning', mayFail: 0 });
   expect(view.verdict).toBe('The cluster works without c, but stops if one more fails.');
   expect(view.members.find(({ id }) => id === 'c')).toMatchObject({
@@ -75,7 +87,7 @@ it('shows on a follower the members that the leader reports as unavailable', () 
 });
 
 it('reports the cluster as down when there is no leader', () => {
-  const view = clusterViewOf('log', says('a', null), [says('b', null), says('c', null)]);
+  const view = clusterViewOf('log', memberStatus('a', null), [memberStatus('b', null), memberStatus('c', null)]);
   expect(view).toMatchObject({ level: 'down', leader: null, mayFail: 0 });
   expect(view.verdict).toBe('The cluster is down: there is no leader.');
 });
@@ -85,14 +97,18 @@ it('reports the cluster as down without a majority', () => {
     ...members.slice(1).map((member) => ({ member, message: 'away' })),
     { member: 'a', reason: 'no-majority' },
   ];
-  expect(clusterViewOf('log', says('a', null, { problems }), []).verdict).toBe(
+  expect(clusterViewOf('log', memberStatus('a', null, { problems }), []).verdict).toBe(
     'The cluster is down: only 1 of 3 voting members is well.',
   );
 });
 
 it('picks the leader that most members report, unless that member denies being the leader', () => {
-  expect(clusterViewOf('log', says('a', 'a'), [says('b', 'c'), says('c', 'c')]).leader).toBe('c');
-  expect(clusterViewOf('log', says('a', 'c'), [says('b', 'c'), says('c', null)]).leader).toBeNull();
+  expect(clusterViewOf('log', memberStatus('a', 'a'), [memberStatus('b', 'c'), memberStatus('c', 'c')]).leader).toBe(
+    'c',
+  );
+  expect(
+    clusterViewOf('log', memberStatus('a', 'c'), [memberStatus('b', 'c'), memberStatus('c', null)]).leader,
+  ).toBeNull();
 });
 
 it('excludes a member that is receiving a snapshot from `mayFail`', () => {
@@ -100,7 +116,10 @@ it('excludes a member that is receiving a snapshot from `mayFail`', () => {
     { id: 'a', lag: 0, flow: 'replicate' },
     { id: 'c', lag: 9000, flow: 'snapshot' },
   ];
-  const view = clusterViewOf('log', says('b', 'b', { peers }), [says('a', 'b'), says('c', 'b')]);
+  const view = clusterViewOf('log', memberStatus('b', 'b', { peers }), [
+    memberStatus('a', 'b'),
+    memberStatus('c', 'b'),
+  ]);
   expect(view).toMatchObject({ level: 'warning', mayFail: 0 });
   expect(view.members.map(({ id, state, lag }) => [id, state, lag])).toEqual([
     ['a', 'well', 0],
@@ -110,7 +129,10 @@ it('excludes a member that is receiving a snapshot from `mayFail`', () => {
 });
 
 it('warns during a membership change', () => {
-  expect(clusterViewOf('log', says('a', 'a', { joint: true }), [])).toMatchObject({ level: 'warning', mayFail: 0 });
+  expect(clusterViewOf('log', memberStatus('a', 'a', { joint: true }), [])).toMatchObject({
+    level: 'warning',
+    mayFail: 0,
+  });
 });
 
 it('tolerates a malformed status from another member', () => {
@@ -123,20 +145,20 @@ it('tolerates a malformed status from another member', () => {
 
 it('sets `awaySince` to the earliest reported time, only while the member is unavailable', () => {
   const noting = (id: string, since: string, more: object): LogStatus => ({
-    ...says(id, 'b', more),
+    ...memberStatus(id, 'b', more),
     awaySince: new Map([['c', Date.parse(since)]]),
   });
   const [first, later] = ['2026-01-01T10:00:00.000Z', '2026-01-01T11:00:00.000Z'];
   const sinceOf = (more: object): unknown =>
     clusterViewOf('log', noting('a', first, {}), [noting('b', later, more)]).members[2]!.awaySince;
-  expect([sinceOf(away('c')), sinceOf({})]).toEqual([first, undefined]);
+  expect([sinceOf(unreachable('c')), sinceOf({})]).toEqual([first, undefined]);
 });
 
 it.each([
   ['not-a-member', 'is not a member'],
   ['failed', 'has failed'],
 ])('counts no member as healthy when the only responding member reports %s', (reason, is) => {
-  const view = clusterViewOf('log', says('a', 'b', { problems: [{ member: 'a', reason }] }), []);
+  const view = clusterViewOf('log', memberStatus('a', 'b', { problems: [{ member: 'a', reason }] }), []);
   expect(view).toMatchObject({ level: 'down', leader: null, mayFail: 0 });
   expect(view.verdict).toContain(`a ${is} and cannot see the cluster.`);
   expect(view.members.slice(1)).toMatchObject([
@@ -146,8 +168,11 @@ it.each([
 });
 
 it("shows the remaining members' view on the page of a removed member", () => {
-  const removed = says('d', null, { problems: [{ member: 'd', reason: 'not-a-member' }] });
-  const view = clusterViewOf('log', removed, [says('a', null, away('c')), says('b', null, away('c'))]);
+  const removed = memberStatus('d', null, { problems: [{ member: 'd', reason: 'not-a-member' }] });
+  const view = clusterViewOf('log', removed, [
+    memberStatus('a', null, unreachable('c')),
+    memberStatus('b', null, unreachable('c')),
+  ]);
   expect(view.members.map(({ state }) => state)).toEqual(['well', 'well', 'away']);
   expect(view.verdict).toBe('d is not a member. The cluster is down: there is no leader.');
 });
@@ -158,7 +183,10 @@ it.each([
   [800, null, 'All is well, and 1 more member may fail.'],
 ])('warns when the store is at least 80 percent full (%i of %s bytes)', (bytes, maxBytes, verdict) => {
   const store = { keys: 3, bytes, maxBytes };
-  expect(clusterViewOf('log', says('a', 'b'), [{ ...says('b', 'b'), store }])).toMatchObject({ store, verdict });
+  expect(clusterViewOf('log', memberStatus('a', 'b'), [{ ...memberStatus('b', 'b'), store }])).toMatchObject({
+    store,
+    verdict,
+  });
 });
 
 it('learners do not count towards how many members may fail', () => {
@@ -168,7 +196,11 @@ it('learners do not count towards how many members may fail', () => {
 
 it('does not count half of the voters as a majority, even with a healthy learner', () => {
   const problems = ['c', 'd'].map((member) => ({ member, reason: 'not-listening' }));
-  const view = clusterViewOf('log', says('a', 'a', { members: [...members, 'd'], learners: ['e'], problems }), []);
+  const view = clusterViewOf(
+    'log',
+    memberStatus('a', 'a', { members: [...members, 'd'], learners: ['e'], problems }),
+    [],
+  );
   expect(view.verdict).toBe('The cluster is down: only 2 of 4 voting members are well.');
 });
 
@@ -176,17 +208,17 @@ it.each([
   ['b', 0],
   ['c', 1],
 ])('with a and b in sync and %s unavailable, %i more may fail', (gone, mayFail) => {
-  const primary = { ...says('a', 'a', away(gone)), inSync: { members: ['a', 'b'], mayFail: 1 } };
+  const primary = { ...memberStatus('a', 'a', unreachable(gone)), inSync: { members: ['a', 'b'], mayFail: 1 } };
   expect(clusterViewOf('log', primary, [])).toMatchObject({ level: 'warning', mayFail });
 });
 
 it('warns on the page of a removed member even though the cluster is healthy', () => {
-  const removed = says('d', null, { problems: [{ member: 'd', reason: 'not-a-member' }] });
-  expect(clusterViewOf('log', removed, [says('a', 'a')]).level).toBe('warning');
+  const removed = memberStatus('d', null, { problems: [{ member: 'd', reason: 'not-a-member' }] });
+  expect(clusterViewOf('log', removed, [memberStatus('a', 'a')]).level).toBe('warning');
 });
 
 it('requires no majority for primary-backup, and shows out-of-sync backups as behind', () => {
-  expect(clusterViewOf('log', says('a', 'a', { inSync: ['a'], mayFail: 0 }), [])).toMatchObject({
+  expect(clusterViewOf('log', memberStatus('a', 'a', { inSync: ['a'], mayFail: 0 }), [])).toMatchObject({
     level: 'warning',
     members: [{ state: 'well' }, { state: 'behind' }, { state: 'behind' }],
   });
@@ -196,12 +228,16 @@ it.each([
   ['a', 'without its store'],
   ['b', 'without b'],
 ])('when the primary reports %s as unreachable, says the cluster works %s', (member, verdict) => {
-  const primary = says('a', 'a', { inSync: members, mayFail: 0, problems: [{ member, reason: 'unreachable' }] });
+  const primary = memberStatus('a', 'a', {
+    inSync: members,
+    mayFail: 0,
+    problems: [{ member, reason: 'unreachable' }],
+  });
   expect(clusterViewOf('log', primary, [])).toMatchObject({ mayFail: 0, verdict: expect.stringContaining(verdict) });
 });
 
 it('excludes a member that is blocked by an oversized entry from `mayFail`', () => {
-  expect(clusterViewOf('log', says('a', 'a', { peers: [{ id: 'c', tooLargeIndex: 7 }] }), []).mayFail).toBe(0);
+  expect(clusterViewOf('log', memberStatus('a', 'a', { peers: [{ id: 'c', tooLargeIndex: 7 }] }), []).mayFail).toBe(0);
 });
 
 it("keeps only the valid times, peers and sizes from a member's status", () => {
@@ -223,6 +259,6 @@ it.each([
   ['a heavy member', weighted({ a: 3, b: 1, c: 1 }), 'bc', 'warning', 0],
 ])('derives cluster health from a flexible quorum of %s (case %#)', (_, phase2, missing, level, mayFail) => {
   const problems = Array.from(missing, (member) => ({ member, reason: 'not-listening' }));
-  const own = says('a', 'a', { problems, quorums: flexible({ phase2 }) });
+  const own = memberStatus('a', 'a', { problems, quorums: flexible({ phase2 }) });
   expect(clusterViewOf('log', own, [])).toMatchObject({ level, mayFail });
 });

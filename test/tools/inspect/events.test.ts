@@ -6,7 +6,7 @@ import { VirtualTime } from '../../support/virtual-time.js';
 import { ask } from './ask.js';
 
 /** Creates a part that emits events on demand. */
-function telling(): { readonly part: Part; tell(name: string): void } {
+function emittingPart(): { readonly part: Part; tell(name: string): void } {
   const listeners = new Set<(event: PartEvent) => void>();
   return {
     part: {
@@ -31,7 +31,7 @@ async function follow(inspection: Inspection, headers = {}): Promise<ReadableStr
 }
 
 it('replays missed events and then streams new events', async () => {
-  const { part, tell } = telling();
+  const { part, tell } = emittingPart();
   const { clock } = new VirtualTime();
   const inspection = inspect({ part }, { clock });
   for (const name of ['one', 'two']) tell(name);
@@ -47,7 +47,7 @@ it('replays missed events and then streams new events', async () => {
 });
 
 it('returns all retained events when Last-Event-ID is from before a restart', async () => {
-  const { part, tell } = telling();
+  const { part, tell } = emittingPart();
   const inspection = inspect({ part });
   tell('one');
   expect((await ask(inspection, '/events', { headers: { 'last-event-id': '900' } })).json).toMatchObject([{ id: 1 }]);
@@ -55,7 +55,7 @@ it('returns all retained events when Last-Event-ID is from before a restart', as
 
 it('sends a keep-alive comment after 15 seconds', async () => {
   const { clock } = new VirtualTime();
-  const reader = await follow(inspect({ part: telling().part }, { clock }));
+  const reader = await follow(inspect({ part: emittingPart().part }, { clock }));
   await reader.read();
   await clock.run(15_000);
   expect((await reader.read()).value).toBe(':\n\n');
@@ -63,7 +63,7 @@ it('sends a keep-alive comment after 15 seconds', async () => {
 
 it('keeps sending keep-alive comments while there are no events', async () => {
   const { clock } = new VirtualTime();
-  const inspection = inspect({ part: telling().part }, { clock });
+  const inspection = inspect({ part: emittingPart().part }, { clock });
   const reader = await follow(inspection);
   await clock.run(10 * 15_000);
   await inspection.close();
@@ -73,7 +73,7 @@ it('keeps sending keep-alive comments while there are no events', async () => {
 });
 
 it('retains only the latest MAX_RETAINED_EVENTS events', async () => {
-  const { part, tell } = telling();
+  const { part, tell } = emittingPart();
   const inspection = inspect({ part });
   for (let i = 0; i <= MAX_RETAINED_EVENTS; i++) tell('one');
   const events = (await ask(inspection, '/events')).json;
@@ -81,7 +81,7 @@ it('retains only the latest MAX_RETAINED_EVENTS events', async () => {
 });
 
 it("closes a slow reader's stream without skipping events, so that it can resume", async () => {
-  const { part, tell } = telling();
+  const { part, tell } = emittingPart();
   const inspection = inspect({ part });
   const slow = await follow(inspection);
   for (let i = 0; i < 2 * MAX_QUEUED; i++) tell('one');
@@ -93,7 +93,7 @@ it("closes a slow reader's stream without skipping events, so that it can resume
 });
 
 it('limits open streams to MAX_STREAMS, and frees a slot when a reader disconnects', async () => {
-  const inspection = inspect({ part: telling().part });
+  const inspection = inspect({ part: emittingPart().part });
   const gone = new AbortController();
   const headers = { accept: 'text/event-stream' };
   const open = (signal?: AbortSignal): Promise<Response> =>
@@ -107,7 +107,7 @@ it('limits open streams to MAX_STREAMS, and frees a slot when a reader disconnec
 });
 
 it("unsubscribes from a part's events when the inspection is closed", async () => {
-  const { part, tell } = telling();
+  const { part, tell } = emittingPart();
   const inspection = inspect({ part });
   await inspection.close();
   await inspection.close();

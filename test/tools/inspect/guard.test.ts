@@ -7,7 +7,7 @@ import { ask, bearer, command, TOKEN } from './ask.js';
 const part: Part = { status: () => ({ count: 1 }) };
 
 /** A part with a command that counts its runs. */
-function counting(): Part & { readonly run: ReturnType<typeof vi.fn> } {
+function countingPart(): Part & { readonly run: ReturnType<typeof vi.fn> } {
   const run = vi.fn();
   return { ...part, run, commands: { reset: { description: 'Sets the count to 0.', run } } };
 }
@@ -35,7 +35,7 @@ it('answers /readyz for an unknown host but hides the failure reason', async () 
 });
 
 it('is readable by anyone and rejects commands when no token is configured', async () => {
-  const counter = counting();
+  const counter = countingPart();
   const inspection = inspect({ counter });
   expect((await ask(inspection, '/status')).json.parts.counter).toEqual({ kind: 'other', status: { count: 1 } });
   expect(await command(inspection, 'counter/reset')).toMatchObject({
@@ -69,7 +69,7 @@ it.each(['short', 'with a space in it', '', 7, {}, { ann: 'short' }])(
 );
 
 it('accepts commands only as same-origin JSON POST requests', async () => {
-  const counter = counting();
+  const counter = countingPart();
   const inspection = inspect({ counter }, { token: TOKEN });
   const post = (headers: object): RequestInit => ({ method: 'POST', body: '{}', headers: { ...bearer, ...headers } });
   const path = '/commands/counter/reset';
@@ -86,7 +86,7 @@ it('accepts commands only as same-origin JSON POST requests', async () => {
 });
 
 it('returns 413 for a body larger than MAX_BODY_BYTES', async () => {
-  const counter = counting();
+  const counter = countingPart();
   const inspection = inspect({ counter }, { token: TOKEN });
   const filled = (bytes: number): object => ({ a: 'x'.repeat(bytes - '{"a":""}'.length) });
   expect((await command(inspection, 'counter/reset', filled(MAX_BODY_BYTES))).json.error.code).toBe('invalid-option');
@@ -125,7 +125,7 @@ it('rejects a short token even if another token is valid', () => {
 });
 
 it('does not run a command when its path has extra segments', async () => {
-  const counter = counting();
+  const counter = countingPart();
   await using inspection = inspect({ counter }, { token: TOKEN });
   expect((await command(inspection, 'counter/reset/more')).json).toMatchObject({ outcome: 'failed' });
   expect(counter.run).not.toHaveBeenCalled();
@@ -136,7 +136,7 @@ it.each(['/other/part', '/status/part/more', '/status/%', '/commands/part'])('re
 });
 
 it('refuses a command without a content type', async () => {
-  await using inspection = inspect({ counter: counting() }, { token: TOKEN });
+  await using inspection = inspect({ counter: countingPart() }, { token: TOKEN });
   expect((await ask(inspection, '/commands/counter/reset', { method: 'POST', headers: bearer })).status).toBe(415);
 });
 

@@ -11,16 +11,16 @@ import {
 import { openJobsReplica } from '../../../src/entries/jobs/embedded.js';
 import { MemoryJournal } from '../../../src/entries/storage/memory.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { Queues } from '../queues.js';
+import { QueuesFixture } from '../queues.js';
 import { ask, bearer, command, TOKEN } from './ask.js';
 
-interface Shown {
+interface JobsPartStatus {
   readonly kind: string;
   readonly status: JobsView;
   readonly verdict: object;
 }
 
-class Inspected extends Queues {
+class InspectedQueues extends QueuesFixture {
   readonly inspection: Inspection;
 
   constructor(options: InspectOptions = {}) {
@@ -29,20 +29,24 @@ class Inspected extends Queues {
     onTestFinished(() => this.inspection.close());
   }
 
-  async look(): Promise<Shown> {
-    return (await this.within(450, ask(this.inspection, '/status'))).json.parts.jobs as Shown;
+  async readStatus(): Promise<JobsPartStatus> {
+    return (await this.within(450, ask(this.inspection, '/status'))).json.parts.jobs as JobsPartStatus;
   }
 }
 
 describe('jobs status', () => {
   it('includes the counts and the dead letters of each queue', async () => {
-    const scene = new Inspected();
-    expect(await scene.look()).toMatchObject({ kind: 'jobs', status: { queues: [] }, verdict: { level: 'well' } });
-    await scene.kill('mail', [{ to: 'ann' }]);
+    const scene = new InspectedQueues();
+    expect(await scene.readStatus()).toMatchObject({
+      kind: 'jobs',
+      status: { queues: [] },
+      verdict: { level: 'well' },
+    });
+    await scene.addDeadJobs('mail', [{ to: 'ann' }]);
     const images = scene.jobs.queue('images');
     await scene.within(1000, images.addMany([{ input: 1 }, { input: 2, delayMs: 60_000 }]));
     await images.pause();
-    const { status, verdict } = await scene.look();
+    const { status, verdict } = await scene.readStatus();
     const letter = { id: '0', input: '{"to":"ann"}', attempts: 1, error: 'no such address' };
     expect(status.queues).toMatchObject([
       { name: 'mail', dead: 1, deadLetters: [{ ...letter, stack: expect.stringContaining('queues.ts') }] },
@@ -53,25 +57,25 @@ describe('jobs status', () => {
   });
 
   it('is capped at 50 queues, 50 dead letters (10 per queue) and 2,000 characters per string', async () => {
-    const scene = new Inspected();
+    const scene = new InspectedQueues();
     const inputs = Array.from({ length: 11 }, () => 'x'.repeat(3000));
-    await scene.kill('z0', inputs, new Error('y'.repeat(3000)));
-    const [only] = (await scene.look()).status.queues;
+    await scene.addDeadJobs('z0', inputs, new Error('y'.repeat(3000)));
+    const [only] = (await scene.readStatus()).status.queues;
     expect(only!.deadLetters).toHaveLength(10);
     const { input, error, stack } = only!.deadLetters[0]!;
     expect([input.length, error.length, stack.length]).toEqual([2001, 2001, 2001]);
-    for (let i = 1; i < 10; i++) await scene.kill(`z${i}`, inputs);
+    for (let i = 1; i < 10; i++) await scene.addDeadJobs(`z${i}`, inputs);
     for (let i = 0; i < 41; i++) await scene.jobs.queue(`a${i}`).pause();
-    const { queues, moreQueues } = (await scene.look()).status;
+    const { queues, moreQueues } = (await scene.readStatus()).status;
     expect([queues.length, moreQueues, queues.flatMap(({ deadLetters }) => deadLetters).length]).toEqual([50, 1, 50]);
   });
 
   it('includes the first 10 schedules of a queue', async () => {
-    const scene = new Inspected();
+    const scene = new InspectedQueues();
     const mail = scene.jobs.queue('mail');
     const defined = Array.from({ length: 11 }, (_, i) => mail.schedule(`s${i}`, { cron: '0 9 * * *' }));
     await scene.within(1, Promise.all(defined));
-    const [{ schedules, moreSchedules }] = (await scene.look()).status.queues as [QueueView];
+    const [{ schedules, moreSchedules }] = (await scene.readStatus()).status.queues as [QueueView];
     expect([schedules.length, moreSchedules]).toEqual([10, 1]);
     expect(schedules[0]).toMatchObject({ name: 's0', when: '0 9 * * * (UTC)', next: Date.UTC(2027, 0, 15, 9) });
   });
@@ -92,18 +96,18 @@ describe('jobs status', () => {
   );
 
   it('reports the age of the counts and polls less often when the engine is slow', async () => {
-    const scene = new Inspected();
+    const scene = new InspectedQueues();
     scene.before = () => pause(scene.clock, 1000);
-    const [first] = await Promise.all([scene.look(), ask(scene.inspection, '/status')]);
+    const [first] = await Promise.all([scene.readStatus(), ask(scene.inspection, '/status')]);
     expect(first.status.problem).toBe('it has not answered yet');
     await scene.clock.run(1550);
-    expect((await scene.look()).status).toMatchObject({ problem: null, ageMs: 2000 });
+    expect((await scene.readStatus()).status).toMatchObject({ problem: null, ageMs: 2000 });
     expect(scene.reads).toBe(1);
     await scene.clock.run(3000);
-    await scene.look();
+    await scene.readStatus();
     expect(scene.reads).toBe(2);
     await scene.clock.run(60_000);
-    expect(await scene.look()).toMatchObject({
+    expect(await scene.readStatus()).toMatchObject({
       status: { problem: first.status.problem },
       verdict: { level: 'warning' },
     });
@@ -113,16 +117,16 @@ describe('jobs status', () => {
     ['refuses', () => Promise.reject(new QuorateError('unavailable', 'connection refused')), 'connection refused'],
     ['hangs', () => new Promise(() => {}), '10000 ms'],
   ])('shows no counts and fails readiness while the engine %s', async (_, before, problem) => {
-    const scene = new Inspected();
+    const scene = new InspectedQueues();
     const probe = async (path: string): Promise<number> =>
       (await scene.within(1000, ask(scene.inspection, path))).status;
     await scene.jobs.queue('mail').pause();
-    await scene.look();
+    await scene.readStatus();
     const working = scene.before;
     scene.before = before;
-    await scene.look();
+    await scene.readStatus();
     await scene.clock.run(10_000);
-    expect(await scene.look()).toMatchObject({
+    expect(await scene.readStatus()).toMatchObject({
       status: { queues: [], problem: expect.stringContaining(problem) },
       verdict: { level: 'down' },
     });
@@ -134,8 +138,8 @@ describe('jobs status', () => {
 
 describe('jobs commands', () => {
   it('pauses and resumes a queue, and retries and removes dead jobs', async () => {
-    const scene = new Inspected({ token: TOKEN });
-    const mail = await scene.kill('mail', [0, 1, 2, 3]);
+    const scene = new InspectedQueues({ token: TOKEN });
+    const mail = await scene.addDeadJobs('mail', [0, 1, 2, 3]);
     const give = async (name: string, id?: string): Promise<unknown> =>
       (await command(scene.inspection, `jobs/${name}`, { queue: 'mail', id })).json.result;
     await give('pause');
@@ -155,7 +159,7 @@ describe('jobs commands', () => {
     ['remove', { queue: 'mail', id: 'b' }, 'has no job b'],
     ['retry', { queue: 'mail', id: 'a' }, 'that job is waiting'],
   ])('refuses to %s %j', async (name, args, message) => {
-    const scene = new Inspected({ token: TOKEN });
+    const scene = new InspectedQueues({ token: TOKEN });
     await scene.within(1, scene.jobs.queue('mail').add(1, { id: 'a' }));
     const { json } = await command(scene.inspection, `jobs/${name}`, args);
     expect(json).toMatchObject({ outcome: 'failed', error: { message: expect.stringContaining(message) } });
@@ -163,7 +167,7 @@ describe('jobs commands', () => {
   });
 
   it('requires the token for commands and for reading dead letters', async () => {
-    const [open, guarded] = [new Inspected(), new Inspected({ token: TOKEN })];
+    const [open, guarded] = [new InspectedQueues(), new InspectedQueues({ token: TOKEN })];
     expect((await command(open.inspection, 'jobs/pause', { queue: 'mail' })).json.error.code).toBe('read-only');
     expect((await ask(guarded.inspection, '/status/jobs')).status).toBe(401);
     expect((await ask(guarded.inspection, '/status/jobs', { headers: bearer })).status).toBe(200);

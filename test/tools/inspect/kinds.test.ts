@@ -34,7 +34,7 @@ async function statusOf(
   return json.parts[part] as Awaited<ReturnType<typeof statusOf>>;
 }
 
-const HASTY = { electionTimeoutMs: 50, heartbeatIntervalMs: 10 };
+const FAST_ELECTIONS = { electionTimeoutMs: 50, heartbeatIntervalMs: 10 };
 const stateMachine = {
   apply: (commands: readonly unknown[]) => commands.map(() => null),
   snapshot: () => [],
@@ -58,7 +58,12 @@ it.each([
 
 it('shows a store member as a log, with its other parts in the cluster view', async () => {
   const transport = new MemoryNetwork().transport('a');
-  const store = await openStoreReplica({ transport, journal: new MemoryJournal(), members: { a: null }, ...HASTY });
+  const store = await openStoreReplica({
+    transport,
+    journal: new MemoryJournal(),
+    members: { a: null },
+    ...FAST_ELECTIONS,
+  });
   onTestFinished(() => store.close());
   await store.ready();
   const inspection = open({ store, locks: coordinationPart(store) });
@@ -194,7 +199,7 @@ it('shows the status of a circuit breaker', async () => {
 it('records a node failure as an event without swallowing the uncaught error', async () => {
   const journal = new MemoryJournal();
   const transport = new MemoryNetwork().transport('a');
-  const node = await RaftNode.open({ transport, journal, stateMachine, members: { a: null }, ...HASTY });
+  const node = await RaftNode.open({ transport, journal, stateMachine, members: { a: null }, ...FAST_ELECTIONS });
   const inspection = open({ node });
   const uncaught = process.listeners('uncaughtException');
   process.removeAllListeners('uncaughtException');

@@ -8,9 +8,9 @@ import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
 import { VERSION } from '../../../src/tools/inspect/version.js';
 import { isThorough } from '../../support/budget.js';
 import { findProgram, isInstalled } from '../../support/servers/installed.js';
-import { Queues, stalledQueues } from '../queues.js';
+import { QueuesFixture, stalledQueues } from '../queues.js';
 import { waitingSagas } from '../sagas.js';
-import { Logs } from '../streams.js';
+import { StreamsFixture } from '../streams.js';
 import { TOKEN } from './ask.js';
 import { serve } from './serve.js';
 
@@ -44,7 +44,7 @@ async function open(
 
 describe.runIf(isInstalled('chromium'))('inspection page', () => {
   let browser: Browser;
-  const mistakes: string[] = [];
+  const pageErrors: string[] = [];
 
   beforeAll(async () => {
     const args = ['--no-sandbox', '--disable-gpu', '--disable-background-networking', '--disable-component-update'];
@@ -54,7 +54,7 @@ describe.runIf(isInstalled('chromium'))('inspection page', () => {
 
   async function visit(url: string): Promise<Page> {
     const page = await browser.newPage();
-    page.on('pageerror', (error) => mistakes.push(String(error)));
+    page.on('pageerror', (error) => pageErrors.push(String(error)));
     onTestFinished(() => page.close());
     await page.goto(url);
     return page;
@@ -63,8 +63,8 @@ describe.runIf(isInstalled('chromium'))('inspection page', () => {
   const heading = (page: Page, text: string): Promise<unknown> => page.waitForSelector(`h1:text-is("${text}")`);
 
   it('shows queues and dead letters with HTML escaped, and retries a job', async () => {
-    const scene = new Queues();
-    const mail = await scene.kill('mail', [{ to: '<b>ann</b>' }], new Error('<i>no</i> such address'));
+    const scene = new QueuesFixture();
+    const mail = await scene.addDeadJobs('mail', [{ to: '<b>ann</b>' }], new Error('<i>no</i> such address'));
     const page = await visit(`${(await open({ jobs: scene.jobs }, { token: TOKEN })).url}#token=${TOKEN}`);
     await heading(page, 'The queue mail has dead jobs.');
     await page.click('.counts summary');
@@ -76,13 +76,13 @@ describe.runIf(isInstalled('chromium'))('inspection page', () => {
     await page.click('[aria-label="Retry mail 0"]');
     await page.click('dialog .go');
     await heading(page, 'No job is dead, and no queue is paused.');
-    expect([(await mail.counts()).waiting, mistakes]).toEqual([1, []]);
+    expect([(await mail.counts()).waiting, pageErrors]).toEqual([1, []]);
   });
 
   it('shows only the worst problem in the headline', async () => {
-    const scene = new Queues();
-    await scene.kill('mail', [1], new Error('no'));
-    const parts = { idle: new Queues().jobs, jobs: scene.jobs, sagas: (await waitingSagas()).coordinator };
+    const scene = new QueuesFixture();
+    await scene.addDeadJobs('mail', [1], new Error('no'));
+    const parts = { idle: new QueuesFixture().jobs, jobs: scene.jobs, sagas: (await waitingSagas()).coordinator };
     const page = await visit(`${(await open(parts, { token: TOKEN })).url}#token=${TOKEN}`);
     expect(await page.textContent('#verdict p')).toMatch(/^[^.]*attention/);
     expect(await page.locator('h1').allTextContents()).toEqual(['The queue mail has dead jobs.']);
@@ -96,7 +96,7 @@ describe.runIf(isInstalled('chromium'))('inspection page', () => {
     await page.click('[aria-label="Settle refund-7"]');
     await page.click('dialog .go');
     await heading(page, 'No transaction needs attention.');
-    expect(mistakes).toEqual([]);
+    expect(pageErrors).toEqual([]);
   });
 
   it('shows why queues are stalled, and clears a queue', async () => {
@@ -108,12 +108,17 @@ describe.runIf(isInstalled('chromium'))('inspection page', () => {
     await page.selectOption('dialog select', 'waiting');
     await page.click('dialog .go');
     await page.waitForSelector('[data-outcome="done"]');
-    expect([(await jobs.queue('mail').counts()).waiting, mistakes]).toEqual([0, []]);
+    expect([(await jobs.queue('mail').counts()).waiting, pageErrors]).toEqual([0, []]);
   });
 
   it.runIf(isThorough)('shows streams, groups and dead letters with HTML escaped, and pauses a group', async () => {
-    const scene = new Logs();
-    const group = await scene.kill('orders', 'mail', [{ to: '<b>ann</b>' }], new Error('<i>no</i> such address'));
+    const scene = new StreamsFixture();
+    const group = await scene.addDeadLetters(
+      'orders',
+      'mail',
+      [{ to: '<b>ann</b>' }],
+      new Error('<i>no</i> such address'),
+    );
     const page = await visit(`${(await open({ streams: scene.streams }, { token: TOKEN })).url}#token=${TOKEN}`);
     await heading(page, 'The group mail of orders has dead letters.');
     await page.click('.dead summary');
@@ -125,7 +130,7 @@ describe.runIf(isInstalled('chromium'))('inspection page', () => {
     await page.click('[aria-label="Pause orders mail"]');
     await page.click('dialog .go');
     await page.waitForSelector('td:text-is("mail (paused)")');
-    expect([(await group.status()).isPaused, mistakes]).toEqual([true, []]);
+    expect([(await group.status()).isPaused, pageErrors]).toEqual([true, []]);
   });
 
   it('keeps the cluster status up to date as members are killed', async () => {
@@ -333,6 +338,6 @@ describe.runIf(isInstalled('chromium'))('inspection page', () => {
   });
 
   it('raised no uncaught errors during the preceding tests', () => {
-    expect(mistakes).toEqual([]);
+    expect(pageErrors).toEqual([]);
   });
 });

@@ -8,31 +8,35 @@ import {
   type StreamsView,
 } from '../../../src/entries/inspect.js';
 import { openShards } from '../../../src/entries/shards.js';
-import { Logs } from '../streams.js';
+import { StreamsFixture } from '../streams.js';
 import { ask, command, TOKEN } from './ask.js';
 
-class Inspected extends Logs {
+class InspectedStreams extends StreamsFixture {
   open(parts: PartsOrEngines = { part: this.streams }, options: InspectOptions = {}): Inspection {
     const inspection = inspect(parts, { clock: this.clock, ...options });
     onTestFinished(() => inspection.close());
     return inspection;
   }
 
-  async look(inspection = this.open()): Promise<{ readonly status: StreamsView; readonly verdict?: object }> {
+  async readStatus(inspection = this.open()): Promise<{ readonly status: StreamsView; readonly verdict?: object }> {
     return (await this.within(450, ask(inspection, '/status'))).json.parts.part as never;
   }
 }
 
 describe('inspecting Streams', () => {
   it('shows streams, groups, lag and dead letters, and summarizes the problems', async () => {
-    const scene = new Inspected();
-    expect(await scene.look()).toMatchObject({ kind: 'streams', status: { streams: [] }, verdict: { level: 'well' } });
+    const scene = new InspectedStreams();
+    expect(await scene.readStatus()).toMatchObject({
+      kind: 'streams',
+      status: { streams: [] },
+      verdict: { level: 'well' },
+    });
     const orders = scene.streams.stream('orders');
     await orders.group('late').seek('start');
-    await (await scene.kill('orders', 'mail', [{ to: 'ann' }])).pause();
+    await (await scene.addDeadLetters('orders', 'mail', [{ to: 'ann' }])).pause();
     await scene.append('orders', [2, 3]);
     await scene.streams.engine.trim(await orders.status(), 0, 1);
-    const { status, verdict } = await scene.look();
+    const { status, verdict } = await scene.readStatus();
     expect(status.streams).toMatchObject([{ name: 'orders', records: 2, bounds: [{ start: 1, end: 3 }] }]);
     const letter = { data: '{"to":"ann"}', offset: 0, attempts: 1, error: 'no such address' };
     expect(status.groups).toMatchObject([
@@ -49,30 +53,30 @@ describe('inspecting Streams', () => {
   });
 
   it('caps the number of streams, groups, partitions and dead letters, and truncates their data', async () => {
-    const scene = new Inspected();
+    const scene = new InspectedStreams();
     await scene.streams.stream('z', { partitions: 11 }).status();
-    await scene.kill('z', 'mail', Array<string>(11).fill('x'.repeat(3000)));
+    await scene.addDeadLetters('z', 'mail', Array<string>(11).fill('x'.repeat(3000)));
     for (let at = 0; at < 50; at++) await scene.streams.stream(`s${at}`).group('g').pause();
-    const { streams, groups, moreStreams, moreGroups } = (await scene.look()).status;
+    const { streams, groups, moreStreams, moreGroups } = (await scene.readStatus()).status;
     expect([streams.length, moreStreams, groups.length, moreGroups]).toEqual([50, 1, 50, 1]);
     const { dead, partitions, deadLetters } = groups[0]!;
     expect([dead, partitions.length, deadLetters.length, deadLetters[0]!.data.length]).toEqual([11, 10, 10, 2001]);
   });
 
   it('still serves the status but fails readiness while the engine hangs', async () => {
-    const scene = new Inspected();
+    const scene = new InspectedStreams();
     const inspection = scene.open();
     scene.before = () => new Promise(() => {});
-    expect((await scene.look(inspection)).status.problem).toBe('it has not answered yet');
+    expect((await scene.readStatus(inspection)).status.problem).toBe('it has not answered yet');
     expect((await scene.within(10_000, ask(inspection, '/readyz'))).status).toBe(503);
-    expect(await scene.look(inspection)).toMatchObject({ verdict: { level: 'down' } });
+    expect(await scene.readStatus(inspection)).toMatchObject({ verdict: { level: 'down' } });
   });
 
   it('pauses, resumes and seeks a group given the token, and creates nothing for a misspelt name', async () => {
-    const scene = new Inspected();
+    const scene = new InspectedStreams();
     const [inspection, group] = [
       scene.open({ part: scene.streams }, { token: TOKEN }),
-      await scene.kill('orders', 'mail', [1, 2]),
+      await scene.addDeadLetters('orders', 'mail', [1, 2]),
     ];
     const give = async (name: string, args: object = {}, headers?: object): Promise<number> =>
       (await command(inspection, `part/${name}`, { stream: 'orders', group: 'mail', ...args }, headers)).status;
@@ -89,8 +93,8 @@ describe('inspecting Streams', () => {
 });
 
 it('a consumer replays dead letters, and warns when it has stalled for a minute', async () => {
-  const scene = new Inspected();
-  await scene.kill('orders', 'mail', [1]);
+  const scene = new InspectedStreams();
+  await scene.addDeadLetters('orders', 'mail', [1]);
   const part = scene.streams.stream('orders').consume('mail', ({ data }) => data === 1 || new Promise(() => {}));
   const inspection = scene.open({ part });
   const replay = command(scene.open({ part }, { token: TOKEN }), 'part/replay-dead');
@@ -98,57 +102,61 @@ it('a consumer replays dead letters, and warns when it has stalled for a minute'
   expect((await scene.within(2000, replay)).text).toMatch(/"replayed": ?1/);
   await scene.append('orders', [2]);
   await scene.clock.run(59_000);
-  expect((await scene.look(inspection)).verdict ?? null).toBeNull();
+  expect((await scene.readStatus(inspection)).verdict ?? null).toBeNull();
   await scene.clock.run(1000);
   const verdict = 'The consumer of orders in the group mail is stalled in partition 0.';
-  expect(await scene.look(inspection)).toMatchObject({ kind: 'consumer', verdict: { verdict } });
+  expect(await scene.readStatus(inspection)).toMatchObject({ kind: 'consumer', verdict: { verdict } });
 });
 
 it('shows shards per member, and warns about unowned shards', async () => {
-  const scene = new Inspected();
+  const scene = new InspectedStreams();
   const store = memoryStore({ clock: scene.clock });
   const part = await openShards(store, { name: 'rooms', count: 4, owns: false });
   await scene.clock.run(1000);
-  expect(await scene.look(scene.open({ part }))).toMatchObject({ verdict: { verdict: '4 shards have no owner.' } });
+  expect(await scene.readStatus(scene.open({ part }))).toMatchObject({
+    verdict: { verdict: '4 shards have no owner.' },
+  });
   const owner = await openShards(store, { name: 'rooms', count: 4, id: 'a' });
   await scene.clock.run(5000);
   const status = { count: 4, free: 0, members: [{ id: 'a', shards: 4 }] };
-  expect(await scene.look(scene.open({ part }))).toMatchObject({ kind: 'shards', status });
+  expect(await scene.readStatus(scene.open({ part }))).toMatchObject({ kind: 'shards', status });
   await scene.within(1000, Promise.all([part.close(), owner.close()]));
   await store.close();
 });
 
 it('sorts groups by lag, and does not warn about lagging groups that have a consumer', async () => {
-  const scene = new Inspected();
+  const scene = new InspectedStreams();
   for (const [name, records] of Object.entries({ a: [1, 2], b: [1, 2, 3], c: [1] })) {
     await scene.streams.stream(name).group('g').seek('start');
     await scene.append(name, records);
     scene.streams.stream(name).consume('g', () => new Promise(() => {}));
   }
   await scene.clock.run(1000);
-  const { status, verdict } = await scene.look();
+  const { status, verdict } = await scene.readStatus();
   expect([status.groups.map(({ lag }) => lag), verdict]).toMatchObject([[3, 2, 1], { level: 'well' }]);
 });
 
 it('warns when a consumer reports problems', async () => {
-  const scene = new Inspected();
+  const scene = new InspectedStreams();
   const part = { status: () => ({ problems: [{}], partitions: [] }), replayDead() {} };
-  expect((await scene.look(scene.open({ part }))).verdict).toMatchObject({ level: 'warning' });
+  expect((await scene.readStatus(scene.open({ part }))).verdict).toMatchObject({ level: 'warning' });
 });
 
 it('splits the limit of 50 dead letters evenly between groups', async () => {
-  const scene = new Inspected();
-  for (const name of 'abcdef') await scene.kill(name, 'mail', Array<number>(9).fill(1));
-  expect((await scene.look()).status.groups.map(({ deadLetters }) => deadLetters.length)).toEqual(Array(6).fill(8));
+  const scene = new InspectedStreams();
+  for (const name of 'abcdef') await scene.addDeadLetters(name, 'mail', Array<number>(9).fill(1));
+  expect((await scene.readStatus()).status.groups.map(({ deadLetters }) => deadLetters.length)).toEqual(
+    Array(6).fill(8),
+  );
 });
 
 it('lists partitions that lost records first, then the rest by descending lag', async () => {
-  const scene = new Inspected();
+  const scene = new InspectedStreams();
   await scene.streams.stream('orders', { partitions: 3 }).group('mail').seek('start');
   vi.spyOn(scene.streams.engine, 'bounds').mockResolvedValue([
     { start: 0, end: 5, bytes: 0 },
     { start: 0, end: 7, bytes: 0 },
     { start: 1, end: 2, bytes: 0 },
   ]);
-  expect((await scene.look()).status.groups[0]!.partitions.map(({ partition }) => partition)).toEqual([2, 1, 0]);
+  expect((await scene.readStatus()).status.groups[0]!.partitions.map(({ partition }) => partition)).toEqual([2, 1, 0]);
 });

@@ -27,30 +27,30 @@ import {
 import { ownMetrics } from '../../../src/tools/metrics/metrics.js';
 
 /** A placeholder source. It is never read, because only the metric definitions are needed. */
-const nothing = {} as never;
+const stub = {} as never;
 
 /** The metric definitions of every collector by name, plus the built-in metrics of `Metrics`. */
 export const catalog: Readonly<Record<string, readonly Pick<Metric, 'type' | 'name' | 'help' | 'labels'>[]>> = {
-  raftMetrics: raftMetrics(nothing).metrics,
-  transportMetrics: transportMetrics(nothing).metrics,
-  primaryBackupMetrics: primaryBackupMetrics(nothing).metrics,
-  sessionMetrics: sessionMetrics(nothing).metrics,
-  capacityMetrics: capacityMetrics(nothing).metrics,
-  storeMetrics: storeMetrics(nothing).metrics,
-  membershipMetrics: membershipMetrics(nothing).metrics,
-  rpcMetrics: rpcMetrics(nothing).metrics,
-  serverMetrics: serverMetrics(nothing).metrics,
-  limitMetrics: limitMetrics(nothing).metrics,
-  breakerMetrics: breakerMetrics(nothing).metrics,
-  cacheMetrics: cacheMetrics(nothing).metrics,
+  raftMetrics: raftMetrics(stub).metrics,
+  transportMetrics: transportMetrics(stub).metrics,
+  primaryBackupMetrics: primaryBackupMetrics(stub).metrics,
+  sessionMetrics: sessionMetrics(stub).metrics,
+  capacityMetrics: capacityMetrics(stub).metrics,
+  storeMetrics: storeMetrics(stub).metrics,
+  membershipMetrics: membershipMetrics(stub).metrics,
+  rpcMetrics: rpcMetrics(stub).metrics,
+  serverMetrics: serverMetrics(stub).metrics,
+  limitMetrics: limitMetrics(stub).metrics,
+  breakerMetrics: breakerMetrics(stub).metrics,
+  cacheMetrics: cacheMetrics(stub).metrics,
   logMetrics: logMetrics(countLines(() => {})).metrics,
-  transactionMetrics: transactionMetrics(nothing).metrics,
-  commitMetrics: commitMetrics(nothing).metrics,
-  jobMetrics: jobMetrics({ engine: nothing }, { onError: () => {} }).metrics,
-  workerMetrics: workerMetrics(nothing).metrics,
-  streamMetrics: streamMetrics({ engine: nothing }, { onError: () => {} }).metrics,
-  consumerMetrics: consumerMetrics(nothing).metrics,
-  shardMetrics: shardMetrics(nothing).metrics,
-  replicaRouterMetrics: replicaRouterMetrics(nothing).metrics,
+  transactionMetrics: transactionMetrics(stub).metrics,
+  commitMetrics: commitMetrics(stub).metrics,
+  jobMetrics: jobMetrics({ engine: stub }, { onError: () => {} }).metrics,
+  workerMetrics: workerMetrics(stub).metrics,
+  streamMetrics: streamMetrics({ engine: stub }, { onError: () => {} }).metrics,
+  consumerMetrics: consumerMetrics(stub).metrics,
+  shardMetrics: shardMetrics(stub).metrics,
+  replicaRouterMetrics: replicaRouterMetrics(stub).metrics,
   [Metrics.name]: ownMetrics,
 };

@@ -4,14 +4,14 @@ import { QuorateError } from '../../../src/entries/core.js';
 import { Traces } from './real-opentelemetry.js';
 
 type Run = () => Promise<unknown>;
-const nothing: Run = () => Promise.resolve();
+const noop: Run = () => Promise.resolve();
 
 /**
  * Publishes an operation on its diagnostics channel as the library does, and returns the message with the fields that
  * subscribers added.
  */
-async function traced(name: string, facts: object, run = nothing): Promise<object> {
-  const work: { around?: (run: Run) => Promise<unknown> } = { ...facts };
+async function traced(name: string, fields: object, run = noop): Promise<object> {
+  const work: { around?: (run: Run) => Promise<unknown> } = { ...fields };
   channel(`tracing:quorate:${name}:start`).publish(work);
   await (work.around?.(run) ?? run());
   return { ...work, around: undefined };
@@ -21,9 +21,9 @@ it.each([
   [['request', 'serve'], { channel: 'x' }, 'caller > request x > serve x'],
   [['outbox', 'relay', 'inbox'], { name: 'x' }, 'caller > create x > send x > process x'],
   [['job-add', 'job-run'], { queue: 'x', ids: ['1'] }, 'caller > send x > process x'],
-])('propagates a trace through %j, regardless of the span active at each step', async (steps, facts, path) => {
+])('propagates a trace through %j, regardless of the span active at each step', async (steps, fields, path) => {
   const traces = new Traces();
-  let work: object = facts;
+  let work: object = fields;
   for (const step of steps)
     work = await traces.within(step === steps[0] ? 'caller' : 'other', () => traced(step, work));
   expect(traces.paths(path.split(' > ').at(-1)!)).toEqual([path]);
@@ -38,9 +38,9 @@ it.each([
   ['serve', { channel: 'x' }, 'inner'],
   ['propose', {}, 'inner'],
   ['batch', {}, 'inner'],
-])('a span started inside %s %j with no trace context has the path %s', async (name, facts, path) => {
+])('a span started inside %s %j with no trace context has the path %s', async (name, fields, path) => {
   const traces = new Traces();
-  await traces.within('caller', () => traced(name, facts, () => traces.within('inner', nothing)));
+  await traces.within('caller', () => traced(name, fields, () => traces.within('inner', noop)));
   expect(traces.paths('inner')).toEqual([path]);
 });
 

@@ -27,8 +27,8 @@ import { catalog } from './catalog.js';
 import { valuesOf, type Values } from './values.js';
 
 /** Sums the series whose names start with `prefix`. */
-function sumOf(values: Values, begin: string): number {
-  return Object.entries(values).reduce((sum, [series, value]) => sum + (series.startsWith(begin) ? value : 0), 0);
+function sumOf(values: Values, prefix: string): number {
+  return Object.entries(values).reduce((sum, [series, value]) => sum + (series.startsWith(prefix) ? value : 0), 0);
 }
 
 describe('raftMetrics', () => {

@@ -3,7 +3,7 @@ import { QuorateError } from '../../../src/entries/core.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { countInBackground } from '../../../src/tools/metrics/collectors/counting.js';
 
-async function counting() {
+async function startCounting() {
   const clock = new VirtualClock();
   const end = new AbortController();
   const count = vi.fn(() => Promise.resolve({ at: clock.now() }));
@@ -17,7 +17,7 @@ async function counting() {
 }
 
 it('returns no counts after a failed refresh, until the next refresh succeeds', async () => {
-  const { clock, count, onError, read } = await counting();
+  const { clock, count, onError, read } = await startCounting();
   count.mockRejectedValueOnce(new Error('away'));
   await clock.run(70);
   expect([read(), onError.mock.calls.length]).toEqual([null, 1]);
@@ -28,7 +28,7 @@ it('returns no counts after a failed refresh, until the next refresh succeeds', 
 it.each(['its signal', 'a closed engine'])(
   'background counting ends without an error when stopped by %s',
   async (why) => {
-    const { clock, count, end, onError, read } = await counting();
+    const { clock, count, end, onError, read } = await startCounting();
     if (why === 'its signal') end.abort();
     else count.mockRejectedValueOnce(new QuorateError('closed', 'closed'));
     await clock.run(300);
@@ -37,7 +37,7 @@ it.each(['its signal', 'a closed engine'])(
 );
 
 it('drops stale counts after a long process freeze', async () => {
-  const { clock, read } = await counting();
+  const { clock, read } = await startCounting();
   clock.advance(40_067);
   expect(read()).toEqual({ at: 0, ageMs: 40_070 });
   clock.advance(1);

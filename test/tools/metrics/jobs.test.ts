@@ -5,8 +5,8 @@ import { QuorateError } from '../../../src/entries/core.js';
 import { memoryJobs } from '../../../src/entries/jobs/embedded.js';
 import { jobMetrics, Metrics, workerMetrics, type CountingOptions } from '../../../src/entries/metrics.js';
 import { retryDead } from '../../../src/services/jobs/operate.js';
-import { claimOf } from '../../services/jobs/embedded/drafts.js';
-import { Queues } from '../queues.js';
+import { claimOf } from '../../services/jobs/embedded/job-builders.js';
+import { QueuesFixture } from '../queues.js';
 import { Traces } from './real-opentelemetry.js';
 
 const linesOf = (metrics: Metrics): string[] =>
@@ -16,7 +16,7 @@ const linesOf = (metrics: Metrics): string[] =>
     .filter((line) => /^quorate_(jobs|worker)/.test(line));
 
 describe('jobMetrics', () => {
-  async function measured(scene: Queues, options?: CountingOptions): Promise<[Metrics, errors: unknown[]]> {
+  async function measured(scene: QueuesFixture, options?: CountingOptions): Promise<[Metrics, errors: unknown[]]> {
     const [metrics, errors] = [new Metrics(), [] as unknown[]];
     metrics.add(jobMetrics(scene.jobs, { clock: scene.clock, onError: (error) => errors.push(error), ...options }));
     await scene.clock.run(0);
@@ -24,8 +24,8 @@ describe('jobMetrics', () => {
   }
 
   it('exports the counts of each queue without querying the engine on a scrape', async () => {
-    const scene = new Queues();
-    const mail = await scene.kill('mail', [1]);
+    const scene = new QueuesFixture();
+    const mail = await scene.addDeadJobs('mail', [1]);
     await scene.within(3000, mail.addMany([{ input: 1 }, { input: 2, delayMs: 60_000 }]));
     const [metrics] = await measured(scene);
     await scene.within(500, mail.pause());
@@ -49,7 +49,7 @@ describe('jobMetrics', () => {
   });
 
   it('counts the failed jobs among many cancelled ones, until they are retried', async () => {
-    const scene = new Queues();
+    const scene = new QueuesFixture();
     await using jobs = memoryJobs();
     const mail = jobs.queue('mail');
     const ids = Array.from({ length: 200 }, (_, at) => `${at}`);
@@ -71,7 +71,7 @@ describe('jobMetrics', () => {
     ['refuses', () => Promise.reject(new QuorateError('unavailable', 'connection refused')), 10_001],
     ['hangs', () => new Promise(() => {}), 30_001],
   ])('omits the counts and calls `onError` while the engine %s', async (_, before, ms) => {
-    const scene = new Queues();
+    const scene = new QueuesFixture();
     await scene.jobs.queue('mail').pause();
     const [metrics, errors] = await measured(scene);
     const working = scene.before;
@@ -84,14 +84,14 @@ describe('jobMetrics', () => {
   });
 
   it('omits stale counts after a long process freeze', async () => {
-    const scene = new Queues();
+    const scene = new QueuesFixture();
     const [metrics] = await measured(scene);
     scene.clock.advance(50_001);
     expect(linesOf(metrics)).toEqual(['quorate_jobs_up 0']);
   });
 
   it.each(['its signal', 'close'])('ends without an error when stopped by %s', async (end) => {
-    const [scene, controller] = [new Queues(), new AbortController()];
+    const [scene, controller] = [new QueuesFixture(), new AbortController()];
     const [metrics, errors] = await measured(scene, { signal: controller.signal });
     if (end === 'close') await scene.jobs.close();
     else controller.abort();
@@ -101,12 +101,12 @@ describe('jobMetrics', () => {
   });
 
   it('rejects an argument that is not a `Jobs`', () => {
-    expect(() => jobMetrics(new Queues().jobs.queue('mail') as never)).toThrow('jobs.engine');
+    expect(() => jobMetrics(new QueuesFixture().jobs.queue('mail') as never)).toThrow('jobs.engine');
   });
 });
 
 it('workerMetrics counts attempts, and how long they waited and ran', async () => {
-  const scene = new Queues();
+  const scene = new QueuesFixture();
   const mail = scene.jobs.queue<boolean>('mail', { maxAttempts: 2, backoffMs: 0 });
   await scene.within(5000, mail.add(true));
   const metrics = new Metrics();
@@ -131,7 +131,7 @@ it('workerMetrics counts attempts, and how long they waited and ran', async () =
 
 describe('job spans', () => {
   it('traces a job from `add` through each attempt into the handler', async () => {
-    const [scene, traces] = [new Queues(), new Traces()];
+    const [scene, traces] = [new QueuesFixture(), new Traces()];
     const mail = scene.jobs.queue('mail', { backoffMs: 0 });
     mail.work(async ({ attempt }) => {
       if (attempt === 1) throw new Error('no such address');
@@ -156,7 +156,7 @@ describe('job spans', () => {
   });
 
   it('keeps the traces of batched calls separate, and traces child jobs', async () => {
-    const [scene, traces] = [new Queues(), new Traces()];
+    const [scene, traces] = [new QueuesFixture(), new Traces()];
     const mail = scene.jobs.queue('mail');
     mail.work(() => {});
     const a = traces.within('a', () => mail.add(1, { children: [mail.child(2)] }));
@@ -169,7 +169,7 @@ describe('job spans', () => {
   });
 
   it('marks the span with the abort reason, even if the handler never returns', async () => {
-    const [scene, traces] = [new Queues(), new Traces()];
+    const [scene, traces] = [new QueuesFixture(), new Traces()];
     const mail = scene.jobs.queue('mail', { timeoutMs: 100, maxAttempts: 1 });
     mail.work(() => new Promise(() => {}));
     await scene.within(2000, mail.add(1));
@@ -177,7 +177,7 @@ describe('job spans', () => {
   });
 
   it('stores no trace context while tracing is off, so the job starts a new trace', async () => {
-    const scene = new Queues();
+    const scene = new QueuesFixture();
     const mail = scene.jobs.queue('mail');
     await scene.within(1, mail.add(1, { id: 'a' }));
     expect((await scene.engine.get('mail', 'a'))?.meta).not.toContain('trace');

@@ -14,7 +14,7 @@ import {
 import { StoreCluster } from '../../services/coordination/embedded/store-cluster.js';
 
 /** Creates stub functions that record their name and arguments in `calls`. */
-function recorded(): {
+function callRecorder(): {
   readonly calls: unknown[][];
   readonly record: (name: string) => (...values: unknown[]) => void;
 } {
@@ -32,7 +32,7 @@ const error = new Error('broken');
 
 describe('log adapters', () => {
   it('`pinoLog` passes the fields before the message, and renames `error` to `err`', () => {
-    const { calls, record } = recorded();
+    const { calls, record } = callRecorder();
     const levels = ['trace', 'debug', 'info', 'warn', 'error', 'fatal'] as const;
     const logger = Object.fromEntries(levels.map((level) => [level, record(level)]));
     const log = pinoLog(logger as Parameters<typeof pinoLog>[0]);
@@ -45,7 +45,7 @@ describe('log adapters', () => {
   });
 
   it("`winstonLog` passes the message before the fields, and maps to winston's levels", () => {
-    const { calls, record } = recorded();
+    const { calls, record } = callRecorder();
     const log = winstonLog({ log: record('log') });
     log('fatal', 'over', { error });
     log('trace', 'step');
@@ -56,7 +56,7 @@ describe('log adapters', () => {
   });
 
   it("passes `err` to pino unchanged, and respects an error's `toJSON` redaction", () => {
-    const { calls, record } = recorded();
+    const { calls, record } = callRecorder();
     const careful = Object.assign(new Error('refused'), { token: 'hunter2' });
     Object.defineProperty(careful, 'toJSON', { value: () => ({ status: 401 }) });
     pinoLog({ warn: record('warn') } as never)('warn', 'a', { err: error, other: careful });
@@ -88,7 +88,7 @@ describe('log adapters', () => {
 
   it('`logEvents` logs the events of a node', async () => {
     const cluster = await StoreCluster.start();
-    const { calls, record } = recorded();
+    const { calls, record } = callRecorder();
     const member = cluster.members.get('a')!;
     logEvents(member.node, record('log'));
     await cluster.kill(cluster.leader === 'a' ? 'b' : cluster.leader!);

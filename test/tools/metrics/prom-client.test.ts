@@ -13,7 +13,7 @@ const OPEN = 'application/openmetrics-text; version=1.0.0';
 const jobs = (read = () => 1) => collector(read, [gauge('jobs', 'Jobs.', (count) => count)]);
 
 /** Registers a `Metrics` with a mock registry that already contains a histogram named `http`. */
-function registered(contentType = 'text/plain') {
+function mockRegistry(contentType = 'text/plain') {
   const all = new Map<string, Registered>([['http', { name: 'http', type: 'histogram' }]]);
   const metrics = new Metrics();
   const stop = registerMetrics(metrics, {
@@ -29,7 +29,7 @@ function registered(contentType = 'text/plain') {
 }
 
 it('a registry keeps a metric until the last of its collectors is removed', () => {
-  const { all, metrics } = registered();
+  const { all, metrics } = mockRegistry();
   const removals = ['a', 'b', 'c'].map((queue) => metrics.add(jobs(), { queue }));
   expect(
     removals.map((remove) => {
@@ -40,7 +40,7 @@ it('a registry keeps a metric until the last of its collectors is removed', () =
 });
 
 it('unregistering removes all quorate metrics from the registry', () => {
-  const { all, metrics, stop } = registered();
+  const { all, metrics, stop } = mockRegistry();
   expect(all.has('quorate_metrics_errors_total')).toBe(true);
   stop();
   metrics.add(jobs());
@@ -50,14 +50,14 @@ it('unregistering removes all quorate metrics from the registry', () => {
 it.each(['http_total', 'http_count_total'])(
   "rejects %s because it clashes with the registry's `http` histogram",
   (name) => {
-    const { metrics } = registered();
+    const { metrics } = mockRegistry();
     expect(() => metrics.add(collector(() => 1, [counter(name, 'Calls.', () => 1)]))).toThrow('already has http');
     expect(metrics.render().body).not.toContain('http');
   },
 );
 
 it('each scrape of a registry reads the collectors once', async () => {
-  const { all, metrics } = registered();
+  const { all, metrics } = mockRegistry();
   const read = vi.fn(() => 1);
   metrics.add(jobs(read));
   for (const scrapes of [1, 2, 3]) {
@@ -67,7 +67,7 @@ it('each scrape of a registry reads the collectors once', async () => {
 });
 
 it('a registry gets the series of all collectors, to be summed over workers', async () => {
-  const { all, metrics } = registered();
+  const { all, metrics } = mockRegistry();
   const values = [2, 3, 5].map((value) => ({ value, labels: { queue: `q${value}` } }));
   for (const { value, labels } of values)
     metrics.add(
@@ -87,7 +87,7 @@ it.each([
   ['text/plain', 'runs_total', ['bucket', 'bucket', 'sum', 'count']],
   [OPEN, 'runs', ['bucket', 'bucket']],
 ])("names series according to the registry's content type %s", async (type, name, endings) => {
-  const { all, metrics } = registered(type);
+  const { all, metrics } = mockRegistry(type);
   const drift = { limits: [-1], within: [2], count: 3, sum: -7 };
   metrics.add(collector(() => 1, [counter('runs_total', 'Runs.', () => 1), histogram('drift', 'Drift.', () => drift)]));
   expect(await all.get('runs_total')!.getForPromString!()).toMatchObject({ name });
@@ -97,7 +97,7 @@ it.each([
 });
 
 it('ignores a rename or reset by the registry, and returns no values for a failing collector', async () => {
-  const { all, metrics } = registered();
+  const { all, metrics } = mockRegistry();
   metrics.add(jobs(() => JSON.parse('{')));
   const metric = Object.assign(all.get('jobs')!, { name: 'other' });
   metric.reset!();

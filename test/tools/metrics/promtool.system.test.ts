@@ -15,7 +15,7 @@ import {
   transportMetrics,
 } from '../../../src/entries/metrics.js';
 import { isInstalled } from '../../support/servers/installed.js';
-import { temporaryDirectory } from '../../io/storage/temporary-place.js';
+import { temporaryDirectory } from '../../io/storage/temporary-journal.js';
 import { freePorts } from '../../e2e/process/free-ports.js';
 import { ALERTS, queries } from './operations.js';
 import { promtool } from './promtool.js';

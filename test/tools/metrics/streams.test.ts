@@ -1,7 +1,7 @@
 import * as api from '@opentelemetry/api';
 import { describe, expect, it } from 'vitest';
 import { consumerMetrics, Metrics, shardMetrics, streamMetrics, type Collector } from '../../../src/entries/metrics.js';
-import { Logs } from '../streams.js';
+import { StreamsFixture } from '../streams.js';
 import { Traces } from './real-opentelemetry.js';
 
 function linesOf<Source>(collector: Collector<Source>): string[] {
@@ -12,8 +12,8 @@ function linesOf<Source>(collector: Collector<Source>): string[] {
 
 describe('streamMetrics', () => {
   it('exports streams and groups from one `list` call, without querying the engine on a scrape', async () => {
-    const scene = new Logs();
-    await scene.kill('orders', 'mail', [1]);
+    const scene = new StreamsFixture();
+    await scene.addDeadLetters('orders', 'mail', [1]);
     await scene.append('orders', [2, 3]);
     await scene.streams.stream('orders').group('late').pause();
     scene.lists = 0;
@@ -36,7 +36,7 @@ describe('streamMetrics', () => {
   });
 
   it('omits the counts while the engine hangs, and does not recreate a deleted stream', async () => {
-    const [scene, errors] = [new Logs(), [] as unknown[]];
+    const [scene, errors] = [new StreamsFixture(), [] as unknown[]];
     const { engine } = scene.streams;
     await scene.append('orders', [1]);
     const [working, bounds] = [scene.before, engine.bounds.bind(engine)];
@@ -52,7 +52,7 @@ describe('streamMetrics', () => {
 });
 
 it("consumerMetrics reports a consumer's counts and how long it has been stalled", async () => {
-  const scene = new Logs();
+  const scene = new StreamsFixture();
   const handler = ({ data }: { data: unknown }): unknown =>
     data === 'bad' ? Promise.reject(new Error('no')) : data === 'good' || new Promise(() => {});
   const consumer = scene.streams.stream('orders').consume('mail', handler, { maxAttempts: 2, backoffMs: 1 });
@@ -77,24 +77,24 @@ it('shardMetrics counts shards and members', () => {
 
 describe('stream spans', () => {
   it('traces a record from `append` to each attempt, including a dead-letter replay', async () => {
-    const [scene, traces] = [new Logs(), new Traces()];
+    const [scene, traces] = [new StreamsFixture(), new Traces()];
     const orders = scene.streams.stream('orders');
-    let isMended = false;
-    const handler = () => (isMended ? traces.within('smtp', async () => {}) : Promise.reject(new Error('no address')));
+    let isFixed = false;
+    const handler = () => (isFixed ? traces.within('smtp', async () => {}) : Promise.reject(new Error('no address')));
     const consumer = orders.consume('mail', handler, { maxAttempts: 1 });
     await scene.within(
       2000,
       traces.within('checkout', () => orders.append({ id: 'a', data: 1 })),
     );
-    isMended = true;
+    isFixed = true;
     await scene.within(
       2000,
       traces.within('operator', () => consumer.replayDead()),
     );
     expect(traces.paths('smtp')).toEqual(['checkout > send orders > process orders > smtp']);
     const about = { 'messaging.destination.name': 'orders', 'messaging.message.id': 'a' };
-    const place = { 'messaging.consumer.group.name': 'mail', 'messaging.destination.partition.id': '0' };
-    const attributes = { ...about, ...place, 'messaging.operation.type': 'process', 'quorate.stream.offset': 0 };
+    const location = { 'messaging.consumer.group.name': 'mail', 'messaging.destination.partition.id': '0' };
+    const attributes = { ...about, ...location, 'messaging.operation.type': 'process', 'quorate.stream.offset': 0 };
     expect(traces.spans.filter(({ name }) => name.includes('orders')).sort((a, b) => a.kind - b.kind)).toMatchObject([
       { kind: api.SpanKind.PRODUCER, attributes: { ...about, 'messaging.operation.type': 'send' } },
       { kind: api.SpanKind.CONSUMER, attributes, status: { code: api.SpanStatusCode.ERROR, message: 'no address' } },
@@ -103,7 +103,7 @@ describe('stream spans', () => {
   });
 
   it('keeps the traces of batched appends separate, and starts a new trace for a bad header', async () => {
-    const [scene, traces] = [new Logs(), new Traces()];
+    const [scene, traces] = [new StreamsFixture(), new Traces()];
     const orders = scene.streams.stream('orders');
     await traces.within('start', async () => orders.consume('mail', () => {}));
     const appends = [...'ab'].map((root) => traces.within(root, () => orders.append({ data: root })));

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { inspect } from '../../../src/entries/inspect.js';
 import { type ProgramOptions } from '../../../src/entries/supervisor.js';
-import { Agents, leftOf, next, outputOf, shell, statusOf } from './agents.js';
+import { Agents, countProcesses, nextEvent, outputOf, shell, statusOf } from './agents.js';
 
 const agents = new Agents();
 const SLEEP = 'exec sleep 1000';
@@ -20,9 +20,9 @@ describe('an agent', () => {
       waits: { atOnce: 9 },
       programs: { a: { command: shell('exit 1') } },
     });
-    await next(agent, 'program-exited');
-    await next(agent, 'program-exited');
-    await next(agent, 'program-exited');
+    await nextEvent(agent, 'program-exited');
+    await nextEvent(agent, 'program-exited');
+    await nextEvent(agent, 'program-exited');
     expect(readdirSync(join(directory, 'programs/a')).length).toBeLessThanOrEqual(2);
   });
 
@@ -84,7 +84,7 @@ describe('an agent', () => {
 
   it("does not mistake a program's exit code 125 for a start failure", async () => {
     const agent = await agents.open({ programs: { a: { command: shell('exit 125') } } });
-    expect((await next(agent, 'program-exited')).message).toBe('a ended with code 125');
+    expect((await nextEvent(agent, 'program-exited')).message).toBe('a ended with code 125');
   });
 
   it.each(['env', 'with=sign'])(
@@ -98,7 +98,7 @@ describe('an agent', () => {
         directory,
         programs: { a: { command: [program], env, restart: 'temporary' } },
       });
-      await next(agent, 'program-exited');
+      await nextEvent(agent, 'program-exited');
       const [run] = readdirSync(join(directory, 'programs/a'));
       const found = outputOf(join(directory, 'programs/a', run!)).split('\0');
       expect(Object.entries(env).filter(([name, value]) => !found.includes(`${name}=${value}`))).toEqual([]);
@@ -119,9 +119,9 @@ describe('an agent', () => {
     const agent = await agents.open({ programs: { a: { command: shell('sleep 1000 & sleep 1000') } } });
     await agent.ready();
     const { run } = statusOf(agent, 'a');
-    await expect.poll(() => leftOf(run!)).toBe(3);
+    await expect.poll(() => countProcesses(run!)).toBe(3);
     await agent.close();
-    expect(leftOf(run!)).toBe(0);
+    expect(countProcesses(run!)).toBe(0);
   });
 
   it('sends SIGKILL to a program that does not exit within `stopMs`', async () => {
@@ -130,7 +130,7 @@ describe('an agent', () => {
     await agent.ready();
     const { run } = statusOf(agent, 'a');
     await expect.poll(() => outputOf(run!)).toBe('ready\n');
-    const exited = next(agent, 'program-exited');
+    const exited = nextEvent(agent, 'program-exited');
     agent.restart('a');
     expect((await exited).message).toBe('a was ended by SIGKILL');
   });
@@ -163,7 +163,7 @@ describe('an agent', () => {
       return (await inspection(new Request(`http://localhost/${path}`, { headers, ...post }))).json();
     };
     expect(JSON.stringify(await ask('status/agent'))).toContain('"state":"ready"');
-    const started = next(agent, 'program-started');
+    const started = nextEvent(agent, 'program-started');
     await ask('commands/agent/restart', { program: 'a' });
     await started;
   });
@@ -190,7 +190,7 @@ describe('an agent', () => {
     await agent.ready();
     rmSync(join(directory, 'programs/a'), { recursive: true });
     process.kill(statusOf(agent, 'a').pid!, 'SIGKILL');
-    await next(agent, 'program-started');
+    await nextEvent(agent, 'program-started');
     await agent.ready();
   });
 
@@ -208,9 +208,9 @@ describe('an agent', () => {
     const [a, b, c] = ['a', 'b', 'c'].map((name) => statusOf(first, name));
     await first.leave();
     const second = await agents.open({ directory, programs: { a: { command }, b: { command, env: { X: '1' } } } });
-    await next(second, 'program-started', 'b');
-    await expect.poll(() => leftOf(c!.run!)).toBe(0);
+    await nextEvent(second, 'program-started', 'b');
+    await expect.poll(() => countProcesses(c!.run!)).toBe(0);
     expect(statusOf(second, 'a').pid).toBe(a!.pid);
-    expect(leftOf(b!.run!)).toBe(0);
+    expect(countProcesses(b!.run!)).toBe(0);
   });
 });

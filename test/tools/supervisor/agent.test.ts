@@ -9,7 +9,7 @@ import { writeJson } from '../../../src/tools/supervisor/agent/state-files.js';
 import { parseNotice } from '../../../src/tools/supervisor/notify.js';
 import { RunFolders } from '../../../src/tools/supervisor/run/run-folders.js';
 import { catchWarnings } from '../../support/warnings.js';
-import { Agents, next } from './agents.js';
+import { Agents, nextEvent } from './agents.js';
 
 const agents = new Agents();
 const missing = { command: ['./not-there'] };
@@ -32,7 +32,7 @@ describe('an agent without running processes', () => {
   it('reports no errors on close', async () => {
     const onError = vi.fn();
     const agent = await agents.open({ programs: { missing }, giveUp: { restarts: 0, withinMs: 1000 }, onError });
-    await next(agent, 'program-failed');
+    await nextEvent(agent, 'program-failed');
     onError.mockClear();
     await agent.close();
     expect(onError).not.toHaveBeenCalled();
@@ -41,7 +41,7 @@ describe('an agent without running processes', () => {
   it('emits no warning for a failure that an event listener receives', async () => {
     const warnings = catchWarnings();
     const agent = await agents.open({ programs: { missing }, giveUp: { restarts: 0, withinMs: 1000 } });
-    await next(agent, 'program-failed');
+    await nextEvent(agent, 'program-failed');
     expect(warnings).toEqual([]);
   });
 
@@ -216,7 +216,7 @@ describe('an agent without running processes', () => {
     'leaks no secret when the executable is given as %s',
     async (name) => {
       const agent = await agents.open({ programs: { a: { command: [name] } } });
-      const { message } = await next(agent, 'program-exited');
+      const { message } = await nextEvent(agent, 'program-exited');
       expect([message.includes('hunter2'), message]).toEqual([
         false,
         expect.stringContaining('its own element of command'),

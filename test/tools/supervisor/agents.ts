@@ -15,11 +15,11 @@ import { processTreeOf } from '../../../src/tools/supervisor/run/processes.js';
 export class Agents {
   readonly #open: Agent[] = [];
   readonly #folders: string[] = [];
-  readonly #ends: (() => Promise<void>)[] = [];
+  readonly #cleanups: (() => Promise<void>)[] = [];
 
   constructor() {
     afterEach(async () => {
-      await Promise.all(this.#ends.splice(0).map((end) => end()));
+      await Promise.all(this.#cleanups.splice(0).map((end) => end()));
       await Promise.all(this.#open.splice(0).map((agent) => agent.close()));
       for (const folder of this.#folders.splice(0)) rmSync(folder, { recursive: true, force: true });
     });
@@ -27,7 +27,7 @@ export class Agents {
 
   /** Registers a cleanup that runs after the test, before the agents close. */
   onEnd(end: () => Promise<void>): void {
-    this.#ends.push(end);
+    this.#cleanups.push(end);
   }
 
   folder(): string {
@@ -44,7 +44,7 @@ export class Agents {
 }
 
 /** Resolves with the next event that has this name, and this text in its message. */
-export function next(agent: Agent, name: string, text = ''): Promise<AgentEvent> {
+export function nextEvent(agent: Agent, name: string, text = ''): Promise<AgentEvent> {
   return new Promise((resolve) => {
     const end = agent.events((event) => {
       if (event.name !== name || !event.message.includes(text)) return;
@@ -69,7 +69,7 @@ export function outputOf(run: string): string {
 }
 
 /** Counts the processes of a run that are still alive. */
-export function leftOf(run: string): number {
+export function countProcesses(run: string): number {
   const [boot = '', pid, ...fields] = readFileSync(join(run, 'process'), 'utf8').split(' ');
   const startTicks = fields[fields.indexOf('(sh)') + 20]!;
   return processTreeOf({ boot, pid: Number(pid), startTicks }, `QUORATE_RUN=${run}`).length;

@@ -13,7 +13,7 @@ const FIRST = firstRecord({ web: OLD });
 const NEW = { starts: { web: { ...OLD, version: '2' } }, isDeployed: false };
 
 /** Builds three ready members, with `overrides` applied to b. */
-function members(facts: Partial<ChangeMember> = {}): ChangeMember[] {
+function members(overrides: Partial<ChangeMember> = {}): ChangeMember[] {
   const usual = {
     program: 'web',
     version: '1',
@@ -25,7 +25,7 @@ function members(facts: Partial<ChangeMember> = {}): ChangeMember[] {
     isFinished: false,
     hasEnded: false,
   };
-  return ['a', 'b', 'c'].map((name) => ({ ...usual, name, ...(name === 'b' && facts) }));
+  return ['a', 'b', 'c'].map((name) => ({ ...usual, name, ...(name === 'b' && overrides) }));
 }
 
 it.each([
@@ -41,8 +41,8 @@ it.each([
   [{ isReady: false }, '1'],
   [{ isReady: false, isAway: true }, '0'],
   [{ isReady: false, cannotWait: true }, '0'],
-])('a member with %j is initially assigned change %s', (facts, b) => {
-  expect(withTarget(FIRST, NEW, members(facts)).versions).toEqual({ a: '0', b, c: '0' });
+])('a member with %j is initially assigned change %s', (overrides, b) => {
+  expect(withTarget(FIRST, NEW, members(overrides)).versions).toEqual({ a: '0', b, c: '0' });
 });
 
 it('changing the initial version starts no rollout once a version has been deployed', () => {
@@ -60,10 +60,10 @@ it.each([
   ['1', { isReady: false }, '0'],
   ['0', { isAway: true }, '1'],
   ['0', { cannotWait: true }, '1'],
-])('when the last member is at change %s with %j, the rollback target is change %s', (b, facts, base) => {
+])('when the last member is at change %s with %j, the rollback target is change %s', (b, overrides, base) => {
   const record = { ...withTarget(FIRST, NEW, members()), versions: { a: '1', b, c: '1' } };
-  expect(confirmChange(record, members(facts)).deployed).toBe(base);
-  const next = withTarget(record, { ...NEW, starts: { web: { ...OLD, version: '3' } } }, members(facts));
+  expect(confirmChange(record, members(overrides)).deployed).toBe(base);
+  const next = withTarget(record, { ...NEW, starts: { web: { ...OLD, version: '3' } } }, members(overrides));
   expect(next.rollout).toMatchObject({ to: '2', from: { a: base, b: base, c: base } });
 });
 

@@ -16,7 +16,7 @@ export const HOSTS = ['a', 'b', 'c'];
  * A fleet on a virtual clock, with one program that takes a second to start. The program never becomes ready if its
  * argument is `bad`.
  */
-export class Scene extends VirtualTime {
+export class FleetChangeFixture extends VirtualTime {
   readonly store = memoryStore({ clock: this.clock });
   readonly errors: unknown[] = [];
   readonly fleet: Fleet;

@@ -6,13 +6,13 @@ import { join } from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { Agent, AgentOptions, ProgramOptions } from '../../../src/entries/supervisor.js';
 import { Agents, shell, statusOf } from './agents.js';
-import { Scene } from './changes-setup.js';
+import { FleetChangeFixture } from './changes-setup.js';
 
 const agents = new Agents();
 const QUICK = { canaryMs: 0, settleMs: 0, watchMs: 0 };
 
 /** Sets up three programs that log each start, and exit immediately when `X` is `bad`. */
-function scene(more: Partial<AgentOptions> = {}) {
+function setUpPrograms(more: Partial<AgentOptions> = {}) {
   const log = join(agents.folder(), 'log');
   const script = `echo $QUORATE_PROGRAM $X $QUORATE_VERSION >>${log}; [ $X != bad ] || exit 1
     echo READY=1 >"$QUORATE_NOTIFY"; exec sleep 1000`;
@@ -41,7 +41,7 @@ const phase = (agent: Agent) => expect.poll(() => agent.status().change?.phase);
 
 describe('changing program options', () => {
   it('restarts the programs one at a time', async () => {
-    const { open, programs, starts, fewest } = scene();
+    const { open, programs, starts, fewest } = setUpPrograms();
     const agent = await open({ programs: programs('old') });
     await agent.ready();
     agent.setPrograms(programs('new'));
@@ -50,7 +50,7 @@ describe('changing program options', () => {
   });
 
   it('does not restart programs whose options are unchanged', async () => {
-    const { open, programs, starts } = scene({ rollout: { ...QUICK, canaryMs: 600_000 } });
+    const { open, programs, starts } = setUpPrograms({ rollout: { ...QUICK, canaryMs: 600_000 } });
     const agent = await open({ programs: programs('old') });
     await agent.ready();
     agent.setPrograms({ ...programs('old'), c: programs('new').c! });
@@ -59,7 +59,7 @@ describe('changing program options', () => {
   });
 
   it('restarts nothing when the changed options do not require a restart', async () => {
-    const { open, programs } = scene();
+    const { open, programs } = setUpPrograms();
     const agent = await open({ programs: programs('old') });
     await agent.ready();
     const before = agent.status();
@@ -74,7 +74,7 @@ describe('changing program options', () => {
 
   it('rolls back and reports an error when the canary fails', async () => {
     const onError = vi.fn();
-    const { open, programs, starts, fewest } = scene({ onError });
+    const { open, programs, starts, fewest } = setUpPrograms({ onError });
     const agent = await open({ programs: programs('old') });
     await agent.ready();
     agent.setPrograms(programs('bad'));
@@ -84,7 +84,7 @@ describe('changing program options', () => {
   });
 
   it('rolls back after an agent restart, from an owner-only file that `close` deletes', async () => {
-    const { open, programs, starts, directory } = scene({ gate: () => 'unknown', onError: () => {} });
+    const { open, programs, starts, directory } = setUpPrograms({ gate: () => 'unknown', onError: () => {} });
     const first = await open({ programs: programs('old') });
     await first.ready();
     first.setPrograms(programs('new'));
@@ -102,7 +102,7 @@ describe('changing program options', () => {
     onTestFinished(() => server.close().closeAllConnections());
     await once(server, 'listening');
     const own = { ready: `http://127.0.0.1:${(server.address() as AddressInfo).port}/` };
-    const { open, programs, starts, fewest, directory } = scene({ gate: () => 'unknown' });
+    const { open, programs, starts, fewest, directory } = setUpPrograms({ gate: () => 'unknown' });
     const first = await open({ programs: programs('old', own) });
     await first.ready();
     await first.leave();
@@ -116,7 +116,7 @@ describe('changing program options', () => {
   it('restarts the programs one at a time when a new agent has a different initial version', async () => {
     const versions = agents.folder();
     for (const version of ['1', '2']) mkdirSync(join(versions, version));
-    const { open, programs, starts, fewest } = scene({ versions });
+    const { open, programs, starts, fewest } = setUpPrograms({ versions });
     const first = await open({ programs: programs('old'), version: '1' });
     await first.ready();
     await first.leave();
@@ -127,7 +127,7 @@ describe('changing program options', () => {
 
 describe('a plan that restarts programs', () => {
   it('is rolled back when the canary never becomes ready, and retried only if set again', async () => {
-    const scene = new Scene();
+    const scene = new FleetChangeFixture();
     await scene.begin();
     await scene.plan('bad');
     expect([scene.starts, scene.errors]).toMatchObject([['a bad 1', 'a old 1'], [{ code: 'change-undone' }]]);
@@ -139,14 +139,14 @@ describe('a plan that restarts programs', () => {
 
   it('passes the running version to the gate, and rolls back on a `bad` verdict', async () => {
     const asked = new Set<string>();
-    const scene = new Scene({ gate: (version) => (asked.add(version), 'bad') });
+    const scene = new FleetChangeFixture({ gate: (version) => (asked.add(version), 'bad') });
     await scene.begin('old');
     await scene.plan('new', 60_000, {}, '7');
     expect([scene.starts, [...asked]]).toEqual([['a new 7', 'a old 1'], ['7']]);
   });
 
   it('supersedes a change in progress, and rolls back to the last plan that all hosts ran', async () => {
-    const scene = new Scene();
+    const scene = new FleetChangeFixture();
     await scene.begin();
     await scene.plan('new', 3000);
     await scene.plan('bad');
@@ -154,7 +154,7 @@ describe('a plan that restarts programs', () => {
   });
 
   it('waits while a restart would break the majority, and can be aborted', async () => {
-    const scene = new Scene();
+    const scene = new FleetChangeFixture();
     const members = await scene.begin();
     await scene.settled(members[2]!.close());
     await scene.plan('new');

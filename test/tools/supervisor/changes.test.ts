@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { Election } from '../../../src/entries/coordination.js';
-import { Scene } from './changes-setup.js';
+import { FleetChangeFixture } from './changes-setup.js';
 
 describe('a plan that restarts programs', () => {
   it('is applied one host at a time', async () => {
-    const scene = new Scene({ rollout: { canaryMs: 0 } });
+    const scene = new FleetChangeFixture({ rollout: { canaryMs: 0 } });
     await scene.begin();
     await scene.plan('new');
     expect([scene.starts, scene.fewestReady]).toEqual([['a new 1', 'b new 1', 'c new 1'], 2]);
@@ -13,7 +13,7 @@ describe('a plan that restarts programs', () => {
   });
 
   it('is applied to all hosts at once when no host is ready', async () => {
-    const scene = new Scene();
+    const scene = new FleetChangeFixture();
     await scene.begin('bad');
     await scene.plan('new', 500);
     expect(scene.starts).toHaveLength(3);
@@ -21,7 +21,7 @@ describe('a plan that restarts programs', () => {
 });
 
 it('a plan that needs no restart takes effect immediately', async () => {
-  const scene = new Scene();
+  const scene = new FleetChangeFixture();
   await scene.begin();
   const more = { stopMs: 5, restart: 'transient', ready: 'message' } as const;
   await scene.plan('old', 500, more);
@@ -30,7 +30,7 @@ it('a plan that needs no restart takes effect immediately', async () => {
 });
 
 it('a corrupt plan is not echoed in the error, and can be replaced', async () => {
-  const scene = new Scene();
+  const scene = new FleetChangeFixture();
   await scene.settled(scene.store.put('fleets/shop/plan', '{"PASSWORD":hunter2}'));
   const error = await scene.rejection(scene.fleet.status());
   expect(error).toMatchObject({ code: 'state-damaged', message: expect.not.stringContaining('hunter2') });
@@ -39,7 +39,7 @@ it('a corrupt plan is not echoed in the error, and can be replaced', async () =>
 });
 
 it("a newer agent applies a change when the controller's release does not support changes", async () => {
-  const scene = new Scene({ rollout: { canaryMs: 0 } });
+  const scene = new FleetChangeFixture({ rollout: { canaryMs: 0 } });
   const grant = await scene.settled(new Election(scene.store, 'fleet-shop', { owner: 'a' }).campaign());
   const old = { programs: [{ name: 'web', state: 'ready', version: '1', ends: 0 }], controls: {} };
   await scene.settled(scene.store.put('fleets/shop/hosts/a', JSON.stringify(old)));

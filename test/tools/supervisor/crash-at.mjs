@@ -7,27 +7,27 @@ import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 
 const crashAt = Number(process.env.CRASH_AT ?? Infinity);
-let moments = 0;
+let crashPoints = 0;
 
-function moment() {
-  if (++moments === crashAt) process.kill(process.pid, 'SIGKILL');
+function maybeCrash() {
+  if (++crashPoints === crashAt) process.kill(process.pid, 'SIGKILL');
 }
 
 /** @type {[Record<string, any>, string[]][]} */
-const changing = [
+const mutatingCalls = [
   [fs, ['mkdirSync', 'writeFileSync', 'openSync', 'writeSync', 'renameSync', 'rmSync']],
   [childProcess, ['spawn']],
 ];
-for (const [module, names] of changing) {
+for (const [module, names] of mutatingCalls) {
   for (const name of names) {
     const original = module[name];
     module[name] = (/** @type {unknown[]} */ ...args) => {
-      moment();
+      maybeCrash();
       const result = original(...args);
-      moment();
+      maybeCrash();
       return result;
     };
   }
 }
 syncBuiltinESMExports();
-process.on('exit', () => process.stdout.write(`moments ${moments}\n`));
+process.on('exit', () => process.stdout.write(`moments ${crashPoints}\n`));

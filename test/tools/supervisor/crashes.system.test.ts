@@ -24,7 +24,7 @@ async function run(folder: string, crashAt = Infinity): Promise<number | NodeJS.
   return signal ?? Number(/moments (\d+)/.exec(output)?.[1]);
 }
 
-function place(): string {
+function createAgentFolder(): string {
   const folder = agents.folder();
   for (const version of ['1', '2']) mkdirSync(join(folder, 'versions', version), { recursive: true });
   return folder;
@@ -46,13 +46,13 @@ describe('an agent that is killed', () => {
     'resumes its upgrade after a crash at any write, with no orphaned or duplicate programs',
     { timeout: 1_800_000 },
     async () => {
-      const moments = (await run(place())) as number;
-      expect(moments).toBeGreaterThan(100);
+      const crashPoints = (await run(createAgentFolder())) as number;
+      expect(crashPoints).toBeGreaterThan(100);
       const step = budget(61, 3);
-      const crashes = Array.from({ length: Math.floor(moments / step) }, (_, i) => 1 + i * step);
+      const crashes = Array.from({ length: Math.floor(crashPoints / step) }, (_, i) => 1 + i * step);
       const check = async (): Promise<void> => {
         for (let at = crashes.shift(); at !== undefined; at = crashes.shift()) {
-          const folder = place();
+          const folder = createAgentFolder();
           // The second crash happens during recovery from the first.
           const ends = [await run(folder, at), await run(folder, 1 + (at % 40)), await run(folder)];
           const found = {

@@ -11,7 +11,7 @@ import { Agents } from './agents.js';
 const agents = new Agents();
 
 describe('a mailbox', () => {
-  function asked(): { mailbox: Mailbox; answered: () => unknown; requests: string } {
+  function mailboxWithRequest(): { mailbox: Mailbox; answered: () => unknown; requests: string } {
     const state = agents.folder();
     const mailbox = new Mailbox(state);
     return { mailbox, answered: mailbox.ask('a', 'deploy'), requests: join(state, 'requests') };
@@ -22,7 +22,7 @@ describe('a mailbox', () => {
   }
 
   it('delivers a request only once', () => {
-    const { mailbox } = asked();
+    const { mailbox } = mailboxWithRequest();
     const handle = vi.fn(() => 'done');
     mailbox.answer(handle);
     mailbox.answer(handle);
@@ -30,27 +30,27 @@ describe('a mailbox', () => {
   });
 
   it('ignores a request that is still being written', () => {
-    const { mailbox, requests } = asked();
+    const { mailbox, requests } = mailboxWithRequest();
     writeFileSync(join(requests, 'b.request.new'), '{"type":');
     mailbox.answer(() => 'done');
     expect(readdirSync(requests).sort()).toEqual(['a.answer', 'b.request.new']);
   });
 
   it('withdraws a pending request but not an answered request', () => {
-    const { mailbox } = asked();
+    const { mailbox } = mailboxWithRequest();
     mailbox.answer(() => 'done');
     mailbox.ask('b', 'abort');
     expect([mailbox.withdraw('a'), mailbox.withdraw('b')]).toEqual([false, true]);
   });
 
   it('does not withdraw a request that is being handled', () => {
-    const { mailbox, answered } = asked();
+    const { mailbox, answered } = mailboxWithRequest();
     mailbox.answer(() => ({ withdrawn: mailbox.withdraw('a') }));
     expect(answered()).toEqual({ withdrawn: false });
   });
 
   it('skips a request that is withdrawn while another is being handled', () => {
-    const { mailbox } = asked();
+    const { mailbox } = mailboxWithRequest();
     mailbox.ask('b', 'abort');
     const handle = vi.fn((request: unknown) => mailbox.withdraw(request === 'deploy' ? 'b' : 'a'));
     mailbox.answer(handle);
@@ -58,14 +58,14 @@ describe('a mailbox', () => {
   });
 
   it('redelivers a request if the agent died while handling it', () => {
-    const { mailbox, answered } = asked();
+    const { mailbox, answered } = mailboxWithRequest();
     expect(() => mailbox.answer(die)).toThrow('died');
     mailbox.answer((request) => request);
     expect(answered()).toBe('deploy');
   });
 
   it('deletes a withdrawn request that a dead agent was handling', () => {
-    const { mailbox, requests } = asked();
+    const { mailbox, requests } = mailboxWithRequest();
     expect(() => mailbox.answer(die)).toThrow('died');
     mailbox.withdraw('a');
     expect(readdirSync(requests)).toEqual([]);

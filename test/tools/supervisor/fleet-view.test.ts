@@ -14,7 +14,7 @@ import {
  * Builds a view of three programs on three hosts, with host c unavailable. b/db is assigned version 2 and reports
  * `overrides`.
  */
-function viewWith(facts: Partial<HostProgram>): FleetView {
+function viewWith(overrides: Partial<HostProgram>): FleetView {
   const names = ['web', 'db', 'mail'];
   const planned = { command: ['run'], hosts: ['a', 'b', 'c'] };
   const programs = names.map((name): HostProgram => ({ name, state: 'ready', version: '1', leader: false, ends: 0 }));
@@ -24,7 +24,7 @@ function viewWith(facts: Partial<HostProgram>): FleetView {
     revision: 1n,
     hosts: new Map([
       ['a', { programs, controls: null, changes: null }],
-      ['b', { programs: programs.with(1, { ...programs[1]!, ...facts }), controls: null, changes: null }],
+      ['b', { programs: programs.with(1, { ...programs[1]!, ...overrides }), controls: null, changes: null }],
     ]),
   };
 }
@@ -46,8 +46,8 @@ it.each<[string, Partial<HostProgram>, object]>([
     { isReady: true, isFinished: true },
   ],
   ['leads the group of its program', { leader: true }, { isLeader: true, group: 'db' }],
-])('a member of a fleet %s', (_, facts, expected) => {
-  expect(membersOf(viewWith(facts)).find(({ name }) => name === 'b/db')).toMatchObject(expected);
+])('a member of a fleet %s', (_, overrides, expected) => {
+  expect(membersOf(viewWith(overrides)).find(({ name }) => name === 'b/db')).toMatchObject(expected);
 });
 
 it('lists an unreported program as missing, but sets `isAway` only if its host is absent', () => {

@@ -5,7 +5,7 @@ import { Fleet, type Agent, type FleetOptions, type VersionSource } from '../../
 import { VirtualTime } from '../../support/virtual-time.js';
 
 /** A fleet on a virtual clock. Its agents start no process: each program is ready at once. */
-class Scene extends VirtualTime {
+class FleetFixture extends VirtualTime {
   readonly store = memoryStore({ clock: this.clock });
   readonly errors: unknown[] = [];
   readonly fleet: Fleet;
@@ -46,7 +46,7 @@ class Scene extends VirtualTime {
 
 describe('a fleet', () => {
   it('gives each agent only its own programs, and nothing before there is a plan', async () => {
-    const scene = new Scene();
+    const scene = new FleetFixture();
     const [{ setPrograms }] = [scene.join('a'), scene.join('b')];
     await scene.clock.run(1000);
     expect(setPrograms).not.toHaveBeenCalled();
@@ -56,7 +56,7 @@ describe('a fleet', () => {
   });
 
   it('upgrades repeatedly, and gives the latest version to a host that is added later', async () => {
-    const scene = new Scene();
+    const scene = new FleetFixture();
     for (const host of ['a', 'b', 'c']) scene.join(host);
     await scene.plan('a', 'b');
     for (const version of ['2', '10', '1.1']) {
@@ -68,7 +68,7 @@ describe('a fleet', () => {
   });
 
   it('accepts a repeated deploy, but rejects a competing deploy and an abort with no rollout', async () => {
-    const scene = new Scene({ gate: () => 'unknown' });
+    const scene = new FleetFixture({ gate: () => 'unknown' });
     scene.join('a');
     expect(await scene.rejection(scene.fleet.deploy('2'))).toMatchObject({ code: 'no-versions' });
     await scene.plan('a');
@@ -82,14 +82,14 @@ describe('a fleet', () => {
   });
 
   it('does not overwrite an upgrade that began at the same time', async () => {
-    const scene = new Scene();
+    const scene = new FleetFixture();
     await scene.plan('a');
     const both = await scene.settled(Promise.allSettled([scene.fleet.deploy('2'), scene.fleet.deploy('3')]));
     expect(both).toMatchObject([{ status: 'fulfilled' }, { reason: { code: 'rollout-running' } }]);
   });
 
   it('completes an upgrade after a lost store response, and clears the problem', async () => {
-    const scene = new Scene();
+    const scene = new FleetFixture();
     const members = [scene.join('a'), scene.join('b')];
     await scene.plan('a', 'b');
     await scene.settled(scene.fleet.deploy('2'));
@@ -105,7 +105,7 @@ describe('a fleet', () => {
   });
 
   it('backs off when its watch keeps ending', async () => {
-    const scene = new Scene();
+    const scene = new FleetFixture();
     const watch = vi.spyOn(scene.store, 'watch').mockImplementation(async function* () {} as never);
     scene.join('a');
     await scene.clock.run(10_000);
@@ -113,7 +113,7 @@ describe('a fleet', () => {
   });
 
   it('leaves out a host whose record is not valid', async () => {
-    const scene = new Scene();
+    const scene = new FleetFixture();
     await scene.settled(
       Promise.all(['{', 'null', '{}'].map((text, i) => scene.store.put(`fleets/shop/hosts/h${i}`, text))),
     );
@@ -132,7 +132,7 @@ describe('a fleet', () => {
 });
 
 it('a fleet refuses an upgrade while a program has no version to roll back to', async () => {
-  const scene = new Scene();
+  const scene = new FleetFixture();
   scene.join('a');
   await scene.settled(scene.fleet.set({ programs: { web: { command: ['web'], hosts: ['a'] } } }));
   await scene.clock.run(500);
@@ -141,7 +141,7 @@ it('a fleet refuses an upgrade while a program has no version to roll back to', 
 });
 
 it('a fleet accepts a new deploy when a rollback is stuck', async () => {
-  const scene = new Scene();
+  const scene = new FleetFixture();
   await scene.plan('a');
   await scene.deploy('2');
   await scene.settled(scene.fleet.abort());
@@ -153,13 +153,13 @@ it('a fleet accepts a new deploy when a rollback is stuck', async () => {
 });
 
 it('a fleet does not replace a plan that it could not read', async () => {
-  const scene = new Scene();
+  const scene = new FleetFixture();
   vi.spyOn(scene.store, 'list').mockRejectedValueOnce(new Error('away'));
   expect(await scene.rejection(scene.fleet.set({ programs: {} }))).toMatchObject({ message: 'away' });
 });
 
 it('a member that loses its sessions re-registers, and another member becomes the controller', async () => {
-  const scene = new Scene();
+  const scene = new FleetFixture();
   const opened = vi.spyOn(scene.store, 'openSession');
   scene.join('a');
   await scene.plan('a');
@@ -172,7 +172,7 @@ it('a member that loses its sessions re-registers, and another member becomes th
 });
 
 it('a member reports which jobs have finished, and which programs lead', async () => {
-  const scene = new Scene();
+  const scene = new FleetFixture();
   const facts = { name: 'job', state: 'exited', version: '1', leader: true, ends: 2 };
   const programs = [0, 1].map((code) => ({ ...facts, lastEnd: { code } }));
   const member = scene.fleet.join({ status: () => ({ programs }) } as never, 'a');
@@ -185,7 +185,7 @@ describe('a deploy with a URL', () => {
   const source = { url: 'http://127.0.0.1/shop.tgz', sha256: 'a'.repeat(64) };
 
   it('downloads once per planned host, and on a late host before starting the version', async () => {
-    const scene = new Scene();
+    const scene = new FleetFixture();
     const hosts = ['a', 'b', 'unplanned'].map((host) => scene.join(host));
     await scene.plan('a', 'b');
     for (const version of ['2', '3', '4']) await scene.deploy(version, source);
@@ -201,7 +201,7 @@ describe('a deploy with a URL', () => {
   });
 
   it('is not rolled back for a new host that downloads slowly', async () => {
-    const scene = new Scene({ rollout: { readyMs: 2000 } });
+    const scene = new FleetFixture({ rollout: { readyMs: 2000 } });
     scene.join('a');
     await scene.plan('a');
     await scene.deploy('2', source);
@@ -215,7 +215,7 @@ describe('a deploy with a URL', () => {
   });
 
   it('waits for a slow download, and on failure cancels the others and starts no upgrade', async () => {
-    const scene = new Scene();
+    const scene = new FleetFixture();
     scene.join('a');
     scene
       .join('b')
@@ -231,7 +231,7 @@ describe('a deploy with a URL', () => {
   });
 
   it('is refused without a plan, without agents, and with an agent that is too old', async () => {
-    const scene = new Scene();
+    const scene = new FleetFixture();
     const refusal = () => scene.rejection(scene.fleet.deploy('2', source));
     expect(await refusal()).toMatchObject({ code: 'no-versions' });
     await scene.plan('a');
@@ -242,7 +242,7 @@ describe('a deploy with a URL', () => {
 });
 
 it('a deploy supersedes an upgrade in its watch period, and rolls back to that version', async () => {
-  const scene = new Scene({ rollout: {} });
+  const scene = new FleetFixture({ rollout: {} });
   scene.join('a');
   await scene.plan('a');
   for (const version of ['2', '3']) await scene.deploy(version);
@@ -256,7 +256,7 @@ it.each([
   [true, '2'],
   [false, '1'],
 ])('with one of three hosts down and stateless=%s, a deploy leaves version %s running', async (stateless, web) => {
-  const scene = new Scene();
+  const scene = new FleetFixture();
   for (const host of ['a', 'b']) scene.join(host);
   await scene.settled(
     scene.fleet.set({ programs: { web: { command: ['web'], hosts: [...'abc'], stateless } }, version: '1' }),

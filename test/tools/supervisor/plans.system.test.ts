@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { Election } from '../../../src/entries/coordination.js';
-import { HOSTS, Scene } from './changes-setup.js';
+import { HOSTS, FleetChangeFixture } from './changes-setup.js';
 
 describe('a plan that restarts programs', () => {
   it('rolls out a new initial version one host at a time, even if an older client wrote it', async () => {
-    const scene = new Scene();
+    const scene = new FleetChangeFixture();
     await scene.begin();
     const plan = { programs: { web: { command: ['web', 'old'], hosts: HOSTS } }, version: '2' };
     await scene.settled(scene.store.put('fleets/shop/plan', JSON.stringify(plan)));
@@ -13,7 +13,7 @@ describe('a plan that restarts programs', () => {
   });
 
   it('becomes the rollback target once all hosts run it', async () => {
-    const scene = new Scene({ rollout: { watchMs: 600_000 } });
+    const scene = new FleetChangeFixture({ rollout: { watchMs: 600_000 } });
     await scene.begin();
     await scene.plan('new');
     await scene.plan('bad');
@@ -21,7 +21,7 @@ describe('a plan that restarts programs', () => {
   });
 
   it('keeps a majority ready while an upgrade runs concurrently', async () => {
-    const scene = new Scene({ rollout: { canaryMs: 0 } });
+    const scene = new FleetChangeFixture({ rollout: { canaryMs: 0 } });
     await scene.begin();
     await scene.settled(scene.fleet.deploy('2'));
     await scene.clock.run(2000);
@@ -31,7 +31,7 @@ describe('a plan that restarts programs', () => {
   });
 
   it("is applied even if the controller's release does not support changes", async () => {
-    const scene = new Scene();
+    const scene = new FleetChangeFixture();
     await scene.settled(new Election(scene.store, 'fleet-shop', { owner: 'c' }).campaign());
     const old = { programs: [{ name: 'web', state: 'ready', version: '1' }], controls: { waitsFor: null } };
     await scene.settled(scene.store.put('fleets/shop/hosts/c', JSON.stringify(old)));

@@ -27,7 +27,7 @@ describe('processTreeOf', () => {
   const marked = { ...leader, pid: 2, environment: 'A=1\0RUN=1\0' };
 
   /** Returns the pids that `processTreeOf` finds in a mocked `/proc`. */
-  function remainsAmong(processes: readonly (typeof leader)[], boot = 'now'): number[] {
+  function treePids(processes: readonly (typeof leader)[], boot = 'now'): number[] {
     const files = new Map<unknown, string>([['/proc/sys/kernel/random/boot_id', 'now\n']]);
     for (const { pid, group, ticks, state, environment } of processes) {
       files.set(
@@ -63,10 +63,10 @@ describe('processTreeOf', () => {
     ['excludes zombies', [leader, { ...child, state: 'Z' }], [0]],
     ['excludes processes whose marker is only similar', [{ ...marked, environment: 'RUN=12\0RERUN=1\0' }], []],
   ])('%s', (_, processes, expected) => {
-    expect(remainsAmong(processes)).toEqual(expected);
+    expect(treePids(processes)).toEqual(expected);
   });
 
   it('finds no processes after a reboot', () => {
-    expect(remainsAmong([leader, child, marked], 'earlier')).toEqual([]);
+    expect(treePids([leader, child, marked], 'earlier')).toEqual([]);
   });
 });

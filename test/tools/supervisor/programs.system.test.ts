@@ -2,7 +2,7 @@ import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { openAgent } from '../../../src/entries/supervisor.js';
-import { Agents, leftOf, next, outputOf, shell, statusOf } from './agents.js';
+import { Agents, countProcesses, nextEvent, outputOf, shell, statusOf } from './agents.js';
 
 const agents = new Agents();
 const SLEEP = 'exec sleep 1000';
@@ -15,7 +15,7 @@ describe('an agent with real programs', () => {
     expect(run).toMatch(/\/programs\/a\/1-\d{4}-\d\d-\d\dT/);
     await expect.poll(() => outputOf(run!)).toBe('one\ntwo\n');
     agent.restart('a');
-    await next(agent, 'program-ready');
+    await nextEvent(agent, 'program-ready');
     expect(statusOf(agent, 'a').run).toMatch(/\/programs\/a\/2-/);
   });
 
@@ -23,7 +23,7 @@ describe('an agent with real programs', () => {
     const folder = agents.folder();
     const script = `until [ -e ${folder}/go ]; do sleep 0.01; done; echo READY=1 >"$QUORATE_NOTIFY"; ${SLEEP}`;
     const agent = await agents.open({ programs: { a: { command: shell(script), ready: 'message' } } });
-    await next(agent, 'program-started');
+    await nextEvent(agent, 'program-started');
     await expect.poll(() => statusOf(agent, 'a').pid).toBeGreaterThan(0);
     expect(statusOf(agent, 'a').state).toBe('starting');
     writeFileSync(join(folder, 'go'), '');
@@ -41,7 +41,7 @@ describe('an agent with real programs', () => {
     ],
   ])('says why it cannot start %s', async (_, program, reason) => {
     const agent = await agents.open({ programs: { a: program } });
-    expect((await next(agent, 'program-exited')).message).toMatch(reason);
+    expect((await nextEvent(agent, 'program-exited')).message).toMatch(reason);
     expect(statusOf(agent, 'a')).toMatchObject({ state: 'waiting', lastEnd: { error: expect.stringMatching(reason) } });
   });
 
@@ -49,9 +49,9 @@ describe('an agent with real programs', () => {
     const agent = await agents.open({ programs: { a: { command: shell('setsid sleep 1000 & sleep 1000') } } });
     await agent.ready();
     const { run } = statusOf(agent, 'a');
-    await expect.poll(() => leftOf(run!)).toBe(3);
+    await expect.poll(() => countProcesses(run!)).toBe(3);
     await agent.close();
-    expect(leftOf(run!)).toBe(0);
+    expect(countProcesses(run!)).toBe(0);
   });
 
   it('stops a program using its most recently configured `stopMs`', async () => {
@@ -67,11 +67,13 @@ describe('an agent with real programs', () => {
   it("kills a program's leftover processes before restarting it", async () => {
     const script = 'if [ -e done ]; then exec sleep 1000; fi; touch done; sleep 1000 & exit 1';
     const agent = await agents.open({ programs: { a: { command: shell(script), cwd: agents.folder() } } });
-    await next(agent, 'program-exited');
+    await nextEvent(agent, 'program-exited');
     await agent.ready();
     const { run } = statusOf(agent, 'a');
     expect(
-      leftOf(run!.replace(/a\/2-.*/, `a/${readdirSync(join(run!, '..')).find((name) => name.startsWith('1-'))}`)),
+      countProcesses(
+        run!.replace(/a\/2-.*/, `a/${readdirSync(join(run!, '..')).find((name) => name.startsWith('1-'))}`),
+      ),
     ).toBe(0);
   });
 
@@ -113,13 +115,13 @@ describe('an agent with real programs', () => {
     const directory = agents.folder();
     const programs = { job: { command: shell('exit 0'), restart: 'transient' } } as const;
     const first = await agents.open({ directory, programs });
-    await next(first, 'program-exited');
+    await nextEvent(first, 'program-exited');
     await first.leave();
     const second = await agents.open({ directory, programs });
     expect(statusOf(second, 'job').state).toBe('exited');
     await second.close();
     const third = await agents.open({ directory, programs });
-    await next(third, 'program-exited', 'code 0');
+    await nextEvent(third, 'program-exited', 'code 0');
   });
 
   it.each([

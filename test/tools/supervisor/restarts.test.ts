@@ -56,7 +56,7 @@ describe('OTP-style restart intensity', () => {
 });
 
 /** Supervises programs a, b and c, and renders actions as strings: `+a` is a start, `-a` a stop. */
-class Trial {
+class SupervisionHarness {
   readonly supervision: Supervision;
   now = 0;
 
@@ -99,7 +99,7 @@ class Trial {
 
 describe('Supervision', () => {
   it('strategy `one` restarts only the program that exited', () => {
-    const trial = new Trial();
+    const trial = new SupervisionHarness();
     expect(trial.settle()).toBe('+a +b +c');
     expect(trial.crash('b')).toBe('');
     expect(trial.supervision.wakeAfter(0)).toBe(1000);
@@ -107,21 +107,21 @@ describe('Supervision', () => {
   });
 
   it('strategy `all` stops the other programs in reverse order, then starts all in order', () => {
-    const trial = new Trial({ strategy: 'all' });
+    const trial = new SupervisionHarness({ strategy: 'all' });
     expect(trial.settle()).toBe('+a +b +c');
     expect(trial.crash('b')).toBe('-c -a +a');
     expect(trial.wait(1000)).toBe('+b +c');
   });
 
   it('strategy `rest` does not restart programs listed before the one that exited', () => {
-    const trial = new Trial({ strategy: 'rest' });
+    const trial = new SupervisionHarness({ strategy: 'rest' });
     trial.settle();
     expect(trial.crash('b')).toBe('-c');
     expect(trial.wait(1000)).toBe('+b +c');
   });
 
   it('starts a dependent program only once its dependency is ready', () => {
-    const { supervision } = new Trial({ strategy: 'rest' });
+    const { supervision } = new SupervisionHarness({ strategy: 'rest' });
     expect(supervision.next(0)).toEqual([{ type: 'start', name: 'a' }]);
     expect(supervision.next(0)).toEqual([]);
     supervision.ready('a', true);
@@ -135,7 +135,7 @@ describe('Supervision', () => {
   ] as const)(
     'a $restart program is $good after success, $bad after failure, $unknown after an unknown exit',
     ({ restart, good, bad, unknown }) => {
-      const trial = new Trial({}, restart);
+      const trial = new SupervisionHarness({}, restart);
       trial.settle();
       trial.crash('a', { code: 0, signal: null });
       trial.crash('b', { code: 1, signal: null });
@@ -145,7 +145,7 @@ describe('Supervision', () => {
   );
 
   it('gives up on a program that exits too often, and keeps the others running', () => {
-    const trial = new Trial({ waits: () => 0, giveUp: { restarts: 1, withinMs: 5000 } });
+    const trial = new SupervisionHarness({ waits: () => 0, giveUp: { restarts: 1, withinMs: 5000 } });
     trial.settle();
     expect(trial.crash('a')).toBe('+a');
     expect(trial.crash('a')).toBe('');
@@ -153,7 +153,7 @@ describe('Supervision', () => {
   });
 
   it('strategy `all` gives up on all programs when the restart limit is exceeded', () => {
-    const trial = new Trial({ strategy: 'all', waits: () => 0, giveUp: { restarts: 1, withinMs: 5000 } });
+    const trial = new SupervisionHarness({ strategy: 'all', waits: () => 0, giveUp: { restarts: 1, withinMs: 5000 } });
     trial.settle();
     trial.crash('a');
     expect(trial.crash('b')).toBe('-c -a');
@@ -161,7 +161,7 @@ describe('Supervision', () => {
   });
 
   it('backs off a crash-looping program, even if it previously ran for a day', () => {
-    const trial = new Trial({ waits: createRestartBackoff({ firstMs: 10_000, maxMs: 300_000 }) });
+    const trial = new SupervisionHarness({ waits: createRestartBackoff({ firstMs: 10_000, maxMs: 300_000 }) });
     trial.settle();
     trial.wait(86_400_000);
     const waits = Array.from({ length: 5 }, () => {
@@ -176,7 +176,7 @@ describe('Supervision', () => {
   });
 
   it('resets the backoff after a program has run for `resetMs`', () => {
-    const trial = new Trial();
+    const trial = new SupervisionHarness();
     trial.settle();
     for (const waitMs of [1000, 2000, 4000]) {
       trial.crash('a');
@@ -188,7 +188,7 @@ describe('Supervision', () => {
   });
 
   it('does not count a planned restart as a crash', () => {
-    const trial = new Trial({ giveUp: { restarts: 0, withinMs: 5000 } });
+    const trial = new SupervisionHarness({ giveUp: { restarts: 0, withinMs: 5000 } });
     trial.settle();
     trial.supervision.restart('a', 0);
     expect(trial.settle()).toBe('-a +a');
@@ -198,7 +198,7 @@ describe('Supervision', () => {
   it.each(['rest', 'all'] as const)(
     'a planned restart also restarts the later programs with strategy %s',
     (strategy) => {
-      const trial = new Trial({ strategy });
+      const trial = new SupervisionHarness({ strategy });
       trial.settle();
       trial.supervision.restart('b', 0);
       expect(trial.settle()).toBe('-c -b +b +c');
@@ -206,7 +206,7 @@ describe('Supervision', () => {
   );
 
   it('stops and removes programs that are no longer listed', () => {
-    const trial = new Trial();
+    const trial = new SupervisionHarness();
     trial.settle();
     trial.supervision.set([{ name: 'b', restart: 'permanent' }], 0);
     expect(trial.settle()).toBe('-a -c');
@@ -214,7 +214,7 @@ describe('Supervision', () => {
   });
 
   it('restarts a program that is removed and then re-added while it is stopping', () => {
-    const trial = new Trial();
+    const trial = new SupervisionHarness();
     trial.settle();
     const only = (...names: string[]): void =>
       trial.supervision.set(
@@ -262,33 +262,33 @@ describe('recovering supervised programs', () => {
 });
 
 it('a crash just before a planned restart is not counted', () => {
-  const trial = new Trial();
+  const trial = new SupervisionHarness();
   trial.settle();
   trial.supervision.restart('a', 0);
   expect([trial.stateOf('a'), trial.crash('a'), trial.supervision.endsOf('a')]).toEqual(['stopping', '+a', 0]);
 });
 
 it('a job that is done does not hold up the programs after it', () => {
-  const trial = new Trial({ strategy: 'rest' }, 'transient');
+  const trial = new SupervisionHarness({ strategy: 'rest' }, 'transient');
   trial.supervision.next(0);
   expect(trial.crash('a', { code: 0, signal: null })).toBe('+b +c');
 });
 
 it('a planned restart does not cancel temporary programs that have yet to start', () => {
-  const trial = new Trial({ strategy: 'rest' }, 'temporary');
+  const trial = new SupervisionHarness({ strategy: 'rest' }, 'temporary');
   trial.supervision.restart('a', 0);
   expect(trial.settle()).toBe('+a +b +c');
 });
 
 it('a program does not start until its dependencies have restarted', () => {
-  const trial = new Trial({ strategy: 'all', waits: () => 0 });
+  const trial = new SupervisionHarness({ strategy: 'all', waits: () => 0 });
   trial.settle();
   expect(trial.crash('c')).toBe('-b -a +a +b +c');
 });
 
 describe.each(['all', 'rest'] as const)('after the strategy %s has given up', (strategy) => {
-  function givenUp(last: 'permanent' | 'temporary' = 'permanent'): Trial {
-    const trial = new Trial({
+  function givenUp(last: 'permanent' | 'temporary' = 'permanent'): SupervisionHarness {
+    const trial = new SupervisionHarness({
       strategy,
       waits: () => 0,
       giveUp: { restarts: last === 'permanent' ? 1 : 0, withinMs: 1000 },
@@ -303,7 +303,7 @@ describe.each(['all', 'rest'] as const)('after the strategy %s has given up', (s
     return trial;
   }
 
-  function restarted(trial: Trial, name: string): string {
+  function restarted(trial: SupervisionHarness, name: string): string {
     trial.settle();
     trial.supervision.restart(name, 0);
     return trial.settle();

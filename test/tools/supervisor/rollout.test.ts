@@ -42,7 +42,7 @@ describe('failureTolerance', () => {
 const RULES = { canaryMs: 60_000, settleMs: 10_000, watchMs: 600_000, readyMs: 30_000 };
 
 /** Three members, a, b and c, of which b leads. */
-class Trial {
+class RolloutHarness {
   readonly rollout: Rollout;
   readonly members: Record<string, RolloutMember> = {};
   now = 0;
@@ -68,8 +68,8 @@ class Trial {
     );
   }
 
-  change(name: string, facts: Partial<RolloutMember>): void {
-    this.members[name] = { ...this.members[name]!, ...facts };
+  change(name: string, overrides: Partial<RolloutMember>): void {
+    this.members[name] = { ...this.members[name]!, ...overrides };
   }
 
   /**
@@ -87,7 +87,7 @@ class Trial {
 
 describe('a rollout', () => {
   it('upgrades a canary, then the others, and the leader last, with a pause after each', () => {
-    const trial = new Trial();
+    const trial = new RolloutHarness();
     expect(trial.after(0)).toBe('a=2');
     expect(trial.after(1)).toBe('a to run well for 60000 ms');
     expect(trial.after(59)).toBe('a to run well for 60000 ms');
@@ -100,7 +100,7 @@ describe('a rollout', () => {
   });
 
   it('upgrades an already unready member first, and waits for it to become ready', () => {
-    const trial = new Trial();
+    const trial = new RolloutHarness();
     trial.after(0);
     trial.after(0);
     trial.change('c', { isReady: false });
@@ -110,7 +110,7 @@ describe('a rollout', () => {
   });
 
   it('rolls back when the gate reports `bad` a minute after all members were upgraded', () => {
-    const trial = new Trial(true);
+    const trial = new RolloutHarness(true);
     const after = (seconds: number): string => {
       trial.rollout.recordVerdict('good');
       return trial.after(seconds);
@@ -123,7 +123,7 @@ describe('a rollout', () => {
   });
 
   it('neither advances nor rolls back while the gate reports `unknown`', () => {
-    const trial = new Trial(true);
+    const trial = new RolloutHarness(true);
     trial.after(0);
     for (let i = 0; i < 100; i++) {
       trial.rollout.recordVerdict('unknown');
@@ -133,7 +133,7 @@ describe('a rollout', () => {
   });
 
   it('counts only time with a `good` gate result towards the canary period', () => {
-    const trial = new Trial(true);
+    const trial = new RolloutHarness(true);
     trial.after(0);
     trial.rollout.recordVerdict('good');
     trial.after(0);
@@ -145,7 +145,7 @@ describe('a rollout', () => {
   });
 
   it('is shown as stuck when nothing has changed for ten minutes', () => {
-    const trial = new Trial(true);
+    const trial = new RolloutHarness(true);
     trial.after(0);
     trial.rollout.recordVerdict('unknown');
     trial.after(599);
@@ -155,7 +155,7 @@ describe('a rollout', () => {
   });
 
   it('is shown as stuck only ten minutes after a pause should have ended', () => {
-    const trial = new Trial();
+    const trial = new RolloutHarness();
     for (const seconds of [0, 0, 60, 0, 10, 5, 599]) trial.after(seconds);
     expect(trial.rollout.waitsFor).toBe('a, b, c to run well for 600000 ms');
     expect(trial.rollout.isStuckAt(trial.now)).toBe(false);
@@ -163,7 +163,7 @@ describe('a rollout', () => {
   });
 
   it('also rolls back a member that was added during the rollout', () => {
-    const trial = new Trial();
+    const trial = new RolloutHarness();
     trial.change('d', { ...trial.members.a!, name: 'd', isReady: false });
     expect(trial.after(0)).toBe('d=2');
     trial.rollout.rollBack('an operator aborted it', trial.now);
@@ -171,7 +171,7 @@ describe('a rollout', () => {
   });
 
   it('rolls back without pauses when a member does not become ready', () => {
-    const trial = new Trial();
+    const trial = new RolloutHarness();
     trial.after(0, true);
     trial.after(0);
     trial.after(60, false); // upgrades c
@@ -183,7 +183,7 @@ describe('a rollout', () => {
   });
 
   it('rolls back when a member exits twice in a row, but not after a single exit', () => {
-    const trial = new Trial();
+    const trial = new RolloutHarness();
     trial.after(0);
     trial.change('a', { ends: 1 });
     expect(trial.after(1)).toBe('a to run well for 60000 ms');
@@ -192,7 +192,7 @@ describe('a rollout', () => {
   });
 
   it('keeps a majority ready during a rollback', () => {
-    const trial = new Trial();
+    const trial = new RolloutHarness();
     for (const seconds of [0, 0, 60, 0, 10]) trial.after(seconds);
     trial.rollout.rollBack('an operator aborted it', trial.now);
     expect(trial.after(0, false)).toBe('a=1');
@@ -200,7 +200,7 @@ describe('a rollout', () => {
   });
 
   it('continues a rollback past an unready member if a majority is ready', () => {
-    const trial = new Trial();
+    const trial = new RolloutHarness();
     for (const name of ['d', 'e']) trial.change(name, { ...trial.members.a!, name });
     trial.after(0);
     trial.after(0);
@@ -212,7 +212,7 @@ describe('a rollout', () => {
   });
 
   it('does not wait for a member whose host is down, and keeps a majority of its group', () => {
-    const trial = new Trial();
+    const trial = new RolloutHarness();
     trial.change('a', { isReady: false, isAway: true });
     expect(trial.after(0, false)).toBe('a=2');
     expect(trial.after(0)).toBe('a to be ready, before c can be stopped');
@@ -221,7 +221,7 @@ describe('a rollout', () => {
   });
 
   it('ends as `reverted`, and never as stuck, after an abort is rolled back', () => {
-    const trial = new Trial();
+    const trial = new RolloutHarness();
     trial.after(0);
     trial.rollout.rollBack('an operator aborted it', trial.now);
     trial.after(0);
@@ -231,20 +231,20 @@ describe('a rollout', () => {
   });
 
   it('does not use a finished job as the canary', () => {
-    const trial = new Trial();
+    const trial = new RolloutHarness();
     trial.change('a', { isFinished: true });
     expect([trial.after(0), trial.after(0), trial.after(0)]).toEqual(['a=2', 'c=2', 'c to run well for 60000 ms']);
   });
 
   it('does not count finished jobs towards a majority', () => {
-    const trial = new Trial();
+    const trial = new RolloutHarness();
     for (const name of ['d', 'e']) trial.change(name, { ...trial.members.a!, name, version: '2', isFinished: true });
     trial.change('a', { version: '2', isReady: false, isAway: true });
     expect(trial.after(0)).toBe('a to be ready, before c can be stopped');
   });
 
   it('resumes from its stored record', () => {
-    const trial = new Trial();
+    const trial = new RolloutHarness();
     trial.after(0);
     const resumed = new Rollout(trial.rollout.record, checkRollout({ canaryMs: 0 }), false, 0);
     expect(resumed.next(Object.values(trial.members), 0)).toEqual([{ name: 'c', version: '2' }]);
@@ -253,14 +253,14 @@ describe('a rollout', () => {
 
 describe('maxUnavailable', () => {
   /** Members a, b, c and more, of which b leads. */
-  function trialOf(more: string, maxUnavailable: Required<RolloutOptions>['maxUnavailable']): Trial {
-    const trial = new Trial(false, { maxUnavailable });
+  function trialOf(more: string, maxUnavailable: Required<RolloutOptions>['maxUnavailable']): RolloutHarness {
+    const trial = new RolloutHarness(false, { maxUnavailable });
     for (const name of more) trial.change(name, { ...trial.members.a!, name });
     return trial;
   }
 
   /** Runs the rollout for ten minutes and returns its batches, each as the names of its members. */
-  function stepsOf(trial: Trial): string {
+  function stepsOf(trial: RolloutHarness): string {
     const all = Array.from({ length: 60 }, () => trial.after(10));
     return all
       .filter((step) => step.includes('='))

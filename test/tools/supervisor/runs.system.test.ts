@@ -13,7 +13,7 @@ import { Agents, outputOf, shell } from './agents.js';
 
 const agents = new Agents();
 const OUTPUT_BYTES = 1000;
-const PATIENT = { timeout: 60_000 };
+const SLOW_POLL = { timeout: 60_000 };
 
 function supervised(options: Partial<ProgramOptions>, directory = agents.folder()): SupervisedProgram {
   const [program] = checkPrograms({ a: { command: ['sleep', '1000'], ...options } });
@@ -29,7 +29,7 @@ async function start(program: SupervisedProgram): Promise<() => Promise<void>> {
     await ended;
   };
   agents.onEnd(stop);
-  await expect.poll(() => run.id, PATIENT).not.toBeNull();
+  await expect.poll(() => run.id, SLOW_POLL).not.toBeNull();
   return stop;
 }
 
@@ -40,7 +40,7 @@ describe('a supervised program', () => {
     await once(server, 'listening');
     const program = supervised({ ready: `http://127.0.0.1:${(server.address() as AddressInfo).port}/` });
     const stop = await start(program);
-    await expect.poll(() => program.poll(OUTPUT_BYTES), PATIENT).toBe(true);
+    await expect.poll(() => program.poll(OUTPUT_BYTES), SLOW_POLL).toBe(true);
     await stop();
     await start(program);
     expect(program.poll(OUTPUT_BYTES)).toBe(false);

@@ -5,7 +5,7 @@ import { systemClock } from '../../../src/entries/core.js';
 import { findProgram } from '../../../src/tools/supervisor/run/launch.js';
 import { isAlive, readProcess } from '../../../src/tools/supervisor/run/processes.js';
 import { Run } from '../../../src/tools/supervisor/run/run.js';
-import { Agents, leftOf, outputOf, shell } from './agents.js';
+import { Agents, countProcesses, outputOf, shell } from './agents.js';
 
 const agents = new Agents();
 
@@ -20,7 +20,7 @@ function start(script: string, stopMs: number, directory = agents.folder()): Run
 it('a run captures stdout, stderr and the exit code, and kills leftover processes', async () => {
   const run = start('echo a; echo b >&2; mkfifo pipe; read line <pipe & exit 3', 0);
   expect(await run.ended()).toEqual({ code: 3, signal: null });
-  expect([outputOf(run.directory), leftOf(run.directory), run.wasStopped]).toEqual(['a\nb\n', 0, false]);
+  expect([outputOf(run.directory), countProcesses(run.directory), run.wasStopped]).toEqual(['a\nb\n', 0, false]);
 });
 
 it.each([

@@ -22,7 +22,7 @@ const runIn = (directory: string): Run =>
   }) as never;
 
 /** Starts a program at version 7 with mocked runs. */
-function started(options: Partial<ProgramOptions> = {}) {
+function startProgram(options: Partial<ProgramOptions> = {}) {
   const clock = new VirtualClock();
   const folder = agents.folder();
   const start = vi.spyOn(Run, 'start').mockImplementation(({ directory }) => runIn(directory));
@@ -36,7 +36,7 @@ function started(options: Partial<ProgramOptions> = {}) {
 
 it("a program starts in its version folder, and its `env` overrides the agent's", () => {
   vi.stubEnv('A', 'agent').stubEnv('B', 'agent').stubEnv('WATCHDOG_USEC', '1');
-  const [{ cwd, env }, , stopMs] = started({ env: { B: 'own' }, stopMs: 13 }).start.mock.lastCall!;
+  const [{ cwd, env }, , stopMs] = startProgram({ env: { B: 'own' }, stopMs: 13 }).start.mock.lastCall!;
   expect([cwd, stopMs]).toEqual(['/releases/7', 13]);
   expect([env['A'], env['B'], env['WATCHDOG_USEC'], env['QUORATE_VERSION']]).toEqual(['agent', 'own', undefined, '7']);
 });
@@ -48,12 +48,12 @@ it.each([
   [{ env: { A: '1' } }, '7', 'outdated'],
   [{ command: ['other'] }, '7', 'outdated'],
 ])('with options %j and version %s, `adopt` returns %s', async (options, version, found) => {
-  const next = started().open(options);
+  const next = startProgram().open(options);
   expect([await next.adopt(version), next.version]).toEqual([found, '7']);
 });
 
 it('an exited program is no longer the leader, and the next agent reads its exit status', async () => {
-  const { program, write, open } = started();
+  const { program, write, open } = startProgram();
   write('notice', 'LEADER=1');
   program.poll(100);
   await program.ended();
@@ -63,7 +63,7 @@ it('an exited program is no longer the leader, and the next agent reads its exit
 });
 
 it.each(['started', 'message'])('a program with `ready: %s` follows its READY notifications', (ready) => {
-  const { program, write } = started({ ready });
+  const { program, write } = startProgram({ ready });
   const looks = ['', 'READY=1', 'READY=0'].map((text) => {
     write('notice', text);
     return program.poll(100);
@@ -73,7 +73,7 @@ it.each(['started', 'message'])('a program with `ready: %s` follows its READY no
 
 it('readiness follows the latest ready URL response, and resets for a new run', async () => {
   const fetch = vi.spyOn(globalThis, 'fetch');
-  const { program, clock } = started({ ready: 'http://mock.invalid' });
+  const { program, clock } = startProgram({ ready: 'http://mock.invalid' });
   for (const status of [200, 302, 503, 204]) {
     fetch.mockResolvedValue(new Response(null, { status }));
     await clock.run(500);
@@ -86,7 +86,7 @@ it('readiness follows the latest ready URL response, and resets for a new run', 
 });
 
 it("truncates a program's output only when it exceeds the limit", () => {
-  const { program, write } = started();
+  const { program, write } = startProgram();
   write('output', '12345');
   const sizes = [5, 4].map((limit) => {
     program.poll(limit);
@@ -96,7 +96,7 @@ it("truncates a program's output only when it exceeds the limit", () => {
 });
 
 it('`assign` requires a restart only when the key changes, and applies `stopMs` immediately', () => {
-  const { program } = started();
+  const { program } = startProgram();
   const restarts = [...'aabb'].map((key) => program.assign({ key, version: '7', program: programOf({ stopMs: 13 }) }));
   expect([restarts, program.run!.stopMs]).toEqual([[false, false, true, false], 13]);
 });
@@ -105,7 +105,7 @@ it.each([
   ['none', null],
   ['ended', { code: null, stopped: false }],
 ] as const)('a run adopted as %s has `lastEnd` %j', async (found, end) => {
-  const next = started().open();
+  const next = startProgram().open();
   vi.spyOn(Run, 'adopt').mockResolvedValue(found);
   expect([await next.adopt('7'), next.run, next.lastEnd]).toMatchObject([found, null, end]);
 });
@@ -116,7 +116,7 @@ it.each([
   ['must not have a user or a password', () => Promise.reject(new Error('hunter2'))],
 ])('runs one readiness check at a time, and is not ready if the URL %s', async (problem, answer) => {
   const fetch = vi.spyOn(globalThis, 'fetch').mockImplementation(answer);
-  const { program, clock } = started({ ready: 'http://mock.invalid' });
+  const { program, clock } = startProgram({ ready: 'http://mock.invalid' });
   program.poll(100);
   program.poll(100);
   await clock.run(5000);
@@ -125,7 +125,7 @@ it.each([
 });
 
 it('a program is not ready before it has a process, and ends even if its folder is gone', async () => {
-  const { program } = started();
+  const { program } = startProgram();
   Object.assign(program.run!, { id: null });
   expect(program.poll(100)).toBe(false);
   rmSync(program.run!.directory, { recursive: true });
@@ -136,7 +136,7 @@ it.each([
   ['api', '/releases/7/api'],
   ['.', '.'],
 ])('resolves the cwd %s to %s', (cwd, expected) => {
-  expect(started({ cwd }).start.mock.lastCall![0].cwd).toBe(expected);
+  expect(startProgram({ cwd }).start.mock.lastCall![0].cwd).toBe(expected);
 });
 
 it.each([
@@ -145,5 +145,5 @@ it.each([
   [{ cwd: '/releases/7-data' }, false],
   [{ cwd: 'api' }, false],
 ])('`stalePath` flags %j as pointing into the previous version: %s', (options, isStale) => {
-  expect(started(options).program.stalePath('8', '/releases') !== null).toBe(isStale);
+  expect(startProgram(options).program.stalePath('8', '/releases') !== null).toBe(isStale);
 });

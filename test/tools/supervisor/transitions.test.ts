@@ -43,8 +43,8 @@ function canary(isReady: boolean): RolloutMember[] {
 }
 
 /** A fleet member that is assigned version 2 while its host still reports version 1. */
-function stillOld(facts: Partial<HostRecord['programs'][number]>): RolloutMember | undefined {
-  const program = { name: 'web', state: 'ready', version: '1', leader: false, ends: 0, ...facts } as const;
+function memberOnOldVersion(overrides: Partial<HostRecord['programs'][number]>): RolloutMember | undefined {
+  const program = { name: 'web', state: 'ready', version: '1', leader: false, ends: 0, ...overrides } as const;
   return membersOf({
     plan: { programs: { web: { command: ['web'], hosts: ['a'] } } },
     record: { versions: { 'a/web': '2' }, rollout: null },
@@ -86,13 +86,13 @@ it('a member that becomes unready a second time gets the full `readyMs` again', 
 });
 
 it('a member of a fleet that still runs the old version is not ready', () => {
-  expect(stillOld({ state: 'ready' })).toMatchObject({ version: '2', isReady: false });
+  expect(memberOnOldVersion({ state: 'ready' })).toMatchObject({ version: '2', isReady: false });
 });
 
 it('exits of the old version do not count against the new version', () => {
-  expect(stillOld({ state: 'waiting', ends: 5 })).toMatchObject({ version: '2', ends: 0 });
+  expect(memberOnOldVersion({ state: 'waiting', ends: 5 })).toMatchObject({ version: '2', ends: 0 });
 });
 
 it('a job that finished in the old version is not finished in the new version', () => {
-  expect(stillOld({ state: 'exited', finished: true })).toMatchObject({ isReady: false, isFinished: false });
+  expect(memberOnOldVersion({ state: 'exited', finished: true })).toMatchObject({ isReady: false, isFinished: false });
 });

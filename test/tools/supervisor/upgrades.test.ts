@@ -10,8 +10,8 @@ describe('gate results', () => {
   /** Starts an upgrade of a, b and c without pauses. The test resolves each gate check by hand. */
   function begin(gateMs = 1) {
     const clock = new VirtualClock();
-    const questions: ((measure: Measure | Promise<never>) => void)[] = [];
-    const gate = (): Promise<Measure> => new Promise((resolve) => questions.push(resolve));
+    const pendingChecks: ((measure: Measure | Promise<never>) => void)[] = [];
+    const gate = (): Promise<Measure> => new Promise((resolve) => pendingChecks.push(resolve));
     const from = { a: '1', b: '1', c: '1' };
     const record = { versions: from, rollout: { to: '2', from, phase: 'forward', reason: null } } as const;
     const errors: unknown[] = [];
@@ -35,7 +35,7 @@ describe('gate results', () => {
         return Object.values(versions).join('');
       },
       answer(measure: Measure | Promise<never>): Promise<void> {
-        questions.shift()!(measure);
+        pendingChecks.shift()!(measure);
         return settle();
       },
     };

@@ -29,15 +29,15 @@ describe('simulate without type arguments', () => {
 
   it('infers types from the return value of `start`', () => {
     const { runs } = simulate(short, () => {
-      const told: number[] = [];
+      const delivered: number[] = [];
       return {
         start(id, disk) {
           const state = initialState();
           for (const record of disk.records) replay(state, record);
           return create(id, state);
         },
-        command: () => ({ type: 'raise', value: told.length }),
-        deliver: (_host, { value }) => void told.push(value),
+        command: () => ({ type: 'raise', value: delivered.length }),
+        deliver: (_host, { value }) => void delivered.push(value),
         healed: (hosts) => void hosts.map((host) => host.state().timers.gossip.toFixed()),
       };
     });

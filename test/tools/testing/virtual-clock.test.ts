@@ -2,9 +2,9 @@ import { describe, expect, it } from 'vitest';
 import { InvalidOptionError } from '../../../src/entries/core.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 
-const NO_DURATION = ['5', NaN, -5, Infinity, null, undefined] as readonly unknown[] as readonly number[];
+const INVALID_DURATIONS = ['5', NaN, -5, Infinity, null, undefined] as readonly unknown[] as readonly number[];
 
-it.each(NO_DURATION)('`advance` rejects %o and leaves the clock unchanged', (ms) => {
+it.each(INVALID_DURATIONS)('`advance` rejects %o and leaves the clock unchanged', (ms) => {
   const clock = new VirtualClock(10);
   let fired = 0;
   clock.after(50, () => fired++);
@@ -13,7 +13,7 @@ it.each(NO_DURATION)('`advance` rejects %o and leaves the clock unchanged', (ms)
   expect([clock.now(), fired]).toEqual([60, 1]);
 });
 
-it.each(NO_DURATION)('`run` rejects the duration %o', async (ms) => {
+it.each(INVALID_DURATIONS)('`run` rejects the duration %o', async (ms) => {
   const clock = new VirtualClock(10);
   await expect(clock.run(ms)).rejects.toThrow(InvalidOptionError);
   expect(clock.now()).toBe(10);

@@ -95,8 +95,8 @@ function weightsAfter(list: readonly Event[]): Map<string, number> {
       nodes.set(event.node, { available: true, ...nodes.get(event.node), weight: event.weight });
     else if (event.type === 'remove') nodes.delete(event.node);
     else if (event.type === 'setAvailable' && nodes.has(event.node)) nodes.get(event.node)!.available = event.available;
-  const can = [...nodes].filter(([, { weight, available }]) => available && weight > 0);
-  return new Map(can.map(([name, { weight }]) => [name, weight]));
+  const eligible = [...nodes].filter(([, { weight, available }]) => available && weight > 0);
+  return new Map(eligible.map(([name, { weight }]) => [name, weight]));
 }
 
 function shareOf(weighted: BalancerTraits<unknown>['weighted'], weight: number, weights: readonly number[]): number {
@@ -124,8 +124,8 @@ export function balancerSuite<Context>(name: string, traits: BalancerTraits<Cont
     const count = [...picks.values()].reduce((a, b) => a + b, 0);
     for (const [name, weight] of weights) {
       const share = shareOf(traits.weighted, weight, [...weights.values()]);
-      const away = Math.abs((picks.get(name) ?? 0) - count * share);
-      expect(away, `${name} of ${[...weights].join(' ')}`).toBeLessThanOrEqual(traits.lag(count, share));
+      const deviation = Math.abs((picks.get(name) ?? 0) - count * share);
+      expect(deviation, `${name} of ${[...weights].join(' ')}`).toBeLessThanOrEqual(traits.lag(count, share));
     }
   };
 

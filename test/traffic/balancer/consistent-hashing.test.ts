@@ -32,21 +32,21 @@ const KEYS = Array.from({ length: budget(100, 300) }, (_, i) => `key-${i}`);
 const NAMES = ['a', 'b', 'c', 'd', 'e'];
 
 /** The tolerance for the shares of a few hundred keys: sampling error plus the unevenness of the virtual nodes. */
-const chance = (unevenness: number) => (picks: number, share: number) =>
+const tolerance = (unevenness: number) => (picks: number, share: number) =>
   5 * Math.sqrt(picks * share * (1 - share)) + unevenness * picks * share + 3;
 
 balancerSuite('ConsistentHashing on a ring', {
   make: (nodes) => hashing(nodes),
   context: (i) => `key-${i}`,
   weighted: true,
-  lag: chance(0.4),
+  lag: tolerance(0.4),
 });
 
 balancerSuite('ConsistentHashing on RendezvousHash, with a limit', {
   make: (nodes) => hashing(nodes, { hash: (list) => new RendezvousHash(list), maxInFlight: 100 }),
   context: (i) => `key-${i}`,
   weighted: true,
-  lag: chance(0),
+  lag: tolerance(0),
 });
 
 balancerSuite('ConsistentHashing without keys', {

@@ -15,7 +15,7 @@ import { followEndpoints, SessionTable } from 'quorate/balancer/layers';
 import { sequence, tally } from './active-nodes.js';
 
 /** A fake balancer that records weights and availability. */
-class Recorded {
+class RecordingBalancer {
   readonly weights = new Map<string, number>();
   readonly available = new Map<string, boolean>();
 
@@ -90,7 +90,7 @@ describe('parseAgentReport', () => {
 
 describe('AgentWeights', () => {
   it('applies a reported percentage to the configured weight', () => {
-    const balancer = new Recorded();
+    const balancer = new RecordingBalancer();
     const agents = new AgentWeights(balancer);
     agents.add('a', 20);
     agents.report('a', '75%');
@@ -102,7 +102,7 @@ describe('AgentWeights', () => {
   });
 
   it('keeps a node unavailable after `down` until the agent reports `up`', () => {
-    const balancer = new Recorded();
+    const balancer = new RecordingBalancer();
     const agents = new AgentWeights(balancer);
     agents.add('a');
     const states = ['drain', 'up', 'down', 'ready', '10%', 'up'].map((text) => {
@@ -124,7 +124,7 @@ describe('AgentWeights', () => {
   });
 
   it('uses a reported absolute weight until the agent reports a percentage again', () => {
-    const balancer = new Recorded();
+    const balancer = new RecordingBalancer();
     const agents = new AgentWeights(balancer);
     agents.add('a', 20);
     const weights = ['weight:50', 'up', '50%', '99999%'].map((text) => {
@@ -217,7 +217,7 @@ describe('AgentWeights', () => {
   });
 
   it('changes nothing for a malformed report or an unknown node', () => {
-    const balancer = new Recorded();
+    const balancer = new RecordingBalancer();
     const agents = new AgentWeights(balancer);
     agents.add('a', 2);
     agents.report('b', '50%');
@@ -229,7 +229,7 @@ describe('AgentWeights', () => {
   });
 
   it("keeps the agent's reported state when the configured weight changes", () => {
-    const balancer = new Recorded();
+    const balancer = new RecordingBalancer();
     const agents = new AgentWeights(balancer);
     agents.add('a', 2);
     agents.report('a', 'maint');
@@ -256,7 +256,7 @@ describe('ReportedWeights', () => {
   });
 
   it('weights nodes by their request rate divided by their utilization', () => {
-    const balancer = new Recorded(['a', 'b', 'c']);
+    const balancer = new RecordingBalancer(['a', 'b', 'c']);
     const weights = new ReportedWeights(balancer);
     for (const now of [0, 10_000]) {
       weights.report('a', load(100, 0.5), now); // 200
@@ -269,7 +269,7 @@ describe('ReportedWeights', () => {
   });
 
   it('adds the error rate to the utilization', () => {
-    const balancer = new Recorded(['a', 'b']);
+    const balancer = new RecordingBalancer(['a', 'b']);
     const weights = new ReportedWeights(balancer, { blackoutMs: 0 });
     weights.report('a', load(100, 0.5, 50), 0); // half of its requests fail: 100 / (0.5 + 0.5)
     weights.report('b', load(100, 0.5), 0);
@@ -278,7 +278,7 @@ describe('ReportedWeights', () => {
   });
 
   it("ignores a node's reports until it has been reporting for `blackoutMs`", () => {
-    const balancer = new Recorded(['a', 'b']);
+    const balancer = new RecordingBalancer(['a', 'b']);
     const weights = new ReportedWeights(balancer);
     weights.report('a', load(100, 0.5), 0);
     weights.report('b', load(100, 0.25), 1000);
@@ -289,7 +289,7 @@ describe('ReportedWeights', () => {
   });
 
   it('expires old reports, and restarts the blackout period', () => {
-    const balancer = new Recorded(['a', 'b']);
+    const balancer = new RecordingBalancer(['a', 'b']);
     const weights = new ReportedWeights(balancer);
     weights.report('a', load(100, 0.5), 0);
     weights.report('b', load(100, 0.25), 0);
@@ -304,7 +304,7 @@ describe('ReportedWeights', () => {
   });
 
   it('ignores reports with invalid numbers', () => {
-    const balancer = new Recorded(['a', 'b']);
+    const balancer = new RecordingBalancer(['a', 'b']);
     const weights = new ReportedWeights(balancer, { blackoutMs: 0 });
     weights.report('a', load(100, 0.5), 0);
     for (const [rate, utilization, errors] of [
@@ -362,7 +362,7 @@ describe('ReportedWeights', () => {
   });
 
   it('tracks at most 65,536 reporters, and evicts unknown nodes on `update`', () => {
-    const balancer = new Recorded(['a', 'b']);
+    const balancer = new RecordingBalancer(['a', 'b']);
     const weights = new ReportedWeights(balancer, { blackoutMs: 0 });
     const report = (): void => {
       weights.report('a', load(100, 0.5), 0);
@@ -380,7 +380,7 @@ describe('ReportedWeights', () => {
 
 describe('an agent report', () => {
   it('gives no weight to a server that was configured with 0', () => {
-    const balancer = new Recorded();
+    const balancer = new RecordingBalancer();
     const agents = new AgentWeights(balancer);
     agents.add('a', 0);
     agents.report('a', 'weight:50');
@@ -390,7 +390,7 @@ describe('an agent report', () => {
   });
 
   it('is retained for the 10,000 most recently removed servers', () => {
-    const balancer = new Recorded();
+    const balancer = new RecordingBalancer();
     const agents = new AgentWeights(balancer);
     for (let i = 0; i <= 10_000; i++) {
       agents.add(`n${i}`);
@@ -407,7 +407,7 @@ it.each([
   [99, 1.5],
   [100, 1],
 ])('a gap of expirationMs restarts the blackout: after %i ms the weight is %d', (now, weight) => {
-  const balancer = new Recorded(['a', 'b']);
+  const balancer = new RecordingBalancer(['a', 'b']);
   const weights = new ReportedWeights(balancer, { blackoutMs: 10, expirationMs: 100 });
   for (const at of [0, now]) {
     weights.report('a', { requestsPerSecond: 30, utilization: 1 }, at);

@@ -4,13 +4,13 @@ import { seededRandom } from 'quorate/core';
 import { EarliestDeadlineFirst } from 'quorate/balancer';
 import { sequence, tally } from './active-nodes.js';
 import { budget } from '../../support/budget.js';
-import { begun, equal } from './earliest-deadline-first-fixtures.js';
+import { startingAt, equalNodes } from './earliest-deadline-first-fixtures.js';
 
 describe('EarliestDeadlineFirst', () => {
   it.each([29, 99.9, 1e-200, 1e200, ...budget([], [0.1, 7, 1e-9, 1e9])])(
     'stays round robin with equal weights of %d across many virtual time resets',
     (weight) => {
-      const balancer = new EarliestDeadlineFirst(equal(3, weight));
+      const balancer = new EarliestDeadlineFirst(equalNodes(3, weight));
       const round = [balancer.pick(), balancer.pick(), balancer.pick()];
       let other = 0;
       for (let i = 0; i < 400_000; i++) if (balancer.pick() !== round[i % 3]) other++;
@@ -19,7 +19,7 @@ describe('EarliestDeadlineFirst', () => {
   );
 
   it('repeats the same cycle with weights 3 and 7 across many virtual time resets', () => {
-    const balancer = new EarliestDeadlineFirst([...equal(4, 7), ['x', 3], ['y', 3]]);
+    const balancer = new EarliestDeadlineFirst([...equalNodes(4, 7), ['x', 3], ['y', 3]]);
     const round = Array.from({ length: 34 }, () => balancer.pick());
     let other = 0;
     for (let i = 0; i < budget(500_000, 1_700_000); i++) if (balancer.pick() !== round[i % 34]) other++;
@@ -27,7 +27,7 @@ describe('EarliestDeadlineFirst', () => {
   });
 
   it('honours fractional weights while equal-weight nodes still alternate', () => {
-    const balancer = new EarliestDeadlineFirst([...equal(3, 29), ['x', 31.7], ['y', 97], ['z', 0.37]]);
+    const balancer = new EarliestDeadlineFirst([...equalNodes(3, 29), ['x', 31.7], ['y', 97], ['z', 0.37]]);
     const turns: string[] = [];
     const count = budget(500_000, 2_000_000);
     const counts = tally(
@@ -51,7 +51,7 @@ describe('EarliestDeadlineFirst', () => {
     const last = 3 * 65_536 - 1;
     const round = 'aaaabca';
     for (const picks of [0, 1, 4, 5, 6, 7, 700_000 % last, last]) {
-      const built = new EarliestDeadlineFirst(nodes, begun(picks, 3));
+      const built = new EarliestDeadlineFirst(nodes, startingAt(picks, 3));
       expect(sequence(built, 7)).toBe(`${round}${round}`.slice(picks % 7, (picks % 7) + 7));
     }
     const random = seededRandom(7);

@@ -14,7 +14,7 @@ import {
 import { balancerSuite, play } from './balancer-suite.js';
 import { rotationSuite } from './rotation-suite.js';
 import { budget } from '../../support/budget.js';
-import { begun, equal } from './earliest-deadline-first-fixtures.js';
+import { startingAt, equalNodes } from './earliest-deadline-first-fixtures.js';
 
 balancerSuite('EarliestDeadlineFirst', {
   make: (nodes, random) => new EarliestDeadlineFirst(nodes, { random }),
@@ -42,7 +42,7 @@ rotationSuite('EarliestDeadlineFirst', {
 describe('EarliestDeadlineFirst', () => {
   const picks = budget(300_000, 10_000_000);
   it(`is round robin when weights are equal, for ${picks} picks`, () => {
-    const balancer = new EarliestDeadlineFirst(equal(128, 3));
+    const balancer = new EarliestDeadlineFirst(equalNodes(128, 3));
     const round = Array.from({ length: 128 }, () => balancer.pick());
     expect(round.map(({ node }) => node)).toEqual(balancer.nodes);
     let other = 0;
@@ -114,7 +114,7 @@ describe('EarliestDeadlineFirst', () => {
         const nodes = weights.map((weight, i) => [String.fromCharCode(97 + i), weight] as const);
         const picked = new EarliestDeadlineFirst(nodes);
         sequence(picked, picks);
-        const built = new EarliestDeadlineFirst(nodes, begun(picks, nodes.length));
+        const built = new EarliestDeadlineFirst(nodes, startingAt(picks, nodes.length));
         expect(sequence(built, 300)).toBe(sequence(picked, 300));
       }),
       { numRuns: budget(80, 200) },

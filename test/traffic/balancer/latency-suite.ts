@@ -7,10 +7,10 @@ import { budget } from '../../support/budget.js';
 import { balancerSuite } from './balancer-suite.js';
 import { heavierOfTwo, noise } from './two-choices.js';
 
-type Make = (nodes: Nodes, options: PeakEwmaOptions) => Balancer;
+type BalancerFactory = (nodes: Nodes, options: PeakEwmaOptions) => Balancer;
 
 /** The reference model's state for one node. */
-interface Known {
+interface NodeModel {
   readonly node: string;
   weight: number;
   available: boolean;
@@ -22,7 +22,7 @@ interface Known {
 }
 
 /** Records a latency sample. `elapsed` is the time in milliseconds since the previous sample. */
-type Learn = (known: Known, latency: number, elapsed: number, decayMs: number) => void;
+type RecordLatency = (known: NodeModel, latency: number, elapsed: number, decayMs: number) => void;
 
 const node = fc.constantFrom('a', 'b', 'c', 'd');
 const events = fc.array(
@@ -55,7 +55,7 @@ const decayMs = 1000;
 const failureLatencyMs = 700;
 
 /** The tests that every latency-aware strategy must pass. */
-export function latencySuite(name: string, make: Make, learn: Learn): void {
+export function latencySuite(name: string, make: BalancerFactory, learn: RecordLatency): void {
   balancerSuite(name, {
     make: (nodes, random) => make(nodes, { random, now: () => 0 }),
     context: () => undefined,
@@ -66,7 +66,7 @@ export function latencySuite(name: string, make: Make, learn: Learn): void {
   describe(`${name}, with latencies`, () => {
     it('picks the cheaper of two random nodes, according to a reference cost model', () => {
       fc.assert(
-        fc.property(events, fc.nat(), (list, seed) => compare(make, learn, list, seed)),
+        fc.property(events, fc.nat(), (list, seed) => expectMatchesModel(make, learn, list, seed)),
         { numRuns: budget(50, 500) },
       );
     });
@@ -219,7 +219,7 @@ export function latencySuite(name: string, make: Make, learn: Learn): void {
  * Creates two nodes with these latencies. `serve` sends sequential requests and returns the node of the last request.
  */
 function twoNodes(
-  make: Make,
+  make: BalancerFactory,
   latencies: { a: number; b: number },
   options: PeakEwmaOptions = {},
 ): { clock: VirtualClock; balancer: Balancer; serve: (count?: number) => string; latencies: { a: number; b: number } } {
@@ -234,9 +234,9 @@ function twoNodes(
   return { clock, balancer, serve, latencies };
 }
 
-function compare(
-  make: Make,
-  learn: Learn,
+function expectMatchesModel(
+  make: BalancerFactory,
+  learn: RecordLatency,
   list: typeof events extends fc.Arbitrary<infer L> ? L : never,
   seed: number,
 ): void {
@@ -248,9 +248,9 @@ function compare(
   };
   let now = (seed % 2) * 299 * decayMs; // costs are rescaled after 300 decay periods
   const balancer = make([], { random, now: () => now, decayMs, failureLatencyMs });
-  const nodes = new Map<string, Known>();
-  const open: { lease: Lease; known: Known; began: number }[] = [];
-  const cost = ({ inFlight, latency, at, weight }: Known): number => {
+  const nodes = new Map<string, NodeModel>();
+  const open: { lease: Lease; known: NodeModel; began: number }[] = [];
+  const cost = ({ inFlight, latency, at, weight }: NodeModel): number => {
     if (latency === 0) return inFlight === 0 ? 0 : Infinity;
     return (latency * Math.exp((at - now) / decayMs) * (inFlight + 1)) / weight;
   };

@@ -85,7 +85,7 @@ describe('LeastOutstanding', () => {
  * Simulates independent clients that start at the same time, each with `each` requests in flight. Requests finish in
  * order and are replaced by new requests. Returns the peak load of any server, relative to its fair share.
  */
-function herd(make: (client: number) => Balancer, clients: number, each: number, rounds: number): number {
+function peakLoadRatio(make: (client: number) => Balancer, clients: number, each: number, rounds: number): number {
   const inFlight = new Map<string, number>();
   let worst = 0;
   const balancers = Array.from({ length: clients }, (_, i) => make(i));
@@ -120,18 +120,18 @@ describe('100 clients that start together against 20 servers', () => {
   const together = (): Balancer => new LeastOutstanding(servers, { random: () => 0 });
 
   it.each(seeds)('seed %d: with one request per client, no server exceeds 3 times its share', (seed) => {
-    expect(herd(scattered(seed), 100, 1, 0)).toBeLessThan(3);
-    expect(herd(scattered(seed), 100, 1, 50)).toBeLessThan(3);
+    expect(peakLoadRatio(scattered(seed), 100, 1, 0)).toBeLessThan(3);
+    expect(peakLoadRatio(scattered(seed), 100, 1, 50)).toBeLessThan(3);
   });
 
   it.each(seeds)('seed %d: with 5 requests per client, no server exceeds twice its share', (seed) => {
-    expect(herd(scattered(seed), 100, 5, 50)).toBeLessThan(2);
+    expect(peakLoadRatio(scattered(seed), 100, 5, 50)).toBeLessThan(2);
   });
 
   it('all clients hit the same servers when they share a starting point', () => {
-    expect(herd(together, 100, 1, 0)).toBe(20); // the first server has all 100, its share is 5
-    expect(herd(together, 100, 1, 50)).toBe(20);
-    expect(herd(together, 100, 5, 50)).toBe(4); // five servers have all 500
+    expect(peakLoadRatio(together, 100, 1, 0)).toBe(20); // the first server has all 100, its share is 5
+    expect(peakLoadRatio(together, 100, 1, 50)).toBe(20);
+    expect(peakLoadRatio(together, 100, 5, 50)).toBe(4); // five servers have all 500
   });
 });
 

@@ -157,13 +157,13 @@ function tries(address: string, count: number): number[] {
 
 /** The reference implementation, with one list slot per unit of weight. */
 function naive(weights: readonly number[], down: ReadonlySet<number>): (address: string) => number | null {
-  const places = weights.flatMap((weight, i) => Array<number>(weight).fill(i));
+  const slots = weights.flatMap((weight, i) => Array<number>(weight).fill(i));
   const current = weights.map(() => 0);
   return (address) => {
     const usable = weights.flatMap((weight, i) => (weight > 0 && !down.has(i) ? [i] : []));
     if (usable.length === 0) return null;
-    const found = tries(address, 21).find((hash) => !down.has(places[hash % places.length]!));
-    if (found !== undefined) return places[found % places.length]!;
+    const found = tries(address, 21).find((hash) => !down.has(slots[hash % slots.length]!));
+    if (found !== undefined) return slots[found % slots.length]!;
     for (const i of usable) current[i]! += weights[i]!;
     const best = usable.reduce((a, b) => (current[b]! > current[a]! ? b : a));
     current[best]! -= usable.reduce((sum, i) => sum + weights[i]!, 0);

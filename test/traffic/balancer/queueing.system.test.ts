@@ -11,16 +11,16 @@ import {
 } from 'quorate/balancer';
 import { budget } from '../../support/budget.js';
 import { catchWarnings } from '../../support/warnings.js';
-import { simulate, type Means, type Queueing, type Waits } from './queueing.js';
+import { simulate, type ClientEnv, type QueueingScenario, type SimulatedLatencies } from './queueing.js';
 
-const strategies: Readonly<Record<string, (nodes: readonly string[], means: Means) => Balancer>> = {
-  'round robin': (nodes, means) => new RoundRobin(nodes, means),
+const strategies: Readonly<Record<string, (nodes: readonly string[], env: ClientEnv) => Balancer>> = {
+  'round robin': (nodes, env) => new RoundRobin(nodes, env),
   'least connections': (nodes) => new LeastConnections(nodes),
   'least connections of nginx': (nodes) => new NginxLeastConnections(nodes),
-  'least outstanding': (nodes, means) => new LeastOutstanding(nodes, means),
-  'power of two choices': (nodes, means) => new PowerOfTwoChoices(nodes, means),
-  'peak EWMA': (nodes, means) => new PeakEwma(nodes, means),
-  'latency quantile': (nodes, means) => new LatencyQuantile(nodes, means),
+  'least outstanding': (nodes, env) => new LeastOutstanding(nodes, env),
+  'power of two choices': (nodes, env) => new PowerOfTwoChoices(nodes, env),
+  'peak EWMA': (nodes, env) => new PeakEwma(nodes, env),
+  'latency quantile': (nodes, env) => new LatencyQuantile(nodes, env),
 };
 
 /** Ten servers that handle 100 requests per second, except one that is slower by the factor `times`. */
@@ -28,12 +28,12 @@ function withOneSlow(times: number): Record<string, number> {
   return Object.fromEntries(Array.from({ length: 10 }, (_, i) => [`server ${i}`, i === 0 ? 10 * times : 10]));
 }
 
-function waitsOf(given: Queueing): Record<string, Waits> {
-  return Object.fromEntries(Object.entries(strategies).map(([name, make]) => [name, simulate(given, make)]));
+function waitsOf(scenario: QueueingScenario): Record<string, SimulatedLatencies> {
+  return Object.fromEntries(Object.entries(strategies).map(([name, make]) => [name, simulate(scenario, make)]));
 }
 
 /** Formats the results for assertion messages. */
-function show(waits: Record<string, Waits>): string {
+function show(waits: Record<string, SimulatedLatencies>): string {
   return Object.entries(waits)
     .map(([name, { mean, p99 }]) => `${name} ${mean.toFixed(1)} ms, 99% within ${p99.toFixed(0)} ms`)
     .join('; ');

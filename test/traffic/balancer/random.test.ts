@@ -38,7 +38,7 @@ function chiSquare(counts: ReadonlyMap<string, number>, weights: Iterable<readon
 }
 
 /** Asserts that a chi-square value is within five sigma of its mean. */
-function expectChance(chi: number, nodes: number): void {
+function expectGoodFit(chi: number, nodes: number): void {
   const sigma = Math.sqrt(2 * (nodes - 1));
   expect(Math.abs(chi - (nodes - 1))).toBeLessThan(5 * sigma);
 }
@@ -55,7 +55,7 @@ describe.each([
 ])('%s', (_, make) => {
   it.each(budget([1], [1, 2, 3]))('picks equal nodes uniformly, by a chi-square test (seed %d)', (seed) => {
     const nodes = Array.from({ length: 100 }, (_, i) => `n${i}`);
-    expectChance(
+    expectGoodFit(
       chiSquare(
         tally(make(nodes, seededRandom(seed)), PICKS),
         nodes.map((node) => [node, 1]),
@@ -80,7 +80,7 @@ describe.each([
   it('makes consecutive picks independent', () => {
     const balancer = make(['a', 'b', 'c'], seededRandom(4));
     const pairs = tally({ pick: () => ({ node: balancer.pick().node + balancer.pick().node }) }, 90_000);
-    expectChance(
+    expectGoodFit(
       chiSquare(
         pairs,
         [...pairs.keys()].map((pair) => [pair, 1]),
@@ -95,7 +95,7 @@ describe('WeightedRandom', () => {
     'picks 1,000 nodes in proportion to weight, by a chi-square test (seed %d)',
     (seed) => {
       const balancer = new WeightedRandom(thousand, { random: seededRandom(seed) });
-      expectChance(chiSquare(tally(balancer, PICKS), thousand), 1000);
+      expectGoodFit(chiSquare(tally(balancer, PICKS), thousand), 1000);
     },
   );
 
@@ -112,8 +112,8 @@ describe('WeightedRandom', () => {
         const total = list.reduce((a, b) => a + b);
         // A node owns parts of several alias table columns, and can gain or lose half a step at each boundary.
         list.forEach((weight, i) => {
-          const away = Math.abs((counts.get(`n${i}`) ?? 0) - (steps * weight) / total);
-          expect(away).toBeLessThanOrEqual(list.length + 1);
+          const deviation = Math.abs((counts.get(`n${i}`) ?? 0) - (steps * weight) / total);
+          expect(deviation).toBeLessThanOrEqual(list.length + 1);
         });
       }),
       { numRuns: budget(20, 50) },

@@ -10,29 +10,30 @@ export interface Recording {
 }
 
 const steady = Array.from({ length: 14 }, () => '+').join(' ');
-const ofThree = '+ 0 + + + 1 + + 2 1 + + 3 + 2 + 0 0 1 + 0 + + 1 + 1 + + + + + + 2 + 3 4 + 0 + 5 2 1 3 0 + + + 0 + +';
-const ofThreeBusy =
+const threeNodes =
+  '+ 0 + + + 1 + + 2 1 + + 3 + 2 + 0 0 1 + 0 + + 1 + 1 + + + + + + 2 + 3 4 + 0 + 5 2 1 3 0 + + + 0 + +';
+const threeNodesBusy =
   '+ 0 + + + 2 0 0 + + + + + + + + 3 + 3 5 + 1 + 3 + 0 + + 4 + 4 2 + + 1 + + 8 + 2 + + + 4 0 + + 5 + + 4 + + + + + + 15 4 +';
-const ofFour = '+ 0 + + + 2 + 0 + 2 + + + + 2 1 + 2 + 2 + + + + 3 1 2 3 + 2 + 2 + 1 + 2 + + 4 4 0 + 0 + 3 0 + + + 4';
-const ofThreeLong =
+const fourNodes = '+ 0 + + + 2 + 0 + 2 + + + + 2 1 + 2 + 2 + + + + 3 1 2 3 + 2 + 2 + 1 + 2 + + 4 4 0 + 0 + 3 0 + + + 4';
+const threeNodesLong =
   '+ 0 + 0 + + + 2 0 + 0 0 + + 0 + 0 + + 0 1 0 + + + + + 1 + 1 + 1 + + + + 3 + + 2 + + 7 0 + 5 7 1 3 1 + + 3 3 0 2 + 0 1 0 + + + + + 3 0 2 + +';
 
 /** `balance leastconn` of HAProxy 2.6.12, one thread. */
 export const haproxyRecordings: readonly Recording[] = [
   { weights: [5, 1, 1], events: steady.replaceAll('+', '+ 0'), picks: 'abcabcabcabcab' },
-  { weights: [5, 1, 1], events: ofThree, picks: 'abcacacaacbcacaaaaaaaabbcaaa' },
-  { weights: [3, 2, 1], events: ofThreeBusy, picks: 'abcaabcabaababbaabbaaaaaacbacaaaabacba' },
-  { weights: [1, 1, 1, 1], events: ofFour, picks: 'abcdadbdcabdabcadacbadaddcb' },
-  { weights: [4, 3, 2], events: ofThreeLong, picks: 'abcabbcabcabacabacaabcacaaccacbcaabba' },
+  { weights: [5, 1, 1], events: threeNodes, picks: 'abcacacaacbcacaaaaaaaabbcaaa' },
+  { weights: [3, 2, 1], events: threeNodesBusy, picks: 'abcaabcabaababbaabbaaaaaacbacaaaabacba' },
+  { weights: [1, 1, 1, 1], events: fourNodes, picks: 'abcdadbdcabdabcadacbadaddcb' },
+  { weights: [4, 3, 2], events: threeNodesLong, picks: 'abcabbcabcabacabacaabcacaaccacbcaabba' },
 ];
 
 /** `least_conn` of nginx 1.22.1, one worker. */
 export const nginxRecordings: readonly Recording[] = [
   { weights: [5, 1, 1], events: steady.replaceAll('+', '+ 0'), picks: 'aabacaaaabacaa' },
-  { weights: [5, 1, 1], events: ofThree, picks: 'aabcbacbbccababaaaaabaccaaaa' },
-  { weights: [3, 2, 1], events: ofThreeBusy, picks: 'abaccabababaaacbabcbaaccaabbbcaacababa' },
-  { weights: [1, 1, 1, 1], events: ofFour, picks: 'abcddaabdbadcabdbdabdcdccaa' },
-  { weights: [4, 3, 2], events: ofThreeLong, picks: 'abcabbabcbaabcabbcacabcabaacccabcabaa' },
+  { weights: [5, 1, 1], events: threeNodes, picks: 'aabcbacbbccababaaaaabaccaaaa' },
+  { weights: [3, 2, 1], events: threeNodesBusy, picks: 'abaccabababaaacbabcbaaccaabbbcaacababa' },
+  { weights: [1, 1, 1, 1], events: fourNodes, picks: 'abcddaabdbadcabdbdabdcdccaa' },
+  { weights: [4, 3, 2], events: threeNodesLong, picks: 'abcabbabcbaabcabbcacabcabaacccabcabaa' },
 ];
 
 /** Nodes named as in recordings. */

@@ -9,7 +9,7 @@ export const key = (): string => 'key';
 export const make = (): Balancer => new StaticRoundRobin();
 
 /** Targets that have capacity for exactly five of the given nodes. */
-export const limited = {
+export const limitedTargets = {
   StaticRoundRobin: (nodes: Nodes) =>
     new StaticRoundRobin([...Array.from({ length: 4091 }, (_, i) => `x${i}`), ...nodes]),
   'a layer around groups': (nodes: Nodes) => {

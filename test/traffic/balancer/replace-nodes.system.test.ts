@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { replaceNodes } from 'quorate/balancer';
-import { limited } from './replace-nodes-fixtures.js';
+import { limitedTargets } from './replace-nodes-fixtures.js';
 
-describe.each(Object.entries(limited))('replaceNodes on %s with a node limit', (_, makeOne) => {
+describe.each(Object.entries(limitedTargets))('replaceNodes on %s with a node limit', (_, makeOne) => {
   it('accepts a list that fits, even if the old and new nodes together would not', () => {
     for (const count of [3, 5]) {
       const target = makeOne(['a1', 'a2', 'a3', 'a4', 'a5'].slice(0, count));

@@ -15,7 +15,7 @@ import { JumpHash, NginxRing } from 'quorate/hashing';
 import { HealthChecks } from 'quorate/health';
 import { VirtualClock } from 'quorate/testing';
 import { replaceValidNodes } from '../../../src/traffic/balancer/replace-nodes.js';
-import { key, limited, make } from './replace-nodes-fixtures.js';
+import { key, limitedTargets, make } from './replace-nodes-fixtures.js';
 
 describe('replaceNodes', () => {
   it('adds new nodes, removes missing nodes, and keeps the order of the rest', () => {
@@ -27,7 +27,7 @@ describe('replaceNodes', () => {
   });
 });
 
-describe.each(Object.entries(limited))('replaceNodes on %s with a node limit', (_, makeOne) => {
+describe.each(Object.entries(limitedTargets))('replaceNodes on %s with a node limit', (_, makeOne) => {
   it('rejects a list that is too long, and leaves the nodes unchanged', () => {
     const target = makeOne(['a1', 'a2', 'a3']);
     const before = target.nodes;
@@ -56,7 +56,7 @@ it('an NginxRing accepts a new list even if old and new weights together exceed 
 });
 
 /** Balancers that each reject a weight of 0.5. */
-const particular: Readonly<Record<string, () => Balancer>> = {
+const strictBalancers: Readonly<Record<string, () => Balancer>> = {
   StaticRoundRobin: () => new StaticRoundRobin(),
   'a layer': () => new HealthGate(new StaticRoundRobin()),
   groups: () => new TwoLevels({ make, groups: new SmoothWeightedRoundRobin(), groupOf: (node) => node.slice(0, 1) }),
@@ -64,7 +64,7 @@ const particular: Readonly<Record<string, () => Balancer>> = {
   'a fallback': () => new ConsistentHashing([], { key, fallback: make() }),
 };
 
-describe.each(Object.entries(particular))('replaceNodes when %s rejects one node', (_, makeOne) => {
+describe.each(Object.entries(strictBalancers))('replaceNodes when %s rejects one node', (_, makeOne) => {
   it.each([
     [
       'is new',

@@ -42,17 +42,17 @@ describe('RoundRobin', () => {
 
 /** The reference model: picks the node that was added next after the last pick, wrapping around to the oldest. */
 function naive(list: Parameters<typeof play>[1]): (string | null)[] {
-  const came = new Map<string, number>();
+  const addedAt = new Map<string, number>();
   const candidates = pickable(list);
   const found: (string | null)[] = [];
   let last = -1;
   list.forEach((event, time) => {
-    if (event.type === 'add' && !came.has(event.node)) came.set(event.node, time);
-    if (event.type === 'remove') came.delete(event.node);
+    if (event.type === 'add' && !addedAt.has(event.node)) addedAt.set(event.node, time);
+    if (event.type === 'remove') addedAt.delete(event.node);
     if (event.type !== 'pick') return;
-    const nodes = candidates[found.length]!.sort((a, b) => came.get(a)! - came.get(b)!);
-    const next = nodes.find((node) => came.get(node)! > last) ?? nodes[0];
-    if (next !== undefined) last = came.get(next)!;
+    const nodes = candidates[found.length]!.sort((a, b) => addedAt.get(a)! - addedAt.get(b)!);
+    const next = nodes.find((node) => addedAt.get(node)! > last) ?? nodes[0];
+    if (next !== undefined) last = addedAt.get(next)!;
     found.push(next ?? null);
   });
   return found;

@@ -3,10 +3,10 @@ import { VirtualClock } from 'quorate/testing';
 import { zipfTrace } from './traces.js';
 
 /** Whether concurrent misses of a key share one load, or each start their own. */
-export type Loading = 'coalesced' | 'each';
+export type CacheLoadMode = 'coalesced' | 'each';
 
 /** A sample, taken every tenth of a second. */
-export interface Moment {
+export interface LoadSample {
   /** The sample time, in seconds. */
   readonly at: number;
   /** The number of loads pending at the source. */
@@ -24,7 +24,9 @@ const [WORKERS, LOAD_MS] = [20, 50];
  * Simulates Zipf-distributed requests for 2,000 keys across a cache flush, on virtual time. Returns the samples and the
  * total number of loads.
  */
-export async function coldCache(loading: Loading): Promise<{ readonly moments: Moment[]; readonly loads: number }> {
+export async function coldCache(
+  loading: CacheLoadMode,
+): Promise<{ readonly moments: LoadSample[]; readonly loads: number }> {
   const clock = new VirtualClock();
   const source = new Source(clock);
   const load = (): Promise<string> => source.load();
@@ -34,7 +36,7 @@ export async function coldCache(loading: Loading): Promise<{ readonly moments: M
     else if (cache.get(key) === undefined) cache.set(key, await load());
   };
   for (let key = 0; key < 2000; key++) cache.set(key, 'value');
-  const moments: Moment[] = [];
+  const moments: LoadSample[] = [];
   for (const [i, key] of zipfTrace(SECONDS * REQUESTS_PER_SECOND, 2000).entries()) {
     if (i === EMPTIED_SECOND * REQUESTS_PER_SECOND) cache.clear();
     void request(key);

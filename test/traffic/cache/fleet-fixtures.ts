@@ -5,7 +5,7 @@ import { MemoryNetwork } from 'quorate/transport/memory';
 
 export const ids = ['a', 'b', 'c'];
 
-export const owned = (owner: string, members = ids): string => {
+export const keyOwnedBy = (owner: string, members = ids): string => {
   const ring = new HashRing(members);
   return Array.from({ length: 1000 }, (_, i) => `key:${i}`).find((key) => ring.get(key) === owner)!;
 };

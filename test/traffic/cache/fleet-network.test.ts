@@ -4,9 +4,9 @@ import { networkOf } from '../../e2e/lifecycle/network.js';
 import { INITIAL, World } from '../../e2e/lifecycle/deployment.js';
 import { catchWarnings } from '../../support/warnings.js';
 import { Scene } from '../rpc/scene.js';
-import { owned } from './fleet-fixtures.js';
+import { keyOwnedBy } from './fleet-fixtures.js';
 
-const key = owned('b');
+const key = keyOwnedBy('b');
 
 /** Three members on a network that encodes messages, needs addresses, and loses packets silently. */
 async function setUp(loadMs = 0, options: Partial<FleetCacheOptions<unknown>> = {}) {

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { owned, setUp } from './fleet-fixtures.js';
+import { keyOwnedBy, setUp } from './fleet-fixtures.js';
 
 describe('FleetCache.delete', () => {
   it("still clears a member's cache when more deletes follow a backlog overflow", async () => {
     const { a, b, network, clock } = setUp();
-    await b.fetch(owned('b'));
+    await b.fetch(keyOwnedBy('b'));
     network.disconnect('a', 'b');
     for (let i = 0; i < 1002; i++) await a.delete(`other:${i}`);
     network.connect('a', 'b');
@@ -14,7 +14,7 @@ describe('FleetCache.delete', () => {
 
   it('clears the whole cache of a member that missed more than 1000 deletes', async () => {
     const { a, b, network, clock } = setUp();
-    const kept = owned('b');
+    const kept = keyOwnedBy('b');
     await b.fetch(kept);
     network.disconnect('a', 'b');
     for (let i = 0; i < 1001; i++) await a.delete(`other:${i}`);

@@ -2,13 +2,13 @@ import { describe, expect, it, vi } from 'vitest';
 import { openRequests } from 'quorate/host';
 import { uncaughtDuring } from '../../replication/raft/node-cluster.js';
 import { catchWarnings } from '../../support/warnings.js';
-import { ids, owned, setUp } from './fleet-fixtures.js';
+import { ids, keyOwnedBy, setUp } from './fleet-fixtures.js';
 
 describe('FleetCache', () => {
   it('warns about an unreachable owner only if the outage persists', async () => {
     const warnings = catchWarnings();
     const { a, clock } = setUp({ members: ['a', 'd'], onError: undefined, hotTtlMs: 0 });
-    const key = owned('d', ['a', 'd']);
+    const key = keyOwnedBy('d', ['a', 'd']);
     expect([await a.fetch(key), warnings]).toEqual(['old', []]);
     clock.advance(10_000);
     expect([await a.fetch(key), warnings]).toMatchObject(['old', [{ code: 'unreachable' }]]);
@@ -16,14 +16,14 @@ describe('FleetCache', () => {
 
   it('loads a key once, at its owner', async () => {
     const { a, b, c, loads } = setUp();
-    const key = owned('b');
+    const key = keyOwnedBy('b');
     expect(await Promise.all([a, b, c, a].map((member) => member.fetch(key)))).toEqual(Array(4).fill('old'));
     expect(loads).toEqual([`b ${key}`]);
   });
 
   it('caches values from other members for a second, then refreshes them in the background', async () => {
     const { a, b, clock } = setUp();
-    const key = owned('b');
+    const key = keyOwnedBy('b');
     const asked = (): number => b.status().own.hits + b.status().own.misses;
     for (const ms of [0, 999, 1]) {
       clock.advance(ms);
@@ -39,27 +39,31 @@ describe('FleetCache', () => {
     };
     const { a, network } = setUp({ onError });
     network.disconnect('a', 'b');
-    const uncaught = await uncaughtDuring(async () => expect(await a.fetch(owned('b'))).toBe('old'));
+    const uncaught = await uncaughtDuring(async () => expect(await a.fetch(keyOwnedBy('b'))).toBe('old'));
     expect(uncaught).toMatchObject([{ message: 'listener' }]);
   });
 
   it('shares a not-found result between members', async () => {
     const { a, b, source, loads } = setUp();
     source.value = undefined;
-    expect([await a.fetch(owned('b')), await b.fetch(owned('b')), loads.length]).toEqual([undefined, undefined, 1]);
+    expect([await a.fetch(keyOwnedBy('b')), await b.fetch(keyOwnedBy('b')), loads.length]).toEqual([
+      undefined,
+      undefined,
+      1,
+    ]);
   });
 
   it('loads locally when the owner is unreachable', async () => {
     const { a, network, errors } = setUp();
     network.disconnect('a', 'b');
-    expect(await a.fetch(owned('b'))).toBe('old');
+    expect(await a.fetch(keyOwnedBy('b'))).toBe('old');
     expect([a.status().ownersAway, errors]).toEqual([1, [expect.objectContaining({ code: 'unreachable' })]]);
   });
 
   it('loads locally after `ownerTimeoutMs` when the owner hangs', async () => {
     const { a, b, clock } = setUp({ ownerTimeoutMs: 100 });
     await b.close(); // b's transport stays open, but nothing replies
-    const fetched = a.fetch(owned('b'));
+    const fetched = a.fetch(keyOwnedBy('b'));
     await clock.run(99);
     expect(a.status().ownersAway).toBe(0);
     await clock.run(1);
@@ -73,7 +77,7 @@ describe('FleetCache', () => {
         throw new Error('the password is 1234');
       },
     });
-    await expect(a.fetch(owned('b'))).rejects.toMatchObject({
+    await expect(a.fetch(keyOwnedBy('b'))).rejects.toMatchObject({
       code: 'load-failed',
       message: expect.not.stringContaining('1234') as string,
     });
@@ -102,7 +106,7 @@ describe('FleetCache', () => {
 describe('FleetCache.delete', () => {
   it('invalidates the key on all members, whichever member owns it', async () => {
     const { a, b, c, source } = setUp();
-    for (const key of ids.map((id) => owned(id))) {
+    for (const key of ids.map((id) => keyOwnedBy(id))) {
       source.value = 'old';
       await Promise.all([a, b, c].map((member) => member.fetch(key)));
       source.value = 'new';
@@ -113,7 +117,7 @@ describe('FleetCache.delete', () => {
 
   it('invalidates the owner first, so that other members cannot refetch the old value', async () => {
     const { a, b, c, clock } = setUp({ ownerTimeoutMs: 100 });
-    const key = owned('b');
+    const key = keyOwnedBy('b');
     await a.fetch(key);
     await b.close(); // b no longer replies
     const deleted = c.delete(key);
@@ -127,13 +131,13 @@ describe('FleetCache.delete', () => {
   it('marks a member as behind if it does not acknowledge in time', async () => {
     const { b, c, clock } = setUp({ ownerTimeoutMs: 100 });
     await b.close(); // b no longer replies
-    await Promise.all([c.delete(owned('b')), clock.run(100)]);
+    await Promise.all([c.delete(keyOwnedBy('b')), clock.run(100)]);
     expect(c.status().behind).toEqual(['b']);
   });
 
   it('delivers the delete to an unreachable member once it reconnects', async () => {
     const { a, b, source, network, clock } = setUp();
-    const key = owned('b');
+    const key = keyOwnedBy('b');
     await b.fetch(key);
     network.disconnect('a', 'b');
     source.value = 'new';
@@ -153,7 +157,7 @@ describe('the `members` option', () => {
       for (;;) yield await new Promise((resolve) => (next = resolve));
     }
     const d = open('d', { members: lists() });
-    const key = owned('b');
+    const key = keyOwnedBy('b');
     await d.fetch(key);
     next(ids);
     while (d.status().members.length === 0) await Promise.resolve();
@@ -177,7 +181,7 @@ it.each([
 
 describe('a misbehaving member', () => {
   /** Creates member `e` and a mock peer `d`, which fails the first `refusals` requests and then replies with `null`. */
-  function replaced(refusals: number) {
+  function withMockPeer(refusals: number) {
     const fleet = setUp();
     const asked: unknown[] = [];
     const handler = (body: unknown): null => {
@@ -190,14 +194,14 @@ describe('a misbehaving member', () => {
   }
 
   it('is sent its missed deletes repeatedly until it acknowledges them', async () => {
-    const { e, clock, asked } = replaced(10);
+    const { e, clock, asked } = withMockPeer(10);
     for (const key of ['x', 'y']) await e.delete(key);
     await clock.run(20_000);
     expect([asked.length, asked.at(-1), e.status().behind]).toEqual([11, { type: 'forget', keys: ['x', 'y'] }, []]);
   });
 
   it('is neither retried nor reported after close()', async () => {
-    const { e, clock, asked, errors } = replaced(10);
+    const { e, clock, asked, errors } = withMockPeer(10);
     await Promise.all([e.delete('x'), e.close()]);
     const count = asked.length;
     await clock.run(20_000);
@@ -205,8 +209,8 @@ describe('a misbehaving member', () => {
   });
 
   it('causes a local load, not a not-found result, when its reply is malformed', async () => {
-    const { e, errors } = replaced(0);
-    expect([await e.fetch(owned('d', ['d', 'e'])), errors]).toMatchObject(['old', [{ code: 'malformed' }]]);
+    const { e, errors } = withMockPeer(0);
+    expect([await e.fetch(keyOwnedBy('d', ['d', 'e'])), errors]).toMatchObject(['old', [{ code: 'malformed' }]]);
   });
 });
 
@@ -244,7 +248,7 @@ it('delivers all missed deletes to each member after every outage', async () => 
 
 it('a member that missed more than 1000 deletes clears both its caches', async () => {
   const { a, b, network, clock } = setUp({ members: ['a', 'b'] });
-  for (const owner of 'ab') await b.fetch(owned(owner, ['a', 'b']));
+  for (const owner of 'ab') await b.fetch(keyOwnedBy(owner, ['a', 'b']));
   network.disconnect('a', 'b');
   for (let i = 0; i < 1002; i++) await a.delete(`other:${i}`);
   await clock.run(1000); // a retry fails too
@@ -274,7 +278,7 @@ it('limits the hot cache to an eighth of `maxBytes`', async () => {
 it("aborting a fetch cancels the owner's load without reporting an error", async () => {
   const { a, b, clock, errors } = setUp({ load: () => new Promise(() => {}) });
   const caller = new AbortController();
-  const fetched = a.fetch(owned('b'), { signal: caller.signal });
+  const fetched = a.fetch(keyOwnedBy('b'), { signal: caller.signal });
   await clock.run(0);
   expect(b.status().own.loading).toBe(1);
   caller.abort(new Error('left'));
@@ -286,7 +290,7 @@ it("aborting a fetch cancels the owner's load without reporting an error", async
 it('a closed member loads locally without reporting an error', async () => {
   const { a, errors } = setUp();
   await a.close();
-  expect([await a.fetch(owned('b')), errors]).toEqual(['old', []]);
+  expect([await a.fetch(keyOwnedBy('b')), errors]).toEqual(['old', []]);
 });
 
 it('logs an unreachable owner immediately when `log` is set', async () => {

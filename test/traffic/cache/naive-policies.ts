@@ -51,19 +51,19 @@ export class NaiveSieve implements NaiveCache {
   }
 
   delete(key: number): void {
-    const place = this.keys.indexOf(key);
-    if (place === -1) return;
-    if (key === this.#hand) this.#hand = this.keys[place - 1] ?? null;
-    this.#queue.splice(place, 1);
+    const index = this.keys.indexOf(key);
+    if (index === -1) return;
+    if (key === this.#hand) this.#hand = this.keys[index - 1] ?? null;
+    this.#queue.splice(index, 1);
   }
 
   #evict(): number {
-    let place = this.#hand === null ? this.#queue.length - 1 : this.keys.indexOf(this.#hand);
-    while (this.#queue[place]!.visited) {
-      this.#queue[place]!.visited = false;
-      place = place === 0 ? this.#queue.length - 1 : place - 1;
+    let index = this.#hand === null ? this.#queue.length - 1 : this.keys.indexOf(this.#hand);
+    while (this.#queue[index]!.visited) {
+      this.#queue[index]!.visited = false;
+      index = index === 0 ? this.#queue.length - 1 : index - 1;
     }
-    const { key } = this.#queue[place]!;
+    const { key } = this.#queue[index]!;
     this.#hand = key;
     this.delete(key);
     return key;
@@ -116,8 +116,8 @@ export class NaiveWTinyLfu implements NaiveCache {
     if (list === 0) return void this.#window.push(key);
     this.#protected.push(key);
     if (list === 2) return;
-    const most = 0.8 * (this.keys.length - this.#windowSize);
-    if (this.#protected.length > most) this.#probation.push(this.#protected.shift()!);
+    const maxProtected = 0.8 * (this.keys.length - this.#windowSize);
+    if (this.#protected.length > maxProtected) this.#probation.push(this.#protected.shift()!);
   }
 
   #evict(): number {
@@ -125,8 +125,8 @@ export class NaiveWTinyLfu implements NaiveCache {
     const victim = this.#probation[0] ?? this.#protected[0];
     let evicted = victim ?? newcomer!;
     if (victim !== undefined && newcomer !== undefined) {
-      const [uses, least] = [newcomer, victim].map((key) => this.#sketch.get(mix(key))) as [number, number];
-      if (uses > least || (uses >= 6 && this.random() < 1 / 128)) {
+      const [uses, victimUses] = [newcomer, victim].map((key) => this.#sketch.get(mix(key))) as [number, number];
+      if (uses > victimUses || (uses >= 6 && this.random() < 1 / 128)) {
         this.#window.shift();
         this.#probation.push(newcomer);
       } else evicted = newcomer;

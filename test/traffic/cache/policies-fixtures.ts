@@ -4,7 +4,7 @@ import { seededRandom } from 'quorate/core';
 /** Creates a cache that records its evictions. `request` fills a key on a miss, and returns whether it was a hit. */
 export function setUp(Policy: EvictionPolicyClass, maxEntries: number, seed = 7) {
   const evicted: unknown[] = [];
-  class Recorded extends (Policy as typeof Lru) {
+  class RecordingPolicy extends (Policy as typeof Lru) {
     override evict(): Entry {
       const entry = super.evict();
       evicted.push(entry.key);
@@ -13,7 +13,7 @@ export function setUp(Policy: EvictionPolicyClass, maxEntries: number, seed = 7)
   }
   const cache = new Cache<unknown, true>({
     maxEntries,
-    policy: Recorded,
+    policy: RecordingPolicy,
     random: seededRandom(seed),
   });
   const request = (key: unknown): boolean => {

@@ -2,7 +2,7 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { Cache } from 'quorate/cache';
 import { forgetWarnings } from '../../../src/base/core/report.js';
 import { catchWarnings } from '../../support/warnings.js';
-import { ids, owned, setUp } from './fleet-fixtures.js';
+import { ids, keyOwnedBy, setUp } from './fleet-fixtures.js';
 
 beforeEach(forgetWarnings);
 
@@ -70,8 +70,8 @@ describe('FleetCache delete delivery', () => {
     const { a, open, source, clock } = setUp();
     const members = [...ids, 'd'];
     const d = open('d', { members });
-    const key = owned('d', members);
-    await Promise.all([d.fetch(key), d.fetch(owned('a', members))]);
+    const key = keyOwnedBy('d', members);
+    await Promise.all([d.fetch(key), d.fetch(keyOwnedBy('a', members))]);
     source.value = 'new';
     await a.delete(key);
     await clock.run(0);
@@ -91,7 +91,7 @@ describe('FleetCache delete delivery', () => {
 
 it('an unlisted process that is gone is neither reported nor retried', async () => {
   const { a, open, network, clock, errors } = setUp();
-  await open('d').fetch(owned('a'));
+  await open('d').fetch(keyOwnedBy('a'));
   network.disconnect('a', 'd');
   await a.delete('x');
   await clock.run(0);
@@ -109,10 +109,10 @@ it('sends deletes to the 100 most recent unlisted clients', async () => {
 
 it.each([50, 1500, () => 50, () => 2500])("a copy of another member's value expires with ttlMs %s", async (ttlMs) => {
   const { a, source, clock } = setUp({ ttlMs });
-  await a.fetch(owned('b'));
+  await a.fetch(keyOwnedBy('b'));
   source.value = 'new';
   clock.advance(typeof ttlMs === 'number' ? ttlMs : ttlMs());
-  expect(await a.fetch(owned('b'))).toBe('new');
+  expect(await a.fetch(keyOwnedBy('b'))).toBe('new');
 });
 
 describe('a cache', () => {

@@ -3,7 +3,7 @@ import { isQuorateError } from '../../../src/entries/core.js';
 import { configureNfdS, type UnattainableQualityError, type NfdSRequirements } from '../../../src/entries/detector.js';
 
 /** Returns the UnattainableQualityError that `configureNfdS` throws, if any. */
-export function refusal(requirements: NfdSRequirements): UnattainableQualityError | undefined {
+export function configureError(requirements: NfdSRequirements): UnattainableQualityError | undefined {
   try {
     configureNfdS(requirements);
     return undefined;

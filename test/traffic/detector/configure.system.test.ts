@@ -11,8 +11,8 @@ import {
 } from '../../../src/entries/detector.js';
 import { budget } from '../../support/budget.js';
 import { catchWarnings } from '../../support/warnings.js';
-import { alike, exponential, smooth, uniform, type Delay } from './naive-quality.js';
-import { refusal, requirements } from './configure-fixtures.js';
+import { distributionsWith, exponential, continuous, uniform, type Delay } from './naive-quality.js';
+import { configureError, requirements } from './configure-fixtures.js';
 
 /** The function f from section 4 of Chen et al., computed from its definition. */
 function knownRecurrence(intervalMs: number, { detectionTimeMs, loss }: NfdSRequirements, delay: Delay): number {
@@ -37,7 +37,7 @@ describe('configureNfdS', () => {
   const distributions: [string, (scaleMs: number) => Delay][] = [
     ['exponential', exponential],
     ['uniform', (scaleMs) => uniform(scaleMs / 2, 2 * scaleMs)],
-    ['heavy', (scaleMs) => smooth((ms) => (ms <= 0 ? 1 : 1 / (1 + ms / scaleMs)))],
+    ['heavy', (scaleMs) => continuous((ms) => (ms <= 0 ? 1 : 1 / (1 + ms / scaleMs)))],
     ['stepwise', (scaleMs) => {
       const empirical = empiricalDelay([0.3, 0.5, 0.7, 1, 1.5, 4].map((factor) => factor * scaleMs));
       return { ...empirical, reaches: empirical.exceeds } as Delay;
@@ -53,7 +53,7 @@ describe('configureNfdS', () => {
       const works = (interval: number): boolean =>
         knownRecurrence(interval, needed, delay) >= any.mistakeRecurrenceMs * (1 + 1e-6);
       let from = any.minIntervalMs;
-      if (refusal(needed) === undefined) {
+      if (configureError(needed) === undefined) {
         const { intervalMs, shiftMs, quality } = configureNfdS(needed);
         expect(quality).toEqual(qualityOfNfdS({ ...needed, intervalMs, shiftMs }));
         expect(intervalMs).toBeGreaterThanOrEqual(any.minIntervalMs);
@@ -79,9 +79,9 @@ describe('configureNfdS', () => {
         const time = any.detectionTimeMs - meanMs;
         const arrives = ((1 - any.loss) * time ** 2) / (deviationMs ** 2 + time ** 2);
         let from = any.minIntervalMs;
-        if (refusal(needed) === undefined) {
+        if (configureError(needed) === undefined) {
           const { quality, ...options } = configureNfdS(needed);
-          for (const delay of [needed.delay, ...alike(meanMs, deviationMs)]) {
+          for (const delay of [needed.delay, ...distributionsWith(meanMs, deviationMs)]) {
             const found = qualityOfNfdS({ ...options, loss: any.loss, delay });
             expect(found.detectionTimeMs).toBeLessThanOrEqual(any.detectionTimeMs);
             expect(found.mistakeRecurrenceMs).toBeGreaterThanOrEqual(any.mistakeRecurrenceMs * (1 - 1e-12));

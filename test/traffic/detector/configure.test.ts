@@ -15,7 +15,7 @@ import {
 } from '../../../src/entries/detector.js';
 import { budget } from '../../support/budget.js';
 import { catchWarnings } from '../../support/warnings.js';
-import { refusal, requirements } from './configure-fixtures.js';
+import { configureError, requirements } from './configure-fixtures.js';
 
 const day = 86_400_000;
 /** The worked example of the paper. */
@@ -47,16 +47,16 @@ describe('configureNfdS', () => {
   it('reports the unattainable requirement and its best attainable value', () => {
     const property = fc.property(requirements, fc.double({ min: 1, max: 200, noNaN: true }), fc.boolean(), (any, meanMs, known) => {
       const delay = known ? exponentialDelay(meanMs) : { meanMs, varianceMs2: meanMs ** 2 };
-      const error = refusal({ ...any, delay });
+      const error = configureError({ ...any, delay });
       fc.pre(error !== undefined);
       const { requirement, best } = error;
       expect(best).not.toBeNull();
       const reached = requirement === 'mistakeRecurrenceMs' ? best! / 1.0001 : best! * 1.0001;
-      const again = refusal({ ...any, delay, [requirement]: reached });
+      const again = configureError({ ...any, delay, [requirement]: reached });
       expect(again?.requirement).not.toBe(requirement);
       if (requirement === 'mistakeRecurrenceMs') expect(again).toBeUndefined();
       const tooMuch = requirement === 'mistakeRecurrenceMs' ? best! * 1.002 : best! / 1.0001;
-      expect(refusal({ ...any, delay, [requirement]: tooMuch })?.requirement).toBe(requirement);
+      expect(configureError({ ...any, delay, [requirement]: tooMuch })?.requirement).toBe(requirement);
     }); // prettier-ignore
     fc.assert(property, { numRuns: budget(8, 100) });
   });
@@ -72,16 +72,16 @@ describe('configureNfdS', () => {
   it.each(strict)('throws a descriptive UnattainableQualityError: %s', (_, strictly, message) => {
     const needed = { ...wanted, detectionTimeMs: 30_000, delay: exponentialDelay(20), ...strictly };
     expect(() => configureNfdS(needed)).toThrow(message);
-    expect(refusal(needed)).toBeInstanceOf(UnattainableQualityError);
+    expect(configureError(needed)).toBeInstanceOf(UnattainableQualityError);
   });
 
   it('never chooses an interval below `minIntervalMs`', () => {
     const needed = { mistakeRecurrenceMs: day, mistakeDurationMs: 1000, detectionTimeMs: 10, loss: 0.1 };
     const any = { ...needed, delay: exponentialDelay(2) };
-    expect(refusal(any)?.requirement).toBe('mistakeRecurrenceMs');
+    expect(configureError(any)?.requirement).toBe('mistakeRecurrenceMs');
     const { intervalMs } = configureNfdS({ ...any, minIntervalMs: 0.1 });
     expect(intervalMs).toBeLessThan(1);
-    expect(refusal({ ...any, minIntervalMs: intervalMs * 1.001 })?.requirement).toBe('mistakeRecurrenceMs');
+    expect(configureError({ ...any, minIntervalMs: intervalMs * 1.001 })?.requirement).toBe('mistakeRecurrenceMs');
     expect(configureNfdS({ ...any, minIntervalMs: intervalMs * 0.999 }).intervalMs).toBeCloseTo(intervalMs, 9);
   });
 
@@ -96,7 +96,7 @@ describe('configureNfdS', () => {
     expect(qualityOfNfdS({ ...needed, intervalMs: 260, shiftMs: 740 }).mistakeRecurrenceMs).toBeLessThan(300_000);
     expect(qualityOfNfdS({ ...needed, intervalMs: 240, shiftMs: 760 }).mistakeRecurrenceMs).toBeGreaterThan(300_000);
     // With a minimum of 260 ms, the best interval is a third of a second, not either end of the range.
-    const { best } = refusal({ ...needed, minIntervalMs: 260, mistakeRecurrenceMs: 1e6 })!;
+    const { best } = configureError({ ...needed, minIntervalMs: 260, mistakeRecurrenceMs: 1e6 })!;
     expect(Math.abs(best! / (1000 / 3 / (0.1 ** 3 * 0.9)) - 1)).toBeLessThan(0.001);
   });
 

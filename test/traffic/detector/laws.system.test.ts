@@ -119,16 +119,16 @@ describe.each(Object.entries(detectors))('%s', (name, make) => {
   it('restarts its timeout on `expectFrom`, without learning from the preceding silence', () => {
     const usual = make(INTERVAL);
     for (let i = 0; i < 20; i++) usual.heartbeat(i * INTERVAL, i);
-    const patience = usual.deadline() - 19 * INTERVAL;
+    const timeoutMs = usual.deadline() - 19 * INTERVAL;
     const paused = make(INTERVAL);
     for (let i = 0; i < 20; i++) paused.heartbeat(i * INTERVAL, i);
     const resumed = 600 * INTERVAL;
     paused.expectFrom(resumed);
-    expect(paused.deadline() - resumed).toBeCloseTo(patience, 6);
+    expect(paused.deadline() - resumed).toBeCloseTo(timeoutMs, 6);
     expect(paused.isSuspect(resumed)).toBe(false);
     paused.heartbeat(resumed, 600); // on time, which may adjust the estimate slightly
-    expect(paused.deadline() - resumed).toBeGreaterThan(0.98 * patience);
-    expect(paused.deadline() - resumed).toBeLessThan(1.000_001 * patience);
+    expect(paused.deadline() - resumed).toBeGreaterThan(0.98 * timeoutMs);
+    expect(paused.deadline() - resumed).toBeLessThan(1.000_001 * timeoutMs);
   });
 
   it('times out the first heartbeat after `expectFrom`', () => {

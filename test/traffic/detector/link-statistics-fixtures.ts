@@ -8,7 +8,7 @@ export interface Heartbeat {
 }
 
 /** Estimates a simulated link with a heartbeat every 10 ms, 2% loss and a mean delay of 20 ms. */
-export function measured(
+export function measureLink(
   options: { offsetMs?: number; synchronisedClocks?: boolean; seed?: number } = {},
 ): LinkEstimate {
   const { offsetMs = 0, synchronisedClocks = false, seed = 1 } = options;

@@ -2,19 +2,19 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { configureNfdE, LinkStatistics } from '../../../src/entries/detector.js';
 import { budget } from '../../support/budget.js';
-import { measured, type Heartbeat } from './link-statistics-fixtures.js';
+import { measureLink, type Heartbeat } from './link-statistics-fixtures.js';
 
 /** The reference implementation: recomputes loss and delays from the full history. */
 function naive(heartbeats: readonly Heartbeat[], windowSize: number): { loss: number; delays: number[] } {
-  const came = new Map<number, number>();
+  const delaysBySequence = new Map<number, number>();
   let highest = -1;
   for (const { at, sequence, sentAt } of heartbeats) {
-    if (came.has(sequence) || sequence <= highest - windowSize) continue;
-    came.set(sequence, at - sentAt);
+    if (delaysBySequence.has(sequence) || sequence <= highest - windowSize) continue;
+    delaysBySequence.set(sequence, at - sentAt);
     highest = Math.max(highest, sequence);
   }
-  const expected = Math.min(windowSize, highest - Math.min(...came.keys()) + 1);
-  const inWindow = [...came].filter(([sequence]) => sequence > highest - windowSize);
+  const expected = Math.min(windowSize, highest - Math.min(...delaysBySequence.keys()) + 1);
+  const inWindow = [...delaysBySequence].filter(([sequence]) => sequence > highest - windowSize);
   const delays = inWindow.sort(([one], [other]) => one - other).map(([, delay]) => delay);
   return { loss: 1 - delays.length / expected, delays };
 }
@@ -55,7 +55,7 @@ describe('LinkStatistics', () => {
   });
 
   it('recovers the loss rate, mean delay and variance of a simulated link', () => {
-    const { loss, delay } = measured({ synchronisedClocks: true });
+    const { loss, delay } = measureLink({ synchronisedClocks: true });
     expect(loss).toBeGreaterThan(0.017);
     expect(loss).toBeLessThan(0.023);
     expect(Math.abs(delay.meanMs / 20 - 1)).toBeLessThan(0.03);

@@ -8,14 +8,14 @@ export interface Delay {
 }
 
 /** A continuous delay distribution. */
-export function smooth(exceeds: (ms: number) => number, breaks: readonly number[] = []): Delay {
+export function continuous(exceeds: (ms: number) => number, breaks: readonly number[] = []): Delay {
   return { exceeds, reaches: exceeds, breaks };
 }
 
-export const exponential = (meanMs: number): Delay => smooth((ms) => (ms < 0 ? 1 : Math.exp(-ms / meanMs)));
+export const exponential = (meanMs: number): Delay => continuous((ms) => (ms < 0 ? 1 : Math.exp(-ms / meanMs)));
 
 export const uniform = (from: number, to: number): Delay =>
-  smooth((ms) => Math.min(1, Math.max(0, (to - ms) / (to - from))), [from, to]);
+  continuous((ms) => Math.min(1, Math.max(0, (to - ms) / (to - from))), [from, to]);
 
 /** A discrete delay distribution, given as delays with their probabilities. */
 export function discrete(parts: readonly (readonly [ms: number, probability: number])[]): Delay {
@@ -32,10 +32,10 @@ export function discrete(parts: readonly (readonly [ms: number, probability: num
 }
 
 /** Several different distributions with this mean and standard deviation. */
-export function alike(meanMs: number, deviationMs: number): Delay[] {
+export function distributionsWith(meanMs: number, deviationMs: number): Delay[] {
   const least = meanMs - deviationMs;
   const half = deviationMs * Math.sqrt(3);
-  const shifted = smooth((ms) => (ms < least ? 1 : Math.exp(-(ms - least) / deviationMs)), [least]);
+  const shifted = continuous((ms) => (ms < least ? 1 : Math.exp(-(ms - least) / deviationMs)), [least]);
   const twoPoints = [0.05, 0.3, 0.7].map((late) => {
     const odds = Math.sqrt(late / (1 - late));
     const below = meanMs - deviationMs * odds;

@@ -88,7 +88,7 @@ export function jacobson(errors: readonly number[], intervalMs: number): number 
   return delay + 4 * variance;
 }
 
-export interface PhiTwin {
+export interface PhiModel {
   readonly assumed: readonly number[];
   readonly windowSize: number;
   /** The silence after which phi reaches the threshold, given the recorded intervals. */
@@ -99,24 +99,24 @@ export interface PhiTwin {
   readonly relearnsAfter: number;
 }
 
-export function phi(events: readonly Event[], twin: PhiTwin): number {
-  let intervals = [...twin.assumed];
+export function phi(events: readonly Event[], model: PhiModel): number {
+  let intervals = [...model.assumed];
   let outliers = 0;
-  const last = (): readonly number[] => intervals.slice(-twin.windowSize);
+  const last = (): readonly number[] => intervals.slice(-model.windowSize);
   let [from, highest, arrived] = [-Infinity, -1, false];
   for (const { type, at, sequence } of events) {
     if (type === 'heartbeat' && sequence <= highest) continue;
-    const recorded = twin.longest(last(), twin.limit(last()));
-    const longest = Math.max(recorded, twin.limit(last()));
+    const recorded = model.longest(last(), model.limit(last()));
+    const longest = Math.max(recorded, model.limit(last()));
     const isInterval = type === 'heartbeat' && arrived;
     outliers = isInterval && at - from > longest ? outliers + 1 : 0;
     if (isInterval && at - from <= recorded) intervals.push(at - from);
-    if (outliers >= twin.relearnsAfter)
-      intervals = twin.assumed.map((ms) => (ms / mean(twin.assumed)) * Math.min(at - from, 2 * longest));
-    if (outliers >= twin.relearnsAfter && at - from <= 2 * longest) outliers = 0;
+    if (outliers >= model.relearnsAfter)
+      intervals = model.assumed.map((ms) => (ms / mean(model.assumed)) * Math.min(at - from, 2 * longest));
+    if (outliers >= model.relearnsAfter && at - from <= 2 * longest) outliers = 0;
     if (type === 'heartbeat') highest = sequence;
     arrived = type === 'heartbeat';
     from = at;
   }
-  return from + twin.limit(last());
+  return from + model.limit(last());
 }

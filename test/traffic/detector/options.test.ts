@@ -58,13 +58,13 @@ describe('invalid detector options', () => {
 });
 
 describe('defaults', () => {
-  const patience = (detector: FixedTimeout | MissedChecks | ChenNfdE): number => {
+  const timeoutOf = (detector: FixedTimeout | MissedChecks | ChenNfdE): number => {
     for (let i = 0; i <= 50; i++) detector.heartbeat(i * 1000);
     return detector.deadline() - 50_000;
   };
 
   it('the default timeouts are 5 s for FixedTimeout, 3 s for MissedChecks and 2.5 s for ChenNfdE', () => {
-    expect([new FixedTimeout(), new MissedChecks(), new ChenNfdE()].map(patience)).toEqual([5000, 3000, 2500]);
+    expect([new FixedTimeout(), new MissedChecks(), new ChenNfdE()].map(timeoutOf)).toEqual([5000, 3000, 2500]);
   });
 
   it('ChenNfdS suspects a process if its first heartbeat is `shiftMs` overdue', () => {

@@ -114,9 +114,9 @@ describe("ExponentialPhi against Cassandra's test values", () => {
 it('LogisticPhi does not learn from an interval that was long enough to cause suspicion', () => {
   const detector = new LogisticPhi({ acceptablePauseMs: 0, windowSize: 10 });
   for (let i = 0; i < 20; i++) detector.heartbeat(i * 1000);
-  const patience = detector.deadline() - 19_000;
+  const timeoutMs = detector.deadline() - 19_000;
   detector.heartbeat(40_000);
-  expect(detector.deadline() - 40_000).toBe(patience);
+  expect(detector.deadline() - 40_000).toBe(timeoutMs);
 });
 
 /** Simpson's rule. */

@@ -3,8 +3,8 @@ import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../src/entries/core.js';
 import { exponentialDelay, qualityOfNfdS } from '../../../src/entries/detector.js';
 import { budget } from '../../support/budget.js';
-import { exponential, exponentialIntegral, midpointSum, smooth, u, uniform } from './naive-quality.js';
-import { agrees, relative } from './quality-of-service-fixtures.js';
+import { exponential, exponentialIntegral, midpointSum, continuous, u, uniform } from './naive-quality.js';
+import { expectMatchesTheorem5, relativeError } from './quality-of-service-fixtures.js';
 
 describe('qualityOfNfdS', () => {
   it('matches the closed form for random exponential delays', () => {
@@ -18,7 +18,7 @@ describe('qualityOfNfdS', () => {
       const meanMs = intervalMs * 10 ** scale;
       const any = { intervalMs, shiftMs: intervals * intervalMs, loss, delay: exponential(meanMs) };
       fc.pre(u(0, any) > 1e-200);
-      agrees(any, exponentialIntegral(any, meanMs), 1e-9);
+      expectMatchesTheorem5(any, exponentialIntegral(any, meanMs), 1e-9);
     });
     fc.assert(property, { numRuns: budget(12, 500) });
   });
@@ -35,14 +35,14 @@ describe('qualityOfNfdS', () => {
   });
 
   it('matches numerical integration for non-exponential delays', () => {
-    const logLogistic = smooth((ms) => (ms <= 0 ? 1 : 1 / (1 + (ms / 30) ** 3)));
-    const late = smooth((ms) => 1 / (1 + Math.exp((ms - 437) / 0.05)));
-    const twoHumps = smooth((ms) => 0.5 / (1 + Math.exp((ms - 250) / 2)) + 0.5 / (1 + Math.exp((ms - 750) / 2)));
+    const logLogistic = continuous((ms) => (ms <= 0 ? 1 : 1 / (1 + (ms / 30) ** 3)));
+    const late = continuous((ms) => 1 / (1 + Math.exp((ms - 437) / 0.05)));
+    const twoHumps = continuous((ms) => 0.5 / (1 + Math.exp((ms - 250) / 2)) + 0.5 / (1 + Math.exp((ms - 750) / 2)));
     for (const delay of [logLogistic, uniform(0, 900), uniform(300, 310), late, twoHumps]) {
       for (const shiftMs of budget([250], [0, 250, 1000, 2300])) {
         for (const loss of [0, 0.02]) {
           const any = { intervalMs: 1000, shiftMs, loss, delay };
-          if (u(0, any) > 1e-300) agrees(any, midpointSum(any, budget(200_000, 400_000)), 1e-6);
+          if (u(0, any) > 1e-300) expectMatchesTheorem5(any, midpointSum(any, budget(200_000, 400_000)), 1e-6);
         }
       }
     }
@@ -65,8 +65,8 @@ describe('qualityOfNfdS', () => {
       if (freshFrom(i - 1) < freshness) mistakes++;
     }
     const found = qualityOfNfdS({ intervalMs, shiftMs, loss, delay: exponentialDelay(60) });
-    expect(relative((heartbeats * intervalMs) / mistakes, found.mistakeRecurrenceMs)).toBeLessThan(0.02);
-    expect(relative(suspected / mistakes, found.mistakeDurationMs)).toBeLessThan(0.02);
+    expect(relativeError((heartbeats * intervalMs) / mistakes, found.mistakeRecurrenceMs)).toBeLessThan(0.02);
+    expect(relativeError(suspected / mistakes, found.mistakeDurationMs)).toBeLessThan(0.02);
   });
 
   it('trades precision for bounded work when thousands of heartbeats can still arrive', () => {
@@ -75,7 +75,7 @@ describe('qualityOfNfdS', () => {
     const found = qualityOfNfdS({ intervalMs: 1, shiftMs: 10_000, loss: 0, delay: { exceeds } });
     const rate = 10_001 / 10_000; // each of the 10,001 heartbeats contributes a factor of exp(-x / 10,000)
     const expected = -Math.expm1(-rate) / rate / -Math.expm1(-10_001 / 10_000);
-    expect(relative(found.mistakeDurationMs, expected)).toBeLessThan(1e-6);
+    expect(relativeError(found.mistakeDurationMs, expected)).toBeLessThan(1e-6);
     expect(count).toBeLessThan(10_000 * 500);
   });
 });

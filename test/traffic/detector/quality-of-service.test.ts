@@ -5,7 +5,7 @@ import { empiricalDelay, exponentialDelay, qualityOfNfdE, qualityOfNfdS } from '
 import { budget } from '../../support/budget.js';
 import { catchWarnings } from '../../support/warnings.js';
 import {
-  alike,
+  distributionsWith,
   discrete,
   exponential,
   exponentialIntegral,
@@ -15,7 +15,7 @@ import {
   uniform,
   type Setting,
 } from './naive-quality.js';
-import { agrees, relative } from './quality-of-service-fixtures.js';
+import { expectMatchesTheorem5, relativeError } from './quality-of-service-fixtures.js';
 
 describe('qualityOfNfdS', () => {
   // Interval 1 s, loss 1 %, exponential delays of 20 ms on average.
@@ -46,7 +46,7 @@ describe('qualityOfNfdS', () => {
   );
 
   it.each(table)('matches the closed form at a detection time of %d s', (detection) => {
-    agrees(setting(detection), exponentialIntegral(setting(detection), 20), 1e-10);
+    expectMatchesTheorem5(setting(detection), exponentialIntegral(setting(detection), 20), 1e-10);
   });
 
   it('is exact for discrete delays, even when a step falls on a freshness point', () => {
@@ -94,17 +94,17 @@ describe('qualityOfNfdS', () => {
       return exceeds(ms);
     };
     const found = qualityOfNfdS({ ...any, delay: { exceeds: counted, breaks: breaks! } });
-    expect(relative(found.mistakeDurationMs, expected)).toBeLessThan(1e-11);
+    expect(relativeError(found.mistakeDurationMs, expected)).toBeLessThan(1e-11);
     expect(asked).toBeLessThan(2000); // evaluated at both ends of each segment, for each heartbeat in flight
     const silent = qualityOfNfdS({ ...any, delay: { exceeds } });
-    expect(relative(silent.mistakeDurationMs, expected)).toBeLessThan(1e-6);
+    expect(relativeError(silent.mistakeDurationMs, expected)).toBeLessThan(1e-6);
   });
 
   it('returns metrics that satisfy the identities in the paper', () => {
     const found = qualityOfNfdS(setting(1.25));
-    expect(relative(found.mistakesPerSecond, 1000 / found.mistakeRecurrenceMs)).toBeLessThan(1e-12);
-    expect(relative(found.goodPeriodMs, found.mistakeRecurrenceMs - found.mistakeDurationMs)).toBeLessThan(1e-12);
-    expect(relative(found.queryAccuracy, found.goodPeriodMs / found.mistakeRecurrenceMs)).toBeLessThan(1e-12);
+    expect(relativeError(found.mistakesPerSecond, 1000 / found.mistakeRecurrenceMs)).toBeLessThan(1e-12);
+    expect(relativeError(found.goodPeriodMs, found.mistakeRecurrenceMs - found.mistakeDurationMs)).toBeLessThan(1e-12);
+    expect(relativeError(found.queryAccuracy, found.goodPeriodMs / found.mistakeRecurrenceMs)).toBeLessThan(1e-12);
   });
 
   it('reports no false positives when messages are never late or lost', () => {
@@ -125,7 +125,7 @@ describe('qualityOfNfdS', () => {
 
   it('works with a `shiftMs` of 0', () => {
     const any = { intervalMs: 100, shiftMs: 0, loss: 0.25, delay: exponential(10) };
-    agrees(any, 0.25 * 100 + 0.75 * 10 * (1 - Math.exp(-10)), 1e-10);
+    expectMatchesTheorem5(any, 0.25 * 100 + 0.75 * 10 * (1 - Math.exp(-10)), 1e-10);
     expect(qZero(any)).toBeCloseTo(0.75, 4);
   });
 
@@ -136,7 +136,7 @@ describe('qualityOfNfdS', () => {
     expect(found.queryAccuracy).toBe(1);
     const same = qualityOfNfdS({ ...any, shiftMs: 20_250 }); // loss to the power of 22 does not underflow
     expect(same.mistakeRecurrenceMs).toBeLessThan(Infinity);
-    expect(relative(found.mistakeDurationMs, same.mistakeDurationMs)).toBeLessThan(1e-9);
+    expect(relativeError(found.mistakeDurationMs, same.mistakeDurationMs)).toBeLessThan(1e-9);
   });
 
   it('rejects out-of-range options and invalid delay distributions', () => {
@@ -169,7 +169,7 @@ describe('quality bounds from mean and variance', () => {
       const shiftMs = intervalMs * intervals;
       const deviationMs = meanMs * spread;
       const bound = qualityOfNfdS({ intervalMs, shiftMs, loss, delay: { meanMs, varianceMs2: deviationMs ** 2 } });
-      for (const delay of alike(meanMs, deviationMs)) {
+      for (const delay of distributionsWith(meanMs, deviationMs)) {
         const found = qualityOfNfdS({ intervalMs, shiftMs, loss, delay });
         expect(found.detectionTimeMs).toBe(bound.detectionTimeMs);
         expect(found.mistakeRecurrenceMs).toBeGreaterThanOrEqual(bound.mistakeRecurrenceMs * (1 - 1e-9));

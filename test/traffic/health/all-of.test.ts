@@ -3,8 +3,8 @@ import { expect, it } from 'vitest';
 import { allOf, type HealthSource } from 'quorate/health';
 
 /** A health source that the test controls. */
-class Said implements HealthSource {
-  readonly #unwell = new Set<string>();
+class MockHealthSource implements HealthSource {
+  readonly #unhealthy = new Set<string>();
   readonly #listeners = new Set<(node: string, healthy: boolean) => void>();
 
   get listeners(): number {
@@ -12,7 +12,7 @@ class Said implements HealthSource {
   }
 
   isHealthy(node: string): boolean {
-    return !this.#unwell.has(node);
+    return !this.#unhealthy.has(node);
   }
 
   subscribe(listener: (node: string, healthy: boolean) => void): () => void {
@@ -20,9 +20,9 @@ class Said implements HealthSource {
     return () => void this.#listeners.delete(listener);
   }
 
-  say(node: string, healthy: boolean): void {
-    if (healthy) this.#unwell.delete(node);
-    else this.#unwell.add(node);
+  setHealthy(node: string, healthy: boolean): void {
+    if (healthy) this.#unhealthy.delete(node);
+    else this.#unhealthy.add(node);
     for (const listener of this.#listeners) listener(node, healthy);
   }
 }
@@ -36,13 +36,13 @@ it('reports a node as healthy to subscribers exactly when all sources do', () =>
   });
   fc.assert(
     fc.property(fc.array(change), fc.array(change), (before, after) => {
-      const sources = [new Said(), new Said(), new Said()];
-      for (const { source, node, healthy } of before) sources[source]!.say(node, healthy);
+      const sources = [new MockHealthSource(), new MockHealthSource(), new MockHealthSource()];
+      for (const { source, node, healthy } of before) sources[source]!.setHealthy(node, healthy);
       const all = allOf(...sources);
       const known = new Map(nodes.map((node) => [node, all.isHealthy(node)]));
       all.subscribe((node, healthy) => known.set(node, healthy));
       for (const { source, node, healthy } of after) {
-        sources[source]!.say(node, healthy);
+        sources[source]!.setHealthy(node, healthy);
         for (const node of nodes) expect(known.get(node)).toBe(sources.every((source) => source.isHealthy(node)));
       }
     }),
@@ -50,7 +50,7 @@ it('reports a node as healthy to subscribers exactly when all sources do', () =>
 });
 
 it('unsubscribing from allOf unsubscribes from every source', () => {
-  const sources = [new Said(), new Said()];
+  const sources = [new MockHealthSource(), new MockHealthSource()];
   const unsubscribe = allOf(...sources).subscribe(() => expect.fail('told'));
   expect(sources.map(({ listeners }) => listeners)).toEqual([1, 1]);
   unsubscribe();
@@ -63,14 +63,16 @@ it('allOf with no sources treats every node as healthy', () => {
 });
 
 it('forwards a recovery only if all sources report healthy, and rejects an array argument', () => {
-  const other = new Said();
+  const other = new MockHealthSource();
   let recover: ((node: string) => void) | undefined;
   const onRecovery: HealthSource['onRecovery'] = (listener) => ((recover = listener), () => (recover = undefined));
-  const heard: string[] = [];
-  const stop = allOf(Object.assign(new Said(), { onRecovery }), other).onRecovery!((node) => heard.push(node));
-  other.say('a', false);
+  const recovered: string[] = [];
+  const stop = allOf(Object.assign(new MockHealthSource(), { onRecovery }), other).onRecovery!((node) =>
+    recovered.push(node),
+  );
+  other.setHealthy('a', false);
   for (const node of ['a', 'b']) recover!(node);
   stop();
-  expect([heard, recover]).toEqual([['b'], undefined]);
+  expect([recovered, recover]).toEqual([['b'], undefined]);
   expect(() => allOf([other] as never)).toThrow('pass several sources as separate arguments');
 });

@@ -10,7 +10,7 @@ import { dnsError, FakeDns, records, type AddressReply } from './fake-dns.js';
 const MINUTE = 60_000;
 
 /** Returns a promise's value without advancing virtual time, or `'pending'` if it has not settled. */
-async function now<T>(dns: FakeDns, promise: Promise<T>): Promise<T | 'pending'> {
+async function valueOrPending<T>(dns: FakeDns, promise: Promise<T>): Promise<T | 'pending'> {
   await dns.clock.run(0);
   return Promise.race([promise, Promise.resolve('pending' as const)]);
 }
@@ -165,7 +165,7 @@ describe('dnsEndpoints refresh()', () => {
     source.refresh();
     await dns.clock.run(0);
     expect(dns.times).toEqual([0]);
-    expect(await now(dns, source.next())).toEqual({ done: false, value: [{ node: '10.0.0.1:80' }] });
+    expect(await valueOrPending(dns, source.next())).toEqual({ done: false, value: [{ node: '10.0.0.1:80' }] });
   });
 
   it('does nothing once closed', async () => {
@@ -209,13 +209,13 @@ describe('dnsEndpoints results', () => {
     const dns = new FakeDns();
     const source = dns.source();
     dns.a = records(['10.0.0.1']);
-    await now(dns, source.next());
+    await valueOrPending(dns, source.next());
     for (const address of ['10.0.0.2', '10.0.0.3', '10.0.0.4']) {
       dns.a = records([address]);
       await dns.clock.run(MINUTE);
     }
-    expect(await now(dns, source.next())).toEqual({ done: false, value: [{ node: '10.0.0.4:80' }] });
-    expect(await now(dns, source.next())).toBe('pending');
+    expect(await valueOrPending(dns, source.next())).toEqual({ done: false, value: [{ node: '10.0.0.4:80' }] });
+    expect(await valueOrPending(dns, source.next())).toBe('pending');
   });
 
   it('yields nothing to a slow consumer if the list changes and then changes back', async () => {
@@ -223,9 +223,9 @@ describe('dnsEndpoints results', () => {
     const source = dns.source();
     for (const address of ['10.0.0.1', '10.0.0.2', '10.0.0.1']) {
       dns.a = records([address]);
-      await (dns.times.length === 0 ? now(dns, source.next()) : dns.clock.run(MINUTE));
+      await (dns.times.length === 0 ? valueOrPending(dns, source.next()) : dns.clock.run(MINUTE));
     }
-    expect(await now(dns, source.next())).toBe('pending');
+    expect(await valueOrPending(dns, source.next())).toBe('pending');
   });
 
   it('resolves concurrent next() calls with the same list', async () => {
@@ -484,7 +484,7 @@ describe('dnsEndpoints with SRV records', () => {
     const dns = new FakeDns();
     dns.srv = [record('c.example.', 80, 20, 5), record('B.example', 81, 10, 1), record('a.example', 82, 10, 3)];
     const source = dns.source({ type: 'SRV', name: '_http._tcp.example.com' });
-    expect(await now(dns, source.next())).toMatchObject({
+    expect(await valueOrPending(dns, source.next())).toMatchObject({
       value: [
         { node: 'a.example:82', weight: 3, priority: 10 },
         { node: 'b.example:81', weight: 1, priority: 10 },
@@ -497,7 +497,7 @@ describe('dnsEndpoints with SRV records', () => {
   it('maps weight 0 to a tiny weight if other records share its priority (RFC 2782)', async () => {
     const dns = new FakeDns();
     dns.srv = [record('a.example', 80, 1, 0), record('b.example', 80, 1, 1), record('c.example', 80, 2, 0)];
-    const { value } = (await now(dns, dns.source({ type: 'SRV' }).next())) as IteratorResult<object[]>;
+    const { value } = (await valueOrPending(dns, dns.source({ type: 'SRV' }).next())) as IteratorResult<object[]>;
     expect(value).toMatchObject([{ weight: 0.01 }, { weight: 1 }, { node: 'c.example:80', weight: 1 }]);
   });
 
@@ -522,7 +522,7 @@ describe('dnsEndpoints with SRV records', () => {
   it('uses the lowest priority value of a duplicated target', async () => {
     const dns = new FakeDns();
     dns.srv = [record('a.example', 80, 2, 9), record('a.example', 80, 1, 3), record('a.example', 80, 1, 4)];
-    const { value } = (await now(dns, dns.source({ type: 'SRV' }).next())) as IteratorResult<object[]>;
+    const { value } = (await valueOrPending(dns, dns.source({ type: 'SRV' }).next())) as IteratorResult<object[]>;
     expect(value).toEqual([{ node: 'a.example:80', weight: 4, priority: 1 }]);
   });
 
@@ -577,7 +577,7 @@ describe('stopping dnsEndpoints', () => {
     const dns = new FakeDns();
     dns.a = records(['10.0.0.1']);
     const source = dns.source();
-    await now(dns, source.next());
+    await valueOrPending(dns, source.next());
     const next = source.next();
     await source.close();
     await source.close();
@@ -595,7 +595,7 @@ describe('stopping dnsEndpoints', () => {
       for await (const list of dns.source()) return list.length;
       return 0;
     })();
-    expect(await now(dns, loop)).toBe(1);
+    expect(await valueOrPending(dns, loop)).toBe(1);
     await dns.clock.run(10 * MINUTE);
     expect(dns.times).toEqual([0]);
   });
@@ -606,7 +606,7 @@ describe('stopping dnsEndpoints', () => {
     const controller = new AbortController();
     const reason = new Error('enough');
     const source = dns.source({ signal: controller.signal });
-    await now(dns, source.next());
+    await valueOrPending(dns, source.next());
     const next = source.next();
     controller.abort(reason);
     await expect(next).rejects.toBe(reason);

@@ -10,7 +10,7 @@ import { VirtualClock } from 'quorate/testing';
 import { bundle } from '../../e2e/process/bundle.js';
 import { DnsServer, type Zone } from './dns-server.js';
 
-interface Real {
+interface Fixture {
   readonly server: DnsServer;
   readonly source: DnsEndpoints;
   readonly clock: VirtualClock;
@@ -18,7 +18,7 @@ interface Real {
 }
 
 /** Creates a source that queries a local DNS server through the Node.js resolver. Only its timers are virtual. */
-async function real(zone: Zone, options: Partial<DnsEndpointsOptions> = {}): Promise<Real> {
+async function setUp(zone: Zone, options: Partial<DnsEndpointsOptions> = {}): Promise<Fixture> {
   const server = await DnsServer.listen(zone);
   const clock = new VirtualClock();
   const errors: string[] = [];
@@ -36,7 +36,7 @@ async function real(zone: Zone, options: Partial<DnsEndpointsOptions> = {}): Pro
 
 describe('dnsEndpoints against a real DNS server', () => {
   it('queries again after the TTL, and yields the new list', async () => {
-    const { server, source, clock } = await real({ a: ['10.0.0.2', '10.0.0.1'], ttl: 45 });
+    const { server, source, clock } = await setUp({ a: ['10.0.0.2', '10.0.0.1'], ttl: 45 });
     expect((await source.next()).value).toEqual([{ node: '10.0.0.1:80' }, { node: '10.0.0.2:80' }]);
     server.zone = { a: ['10.0.0.3'], ttl: 45 };
     clock.advance(44_999);
@@ -47,7 +47,7 @@ describe('dnsEndpoints against a real DNS server', () => {
   });
 
   it('yields bracketed IPv6 addresses when there are no A records', async () => {
-    const { source, errors } = await real({ aaaa: ['2001:db8:0:0:0:0:0:7'], ttl: 45 }, { type: 'both' });
+    const { source, errors } = await setUp({ aaaa: ['2001:db8:0:0:0:0:0:7'], ttl: 45 }, { type: 'both' });
     expect((await source.next()).value).toEqual([{ node: '[2001:db8::7]:80' }]);
     expect(errors).toEqual([]);
   });
@@ -59,7 +59,7 @@ describe('dnsEndpoints against a real DNS server', () => {
         [20, 0, 8081, 'b.example.com'],
       ],
     };
-    const { source, server } = await real(zone, { type: 'SRV', name: '_http._tcp.example.com' });
+    const { source, server } = await setUp(zone, { type: 'SRV', name: '_http._tcp.example.com' });
     expect((await source.next()).value).toEqual([
       { node: 'a.example.com:8080', weight: 60, priority: 10 },
       { node: 'b.example.com:8081', weight: 1, priority: 20 },
@@ -68,7 +68,7 @@ describe('dnsEndpoints against a real DNS server', () => {
   });
 
   it('reports a failure when the SRV target is "."', async () => {
-    const { source, errors } = await real({ srv: [[0, 0, 80, '.']] }, { type: 'SRV' });
+    const { source, errors } = await setUp({ srv: [[0, 0, 80, '.']] }, { type: 'SRV' });
     const next = source.next();
     await expect.poll(() => errors).toEqual(['no servers found for api.example.com: there are no such records']);
     await source.close();
@@ -76,11 +76,11 @@ describe('dnsEndpoints against a real DNS server', () => {
   });
 
   it('keeps the last good answer on NXDOMAIN, and recovers later', async () => {
-    const { server, source, clock, errors } = await real({ a: ['10.0.0.1'], ttl: 30 });
+    const { server, source, clock, errors } = await setUp({ a: ['10.0.0.1'], ttl: 30 });
     await source.next();
     server.zone = 'unknown';
     const next = source.next();
-    const asked = server.question();
+    const asked = server.nextQuery();
     clock.advance(30_000);
     await asked;
     await expect.poll(() => errors).toEqual(['no servers found for api.example.com: there are no such records']);
@@ -90,9 +90,9 @@ describe('dnsEndpoints against a real DNS server', () => {
   });
 
   it('reports a failure when the query times out', async () => {
-    const { server, source, clock, errors } = await real('silence');
+    const { server, source, clock, errors } = await setUp('silence');
     const next = source.next();
-    await server.question();
+    await server.nextQuery();
     clock.advance(5000);
     expect(errors).toEqual([
       'no servers found for api.example.com: the query for A records of api.example.com had no answer within 5000 ms',
@@ -104,9 +104,9 @@ describe('dnsEndpoints against a real DNS server', () => {
   it("cancels the Node.js resolver's pending query on close()", async () => {
     const cancel = vi.spyOn(Resolver.prototype, 'cancel');
     onTestFinished(() => cancel.mockRestore());
-    const { server, source } = await real('silence');
+    const { server, source } = await setUp('silence');
     const next = source.next();
-    await server.question();
+    await server.nextQuery();
     await source.close();
     expect(cancel).toHaveBeenCalledTimes(1);
     await next;

@@ -41,7 +41,7 @@ export class DnsServer implements AsyncDisposable {
   }
 
   /** Resolves when the next query arrives. */
-  async question(): Promise<void> {
+  async nextQuery(): Promise<void> {
     await once(this.#socket, 'message');
   }
 
@@ -73,8 +73,8 @@ export class DnsServer implements AsyncDisposable {
 
 function recordsOf(zone: Exclude<Zone, string>, type: number): Buffer[] {
   if ('srv' in zone) return type === TYPES.srv ? zone.srv.map((service) => record(type, 60, serviceData(service))) : [];
-  const [own, addresses] = 'a' in zone ? [TYPES.a, zone.a] : [TYPES.aaaa, zone.aaaa];
-  return type === own ? addresses.map((address) => record(type, zone.ttl, addressData(address))) : [];
+  const [zoneType, addresses] = 'a' in zone ? [TYPES.a, zone.a] : [TYPES.aaaa, zone.aaaa];
+  return type === zoneType ? addresses.map((address) => record(type, zone.ttl, addressData(address))) : [];
 }
 
 function record(type: number, ttl: number, data: Buffer): Buffer {

@@ -10,7 +10,7 @@ const rows = [...section.matchAll(/^\| `(.*)` +\| (.*) to (.*) +\| (.*) to (.*) 
 );
 
 /** Returns the seconds needed to detect a change that happens just before a check, and just after a check. */
-async function known(options: object, change: 'refuses' | 'hangs' | 'is back'): Promise<number[]> {
+async function detectionSeconds(options: object, change: 'refuses' | 'hangs' | 'is back'): Promise<number[]> {
   const { intervalMs = 2000 } = options as HealthChecksOptions;
   const found: number[] = [];
   for (const phase of [intervalMs - 1, 1]) {
@@ -29,10 +29,10 @@ async function known(options: object, change: 'refuses' | 'hangs' | 'is back'): 
     await clock.run(phase);
     state = change === 'is back' ? 'well' : change;
     const at = clock.now();
-    const heard = new Promise<number>((resolve) => checks.subscribe(() => resolve(clock.now())));
+    const detectedAt = new Promise<number>((resolve) => checks.subscribe(() => resolve(clock.now())));
     await clock.run(100_000);
     await checks.close();
-    found.push(Math.round(((await heard) - at) / 100) / 10);
+    found.push(Math.round(((await detectedAt) - at) / 100) / 10);
   }
   return found;
 }
@@ -45,7 +45,8 @@ describe("the guide's detection time table", () => {
   it.each(rows)('matches the measured times with $options', async ({ options, seconds }) => {
     const parsed = JSON.parse(options) as object;
     const found: number[] = [];
-    for (const change of ['refuses', 'hangs', 'is back'] as const) found.push(...(await known(parsed, change)));
+    for (const change of ['refuses', 'hangs', 'is back'] as const)
+      found.push(...(await detectionSeconds(parsed, change)));
     expect(found).toEqual(seconds);
   });
 });

@@ -6,7 +6,7 @@ import { CountingClock } from '../../io/driver/counting-clock.js';
 import { BusyLoop } from './busy-loop.js';
 
 /** Runs `HealthChecks` with scripted results, and records check times and health changes. */
-class Probe {
+class Harness {
   readonly clock = new VirtualClock();
   readonly timers = new CountingClock(this.clock);
   readonly made: number[] = [];
@@ -47,12 +47,12 @@ class Probe {
 
 describe('HealthChecks', () => {
   it('by default checks every 2 s, marks down after 3 failures and up after 2 successes', async () => {
-    const probe = new Probe();
-    probe.results = [true, false, false, true, false, false, false, true, true];
-    probe.checks.add('a');
-    await probe.clock.run(20_000);
-    expect(probe.made).toEqual([0, 2000, 4000, 6000, 8000, 10_000, 12_000, 14_000, 16_000, 18_000, 20_000]);
-    expect(probe.changes).toEqual(['12000 a down', '16000 a up']);
+    const harness = new Harness();
+    harness.results = [true, false, false, true, false, false, false, true, true];
+    harness.checks.add('a');
+    await harness.clock.run(20_000);
+    expect(harness.made).toEqual([0, 2000, 4000, 6000, 8000, 10_000, 12_000, 14_000, 16_000, 18_000, 20_000]);
+    expect(harness.changes).toEqual(['12000 a down', '16000 a up']);
   });
 
   it('ignores failures caused by local file descriptor exhaustion', async () => {
@@ -60,11 +60,11 @@ describe('HealthChecks', () => {
     const short = (): never => {
       throw new Error('a accepts no connection', { cause });
     };
-    const probe = new Probe({ check: short, firstDecides: true });
-    probe.checks.add('a');
-    await probe.clock.run(20_000);
-    expect(probe.changes).toEqual([]);
-    expect(probe.checks.status()).toMatchObject([{ healthy: true, failures: 0, checks: 11, error: { cause } }]);
+    const harness = new Harness({ check: short, firstDecides: true });
+    harness.checks.add('a');
+    await harness.clock.run(20_000);
+    expect(harness.changes).toEqual([]);
+    expect(harness.checks.status()).toMatchObject([{ healthy: true, failures: 0, checks: 11, error: { cause } }]);
   });
 
   it('applies `firstDecides` to the first conclusive result', async () => {
@@ -73,19 +73,19 @@ describe('HealthChecks', () => {
       const code = results.shift();
       if (code !== undefined) throw Object.assign(new Error(code), { code });
     };
-    const probe = new Probe({ check, firstDecides: true });
-    probe.checks.add('a');
-    await probe.clock.run(2000);
-    expect(probe.changes).toEqual(['2000 a down']);
+    const harness = new Harness({ check, firstDecides: true });
+    harness.checks.add('a');
+    await harness.clock.run(2000);
+    expect(harness.changes).toEqual(['2000 a down']);
   });
 
   it('updates isHealthy() before it calls listeners', async () => {
-    const probe = new Probe();
+    const harness = new Harness();
     const seen: boolean[] = [];
-    probe.checks.subscribe((node) => seen.push(probe.checks.isHealthy(node)));
-    probe.results = [false, false, false];
-    probe.checks.add('a');
-    await probe.clock.run(10_000);
+    harness.checks.subscribe((node) => seen.push(harness.checks.isHealthy(node)));
+    harness.results = [false, false, false];
+    harness.checks.add('a');
+    await harness.clock.run(10_000);
     expect(seen).toEqual([false, true]);
   });
 
@@ -98,92 +98,92 @@ describe('HealthChecks', () => {
       process.removeAllListeners('uncaughtException');
       for (const listener of listeners) process.on('uncaughtException', listener);
     });
-    const probe = new Probe();
-    const heard: string[] = [];
-    probe.checks.subscribe(() => {
+    const harness = new Harness();
+    const events: string[] = [];
+    harness.checks.subscribe(() => {
       throw new Error('mine');
     });
-    probe.checks.subscribe((node, healthy) => heard.push(`${node} ${healthy}`));
-    probe.results = [false, false, false];
-    probe.checks.add('a');
-    await probe.clock.run(10_000);
+    harness.checks.subscribe((node, healthy) => events.push(`${node} ${healthy}`));
+    harness.results = [false, false, false];
+    harness.checks.add('a');
+    await harness.clock.run(10_000);
     await new Promise((resolve) => setImmediate(resolve));
-    expect(heard).toEqual(['a false', 'a true']);
+    expect(events).toEqual(['a false', 'a true']);
     expect(uncaught).toMatchObject([{ message: 'mine' }, { message: 'mine' }]);
   });
 
   it('delivers changes to all listeners in order, including changes made by a listener', async () => {
-    const probe = new Probe();
-    const heard: string[] = [];
-    probe.checks.subscribe((node, healthy) => {
-      if (!healthy) probe.checks.remove(node);
+    const harness = new Harness();
+    const events: string[] = [];
+    harness.checks.subscribe((node, healthy) => {
+      if (!healthy) harness.checks.remove(node);
     });
-    probe.checks.subscribe((node, healthy) => heard.push(`${node} ${healthy}`));
-    probe.results = [false, false, false];
-    probe.checks.add('a');
-    await probe.clock.run(10_000);
-    expect(heard).toEqual(['a false', 'a true']);
+    harness.checks.subscribe((node, healthy) => events.push(`${node} ${healthy}`));
+    harness.results = [false, false, false];
+    harness.checks.add('a');
+    await harness.clock.run(10_000);
+    expect(events).toEqual(['a false', 'a true']);
   });
 
   it('skips a listener that an earlier listener has just unsubscribed', async () => {
-    const probe = new Probe();
-    const heard: string[] = [];
-    probe.checks.subscribe(() => unsubscribe());
-    const unsubscribe = probe.checks.subscribe((node) => heard.push(node));
-    probe.results = [false, false, false];
-    probe.checks.add('a');
-    await probe.clock.run(10_000);
-    expect(heard).toEqual([]);
+    const harness = new Harness();
+    const events: string[] = [];
+    harness.checks.subscribe(() => unsubscribe());
+    const unsubscribe = harness.checks.subscribe((node) => events.push(node));
+    harness.results = [false, false, false];
+    harness.checks.add('a');
+    await harness.clock.run(10_000);
+    expect(events).toEqual([]);
   });
 
   it('notifies a listener once per change, even if it resubscribes each time', async () => {
-    const probe = new Probe();
-    const heard: string[] = [];
+    const harness = new Harness();
+    const events: string[] = [];
     const subscribe = (): void => {
-      const unsubscribe = probe.checks.subscribe((node, healthy) => {
+      const unsubscribe = harness.checks.subscribe((node, healthy) => {
         unsubscribe();
-        heard.push(`${node} ${healthy}`);
-        if (heard.length < 10) subscribe();
+        events.push(`${node} ${healthy}`);
+        if (events.length < 10) subscribe();
       });
     };
     subscribe();
-    probe.results = [false, false, false];
-    probe.checks.add('a');
-    await probe.clock.run(10_000);
-    expect(heard).toEqual(['a false', 'a true']);
+    harness.results = [false, false, false];
+    harness.checks.add('a');
+    await harness.clock.run(10_000);
+    expect(events).toEqual(['a false', 'a true']);
   });
 
   it('stops notifying after unsubscribe, which is idempotent', async () => {
-    const probe = new Probe();
-    const heard: string[] = [];
-    const unsubscribe = probe.checks.subscribe((node) => heard.push(node));
+    const harness = new Harness();
+    const events: string[] = [];
+    const unsubscribe = harness.checks.subscribe((node) => events.push(node));
     unsubscribe();
     unsubscribe();
-    probe.results = [false, false, false];
-    probe.checks.add('a');
-    await probe.clock.run(10_000);
-    expect(heard).toEqual([]);
+    harness.results = [false, false, false];
+    harness.checks.add('a');
+    await harness.clock.run(10_000);
+    expect(events).toEqual([]);
   });
 
   it('uses `fastIntervalMs` during transitions, and `downIntervalMs` while a node is down', async () => {
-    const probe = new Probe({ intervalMs: 2000, fastIntervalMs: 500, downIntervalMs: 5000 });
-    probe.results = [true, false, false, false, false, true, true, true];
-    probe.checks.add('a');
-    await probe.clock.run(16_000);
+    const harness = new Harness({ intervalMs: 2000, fastIntervalMs: 500, downIntervalMs: 5000 });
+    harness.results = [true, false, false, false, false, true, true, true];
+    harness.checks.add('a');
+    await harness.clock.run(16_000);
     // The interval is 2000 while up, 500 while failing, 5000 while down, and 500 after the first success.
-    expect(probe.made.slice(0, 8)).toEqual([0, 2000, 2500, 3000, 8000, 13_000, 13_500, 15_500]);
-    expect(probe.changes).toEqual(['3000 a down', '13500 a up']);
+    expect(harness.made.slice(0, 8)).toEqual([0, 2000, 2500, 3000, 8000, 13_000, 13_500, 15_500]);
+    expect(harness.changes).toEqual(['3000 a down', '13500 a up']);
   });
 
   it('aborts a check after `timeoutMs`, and counts it as failed', async () => {
-    const probe = new Probe({ unhealthyThreshold: 1, timeoutMs: 1500 });
-    probe.results = ['hang'];
-    probe.checks.add('a');
-    await probe.clock.run(1600);
-    expect(probe.changes).toEqual(['1500 a down']);
-    expect(probe.aborted[0]).toBeInstanceOf(TimeoutError);
-    expect(probe.checks.status()[0]).toMatchObject({ checks: 1, failures: 1, checkedAt: 1500 });
-    expect(probe.checks.status()[0]!.error).toBeInstanceOf(TimeoutError);
+    const harness = new Harness({ unhealthyThreshold: 1, timeoutMs: 1500 });
+    harness.results = ['hang'];
+    harness.checks.add('a');
+    await harness.clock.run(1600);
+    expect(harness.changes).toEqual(['1500 a down']);
+    expect(harness.aborted[0]).toBeInstanceOf(TimeoutError);
+    expect(harness.checks.status()[0]).toMatchObject({ checks: 1, failures: 1, checkedAt: 1500 });
+    expect(harness.checks.status()[0]!.error).toBeInstanceOf(TimeoutError);
   });
 
   it('counts a result that arrived in time while the event loop was blocked', async () => {
@@ -205,65 +205,65 @@ describe('HealthChecks', () => {
     const clock = new VirtualClock();
     const check = (): Promise<void> =>
       new Promise((resolve, reject) => clock.after(1800, () => (late ? resolve() : reject(new Error('late')))));
-    const probe = new Probe({ clock, check, timeoutMs: 1500, intervalMs: 10_000 });
-    probe.checks.add('a');
+    const harness = new Harness({ clock, check, timeoutMs: 1500, intervalMs: 10_000 });
+    harness.checks.add('a');
     await clock.run(5000);
-    expect(probe.checks.status()).toMatchObject([{ successes: 0, failures: 1, checks: 1, checkedAt: 1500 }]);
-    expect(probe.checks.status()[0]!.error).toBeInstanceOf(TimeoutError);
+    expect(harness.checks.status()).toMatchObject([{ successes: 0, failures: 1, checks: 1, checkedAt: 1500 }]);
+    expect(harness.checks.status()[0]!.error).toBeInstanceOf(TimeoutError);
   });
 
   it("does not change a flapping node's health until a threshold is reached", async () => {
-    const probe = new Probe({ intervalMs: 100 });
-    probe.results = Array.from({ length: 300 }, (_, i) => i % 3 === 2);
-    probe.checks.add('a');
-    await probe.clock.run(29_900);
-    expect(probe.changes).toEqual([]);
-    probe.results = [false, false, false, ...Array.from({ length: 300 }, (_, i) => i % 2 === 0)];
-    await probe.clock.run(30_000);
-    expect(probe.changes).toEqual(['30200 a down']);
+    const harness = new Harness({ intervalMs: 100 });
+    harness.results = Array.from({ length: 300 }, (_, i) => i % 3 === 2);
+    harness.checks.add('a');
+    await harness.clock.run(29_900);
+    expect(harness.changes).toEqual([]);
+    harness.results = [false, false, false, ...Array.from({ length: 300 }, (_, i) => i % 2 === 0)];
+    await harness.clock.run(30_000);
+    expect(harness.changes).toEqual(['30200 a down']);
   });
 
   it('never overlaps checks of one node, even if a check outlasts the interval', async () => {
-    const probe = new Probe({ intervalMs: 1000, timeoutMs: 3500 });
-    probe.results = ['hang', 'hang', 'hang'];
-    probe.checks.add('a');
-    await probe.clock.run(10_000);
-    expect(probe.mostUnderWay).toBe(1);
-    expect(probe.made.slice(0, 3)).toEqual([0, 3500, 7000]);
+    const harness = new Harness({ intervalMs: 1000, timeoutMs: 3500 });
+    harness.results = ['hang', 'hang', 'hang'];
+    harness.checks.add('a');
+    await harness.clock.run(10_000);
+    expect(harness.mostUnderWay).toBe(1);
+    expect(harness.made.slice(0, 3)).toEqual([0, 3500, 7000]);
   });
 
   it('counts a synchronous throw as a failure', async () => {
-    const probe = new Probe({
+    const harness = new Harness({
       unhealthyThreshold: 1,
       check: () => {
         throw new Error('at once');
       },
     });
-    probe.checks.add('a');
-    await probe.clock.run(1);
-    expect(probe.checks.isHealthy('a')).toBe(false);
-    expect(probe.checks.status()[0]!.error).toMatchObject({ message: 'at once' });
+    harness.checks.add('a');
+    await harness.clock.run(1);
+    expect(harness.checks.isHealthy('a')).toBe(false);
+    expect(harness.checks.status()[0]!.error).toMatchObject({ message: 'at once' });
   });
 
   it.each([undefined, null, 0])('counts a rejection with %s as failed', async (reason) => {
-    const probe = new Probe({ unhealthyThreshold: 1, check: () => Promise.reject(reason) });
-    probe.checks.add('a');
-    await probe.clock.run(1);
-    expect(probe.checks.isHealthy('a')).toBe(false);
+    const harness = new Harness({ unhealthyThreshold: 1, check: () => Promise.reject(reason) });
+    harness.checks.add('a');
+    await harness.clock.run(1);
+    expect(harness.checks.isHealthy('a')).toBe(false);
   });
 
   it.each([1, 2, 3])(
     'seed %d: spreads first checks over the interval, and keeps later gaps within `jitter`',
     async (seed) => {
-      const probe = new Probe({ random: seededRandom(seed), jitter: 0.2, intervalMs: 1000 });
+      const harness = new Harness({ random: seededRandom(seed), jitter: 0.2, intervalMs: 1000 });
       const firsts = new Set<number>();
-      for (let i = 0; i < 20; i++) probe.checks.add(`n${i}`);
-      await probe.clock.run(999);
-      for (const at of probe.made) firsts.add(Math.floor(at / 100));
+      for (let i = 0; i < 20; i++) harness.checks.add(`n${i}`);
+      await harness.clock.run(999);
+      for (const at of harness.made) firsts.add(Math.floor(at / 100));
       expect(firsts.size).toBeGreaterThan(5);
-      for (const node of probe.checks.nodes.slice(1)) probe.checks.remove(node);
-      await probe.clock.run(60_000);
-      const gaps = probe.made.slice(21).map((at, i) => at - probe.made[20 + i]!);
+      for (const node of harness.checks.nodes.slice(1)) harness.checks.remove(node);
+      await harness.clock.run(60_000);
+      const gaps = harness.made.slice(21).map((at, i) => at - harness.made[20 + i]!);
       expect(Math.min(...gaps)).toBeGreaterThanOrEqual(800);
       expect(Math.max(...gaps)).toBeLessThanOrEqual(1200);
       expect(Math.max(...gaps) - Math.min(...gaps)).toBeGreaterThan(200);
@@ -271,48 +271,48 @@ describe('HealthChecks', () => {
   );
 
   it('starts all first checks within `firstCheckWithinMs`', async () => {
-    const probe = new Probe({ random: seededRandom(1), firstCheckWithinMs: 100, intervalMs: 60_000 });
-    for (let i = 0; i < 20; i++) probe.checks.add(`n${i}`);
-    await probe.clock.run(100);
-    expect(probe.made).toHaveLength(20);
-    expect(new Set(probe.made).size).toBe(20);
+    const harness = new Harness({ random: seededRandom(1), firstCheckWithinMs: 100, intervalMs: 60_000 });
+    for (let i = 0; i < 20; i++) harness.checks.add(`n${i}`);
+    await harness.clock.run(100);
+    expect(harness.made).toHaveLength(20);
+    expect(new Set(harness.made).size).toBe(20);
   });
 
   it('marks a new node as down until it passes when `initiallyHealthy` is false', async () => {
-    const probe = new Probe({ initiallyHealthy: false });
-    probe.checks.add('a');
-    expect(probe.checks.isHealthy('a')).toBe(false);
-    await probe.clock.run(2000);
-    expect(probe.changes).toEqual(['0 a down', '2000 a up']);
+    const harness = new Harness({ initiallyHealthy: false });
+    harness.checks.add('a');
+    expect(harness.checks.isHealthy('a')).toBe(false);
+    await harness.clock.run(2000);
+    expect(harness.changes).toEqual(['0 a down', '2000 a up']);
   });
 
   it('resets a removed node to healthy, and notifies listeners', async () => {
-    const probe = new Probe({ unhealthyThreshold: 1 });
-    probe.results = [false];
-    for (const node of ['a', 'b']) probe.checks.add(node);
-    await probe.clock.run(10);
-    for (const node of ['a', 'b']) probe.checks.remove(node);
-    expect(probe.checks.isHealthy('a')).toBe(true);
-    expect(probe.changes).toEqual(['0 a down', '10 a up']);
+    const harness = new Harness({ unhealthyThreshold: 1 });
+    harness.results = [false];
+    for (const node of ['a', 'b']) harness.checks.add(node);
+    await harness.clock.run(10);
+    for (const node of ['a', 'b']) harness.checks.remove(node);
+    expect(harness.checks.isHealthy('a')).toBe(true);
+    expect(harness.changes).toEqual(['0 a down', '10 a up']);
   });
 
   it("lets a node's first result decide its health with `firstDecides`", async () => {
-    const probe = new Probe({ firstDecides: true });
-    probe.results = [false, true];
-    probe.checks.add('a');
-    await probe.clock.run(2000);
-    expect(probe.changes).toEqual(['0 a down']);
-    await probe.clock.run(2000);
-    expect(probe.changes).toEqual(['0 a down', '4000 a up']);
+    const harness = new Harness({ firstDecides: true });
+    harness.results = [false, true];
+    harness.checks.add('a');
+    await harness.clock.run(2000);
+    expect(harness.changes).toEqual(['0 a down']);
+    await harness.clock.run(2000);
+    expect(harness.changes).toEqual(['0 a down', '4000 a up']);
   });
 
   it('treats unknown nodes as healthy', () => {
-    expect(new Probe().checks.isHealthy('x')).toBe(true);
+    expect(new Harness().checks.isHealthy('x')).toBe(true);
   });
 
   it('runs at most `maxConcurrent` checks, and starts the rest in order', async () => {
     const order: string[] = [];
-    const probe = new Probe({
+    const harness = new Harness({
       maxConcurrent: 2,
       timeoutMs: 1000,
       check: (node, { signal }) => {
@@ -320,108 +320,108 @@ describe('HealthChecks', () => {
         return new Promise((resolve) => signal.addEventListener('abort', resolve));
       },
     });
-    for (const node of ['a', 'b', 'c', 'd', 'e']) probe.checks.add(node);
-    await probe.clock.run(999);
+    for (const node of ['a', 'b', 'c', 'd', 'e']) harness.checks.add(node);
+    await harness.clock.run(999);
     expect(order).toEqual(['a', 'b']);
-    await probe.clock.run(1000);
+    await harness.clock.run(1000);
     expect(order).toEqual(['a', 'b', 'c', 'd']);
   });
 
   it("aborts and ignores a removed node's check, and frees its concurrency slot", async () => {
-    const probe = new Probe({ maxConcurrent: 1, unhealthyThreshold: 1 });
-    probe.results = ['hang', false];
-    probe.checks.add('a');
-    probe.checks.add('b');
-    await probe.clock.run(10);
-    expect(probe.checks.remove('a')).toBe(true);
-    expect(probe.checks.remove('a')).toBe(false);
-    await probe.clock.run(0);
-    expect(probe.aborted).toHaveLength(1);
-    expect(probe.aborted[0]).toBeInstanceOf(ClosedError);
-    expect(probe.changes).toEqual(['10 b down']);
-    expect(probe.checks.nodes).toEqual(['b']);
-    expect(probe.timers.armed).toBe(1); // b's timer
+    const harness = new Harness({ maxConcurrent: 1, unhealthyThreshold: 1 });
+    harness.results = ['hang', false];
+    harness.checks.add('a');
+    harness.checks.add('b');
+    await harness.clock.run(10);
+    expect(harness.checks.remove('a')).toBe(true);
+    expect(harness.checks.remove('a')).toBe(false);
+    await harness.clock.run(0);
+    expect(harness.aborted).toHaveLength(1);
+    expect(harness.aborted[0]).toBeInstanceOf(ClosedError);
+    expect(harness.changes).toEqual(['10 b down']);
+    expect(harness.checks.nodes).toEqual(['b']);
+    expect(harness.timers.armed).toBe(1); // b's timer
   });
 
   it("resets a node's state when it is removed and re-added during a check", async () => {
-    const probe = new Probe({ unhealthyThreshold: 1 });
-    probe.results = ['hang', true];
-    probe.checks.add('a');
-    await probe.clock.run(100);
-    probe.checks.remove('a');
-    probe.checks.add('a');
-    await probe.clock.run(1000);
-    expect(probe.checks.status()).toEqual([
+    const harness = new Harness({ unhealthyThreshold: 1 });
+    harness.results = ['hang', true];
+    harness.checks.add('a');
+    await harness.clock.run(100);
+    harness.checks.remove('a');
+    harness.checks.add('a');
+    await harness.clock.run(1000);
+    expect(harness.checks.status()).toEqual([
       { node: 'a', healthy: true, successes: 1, failures: 0, checks: 1, checkedAt: 100, error: null },
     ]);
   });
 
   it('close() aborts checks, clears timers, starts no more checks, and is idempotent', async () => {
-    const probe = new Probe({ maxConcurrent: 1 });
-    probe.results = [true, 'hang'];
-    for (const node of ['a', 'b', 'c']) probe.checks.add(node);
-    await probe.clock.run(10);
-    await probe.checks.close();
-    await probe.checks[Symbol.asyncDispose]();
-    expect(probe.timers.armed).toBe(0);
-    expect(probe.aborted).toHaveLength(1);
-    await probe.clock.run(100_000);
-    expect(probe.made).toEqual([0, 0]);
-    expect(probe.underWay).toBe(0);
+    const harness = new Harness({ maxConcurrent: 1 });
+    harness.results = [true, 'hang'];
+    for (const node of ['a', 'b', 'c']) harness.checks.add(node);
+    await harness.clock.run(10);
+    await harness.checks.close();
+    await harness.checks[Symbol.asyncDispose]();
+    expect(harness.timers.armed).toBe(0);
+    expect(harness.aborted).toHaveLength(1);
+    await harness.clock.run(100_000);
+    expect(harness.made).toEqual([0, 0]);
+    expect(harness.underWay).toBe(0);
   });
 
   it('keeps the last health states after close(), and rejects new nodes', async () => {
-    const probe = new Probe({ unhealthyThreshold: 1 });
-    probe.results = [false, 'hang'];
-    for (const node of ['a', 'b']) probe.checks.add(node);
-    await probe.clock.run(10);
-    await probe.checks.close();
-    expect([probe.checks.isHealthy('a'), probe.checks.isHealthy('b')]).toEqual([false, true]);
-    expect(probe.changes).toEqual(['0 a down']);
-    expect(() => probe.checks.add('c')).toThrow(ClosedError);
+    const harness = new Harness({ unhealthyThreshold: 1 });
+    harness.results = [false, 'hang'];
+    for (const node of ['a', 'b']) harness.checks.add(node);
+    await harness.clock.run(10);
+    await harness.checks.close();
+    expect([harness.checks.isHealthy('a'), harness.checks.isHealthy('b')]).toEqual([false, true]);
+    expect(harness.changes).toEqual(['0 a down']);
+    expect(() => harness.checks.add('c')).toThrow(ClosedError);
   });
 
   it('arms one timer per idle node and one per running check', async () => {
-    const probe = new Probe({ maxConcurrent: 2 });
-    probe.results = ['hang', 'hang'];
-    for (const node of ['a', 'b', 'c']) probe.checks.add(node);
-    expect(probe.timers.armed).toBe(3);
-    await probe.clock.run(10);
-    expect(probe.timers.armed).toBe(2); // the third node is queued, and needs no timer
-    await probe.clock.run(60_000);
-    expect(probe.timers.armed).toBe(3);
+    const harness = new Harness({ maxConcurrent: 2 });
+    harness.results = ['hang', 'hang'];
+    for (const node of ['a', 'b', 'c']) harness.checks.add(node);
+    expect(harness.timers.armed).toBe(3);
+    await harness.clock.run(10);
+    expect(harness.timers.armed).toBe(2); // the third node is queued, and needs no timer
+    await harness.clock.run(60_000);
+    expect(harness.timers.armed).toBe(3);
   });
 
   it('allows remove() inside a check, and close() inside a listener', async () => {
     let made = 0;
-    const probe = new Probe({
+    const harness = new Harness({
       unhealthyThreshold: 1,
       check: (node) => {
         made++;
-        if (node === 'a') return void probe.checks.remove('a');
+        if (node === 'a') return void harness.checks.remove('a');
         throw new Error('refused');
       },
     });
-    probe.checks.subscribe(() => void probe.checks.close());
-    for (const node of ['a', 'b', 'c']) probe.checks.add(node);
-    await probe.clock.run(60_000);
-    expect(probe.changes).toHaveLength(1);
-    expect(probe.checks.nodes).toEqual(['b', 'c']);
+    harness.checks.subscribe(() => void harness.checks.close());
+    for (const node of ['a', 'b', 'c']) harness.checks.add(node);
+    await harness.clock.run(60_000);
+    expect(harness.changes).toHaveLength(1);
+    expect(harness.checks.nodes).toEqual(['b', 'c']);
     expect(made).toBe(2);
-    expect(probe.timers.armed).toBe(0);
+    expect(harness.timers.armed).toBe(0);
   });
 
   it('ignores a duplicate add(), and enforces `maxNodes`', () => {
-    const probe = new Probe({ maxNodes: 2 });
-    for (const node of ['a', 'b', 'a']) probe.checks.add(node);
-    expect(() => probe.checks.add('c')).toThrow(OverloadedError);
-    probe.checks.remove('a');
-    probe.checks.add('c');
-    expect(probe.checks.nodes).toEqual(['b', 'c']);
+    const harness = new Harness({ maxNodes: 2 });
+    for (const node of ['a', 'b', 'a']) harness.checks.add(node);
+    expect(() => harness.checks.add('c')).toThrow(OverloadedError);
+    harness.checks.remove('a');
+    harness.checks.add('c');
+    expect(harness.checks.nodes).toEqual(['b', 'c']);
   });
 
   it.each([undefined, '', 7])('refuses a node named %s', (node) => {
-    expect(() => new Probe().checks.add(node as string)).toThrow(InvalidOptionError);
+    expect(() => new Harness().checks.add(node as string)).toThrow(InvalidOptionError);
   });
 
   it.each([
@@ -445,12 +445,12 @@ describe('HealthChecks', () => {
 });
 
 describe('HealthChecks reporting', () => {
-  const run = async (results: string, options: Partial<HealthChecksOptions> = {}): Promise<Probe> => {
-    const probe = new Probe({ intervalMs: 1, ...options });
-    probe.results = Array.from(results, (result) => result === '+');
-    probe.checks.add('a');
-    await probe.clock.run(results.length);
-    return probe;
+  const run = async (results: string, options: Partial<HealthChecksOptions> = {}): Promise<Harness> => {
+    const harness = new Harness({ intervalMs: 1, ...options });
+    harness.results = Array.from(results, (result) => result === '+');
+    harness.checks.add('a');
+    await harness.clock.run(results.length);
+    return harness;
   };
 
   it('calls `onError` once per outage, but not for failures below the threshold', async () => {
@@ -463,14 +463,14 @@ describe('HealthChecks reporting', () => {
   });
 
   it('calls `onRecovery` listeners once enough successes follow a failure, until removed', async () => {
-    const probe = new Probe({ intervalMs: 1 });
-    probe.results = Array.from('+++-+-+++-++', (result) => result === '+');
+    const harness = new Harness({ intervalMs: 1 });
+    harness.results = Array.from('+++-+-+++-++', (result) => result === '+');
     const times: number[] = [];
-    const remove = probe.checks.onRecovery(() => times.push(probe.clock.now()));
-    probe.checks.add('a');
-    await probe.clock.run(9);
+    const remove = harness.checks.onRecovery(() => times.push(harness.clock.now()));
+    harness.checks.add('a');
+    await harness.clock.run(9);
     remove();
-    await probe.clock.run(9);
+    await harness.clock.run(9);
     expect(times).toEqual([1, 7]);
   });
 });

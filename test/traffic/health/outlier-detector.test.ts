@@ -10,11 +10,11 @@ const names = (count: number): string[] => Array.from({ length: count }, (_, i) 
 /** Creates a detector with a manual clock, and records its ejection and return events. */
 function setUp(nodes: number, options: OutlierDetectorOptions = {}) {
   const time = { now: 0 };
-  const told: string[] = [];
+  const events: string[] = [];
   const detector = new OutlierDetector({
     now: () => time.now,
-    onEjection: (node, reason, forMs) => told.push(`${node} ${reason} ${forMs}`),
-    onReturn: (node) => told.push(`${node} returns`),
+    onEjection: (node, reason, forMs) => events.push(`${node} ${reason} ${forMs}`),
+    onReturn: (node) => events.push(`${node} returns`),
     ...options,
   });
   for (const node of names(nodes)) detector.add(node);
@@ -27,24 +27,24 @@ function setUp(nodes: number, options: OutlierDetectorOptions = {}) {
     detector.update();
   };
   const ejected = (): string[] => names(nodes).filter((node) => detector.isEjected(node));
-  return { time, told, detector, send, passTo, ejected };
+  return { time, told: events, detector, send, passTo, ejected };
 }
 
 const off = { consecutiveFailures: false, successRate: false, failurePercentage: false } as const;
 
 describe('OutlierDetector: consecutive failures', () => {
   it('ejects a node for 30 s after five consecutive failures', () => {
-    const { send, told, passTo, ejected } = setUp(3);
+    const { send, told: events, passTo, ejected } = setUp(3);
     passTo(1);
     send('n1', 4, 4);
     expect(ejected()).toEqual([]);
     send('n1', 1, 1);
-    expect(told).toEqual(['n1 consecutive-failures 30000']);
+    expect(events).toEqual(['n1 consecutive-failures 30000']);
     passTo(30_000);
     expect(ejected()).toEqual(['n1']);
     passTo(30_001);
     expect(ejected()).toEqual([]);
-    expect(told[1]).toBe('n1 returns');
+    expect(events[1]).toBe('n1 returns');
   });
 
   it('resets the failure streak on a success, but not at the end of an interval', () => {
@@ -81,7 +81,11 @@ describe('OutlierDetector: consecutive failures', () => {
 
 describe('OutlierDetector: success rate', () => {
   /** Runs one interval in which node i fails `failures[i]` of its requests. Returns the ejected nodes. */
-  const after = (failures: readonly number[], requests = 100, options: OutlierDetectorOptions = {}): string[] => {
+  const ejectedAfter = (
+    failures: readonly number[],
+    requests = 100,
+    options: OutlierDetectorOptions = {},
+  ): string[] => {
     const test = setUp(failures.length, { ...off, successRate: {}, maxEjected: 1, ...options });
     failures.forEach((failed, i) => test.send(`n${i}`, requests, failed));
     test.passTo(10_000);
@@ -97,11 +101,11 @@ describe('OutlierDetector: success rate', () => {
     { failures: [0, 0, 0, 5, 10], found: [], why: '0.97 - 1.9 * 0.04 = 0.894' },
     { failures: [100, 100, 100, 100, 90], found: [], why: 'who is better than the others is none' },
   ])('with $failures failures per 100 requests, ejects $found: $why', ({ failures, found }) => {
-    expect(after(failures)).toEqual(found);
+    expect(ejectedAfter(failures)).toEqual(found);
   });
 
   it('uses the population standard deviation, so that one outlier in five is detected', () => {
-    expect(after([0, 0, 0, 0, 100])).toEqual(['n4']);
+    expect(ejectedAfter([0, 0, 0, 0, 100])).toEqual(['n4']);
   });
 
   it.each([
@@ -110,7 +114,7 @@ describe('OutlierDetector: success rate', () => {
     { nodes: 5, requests: 100, found: 1 },
   ])('ejects $found of $nodes nodes with $requests requests each', ({ nodes, requests, found }) => {
     const failures = Array.from({ length: nodes }, (_, i) => (i === 0 ? 50 : 0));
-    expect(after(failures, requests, { successRate: { stdevFactor: 1.5 } })).toHaveLength(found);
+    expect(ejectedAfter(failures, requests, { successRate: { stdevFactor: 1.5 } })).toHaveLength(found);
   });
 
   it('excludes low-traffic nodes from both the mean and ejection', () => {
@@ -146,14 +150,14 @@ describe('OutlierDetector: success rate', () => {
     fc.assert(
       fc.property(fc.integer({ min: 5, max: 40 }), fc.integer({ min: 1, max: 99 }), (nodes, failures) => {
         const factors = { successRate: { stdevFactor: 0 }, maxEjected: 1 };
-        expect(after(Array<number>(nodes).fill(failures), 100, factors)).toEqual([]);
+        expect(ejectedAfter(Array<number>(nodes).fill(failures), 100, factors)).toEqual([]);
       }),
     );
   });
 });
 
 describe('OutlierDetector: failure percentage', () => {
-  const after = (requests: number, failures: number, nodes = 5, threshold = 0.85): string[] => {
+  const ejectedAfter = (requests: number, failures: number, nodes = 5, threshold = 0.85): string[] => {
     const { send, passTo, ejected } = setUp(nodes, { ...off, failurePercentage: { threshold } });
     for (const node of names(nodes)) send(node, requests, node === 'n2' ? failures : 0);
     passTo(10_000);
@@ -169,12 +173,12 @@ describe('OutlierDetector: failure percentage', () => {
   ])(
     'with $failures of $requests requests failing and $nodes nodes, ejects $found',
     ({ requests, failures, nodes, found }) => {
-      expect(after(requests, failures, nodes)).toEqual(found);
+      expect(ejectedAfter(requests, failures, nodes)).toEqual(found);
     },
   );
 
   it('does not eject at exactly the threshold, despite rounding errors', () => {
-    for (let percent = 1; percent < 100; percent++) expect(after(100, percent, 5, percent / 100)).toEqual([]);
+    for (let percent = 1; percent < 100; percent++) expect(ejectedAfter(100, percent, 5, percent / 100)).toEqual([]);
   });
 });
 
@@ -195,13 +199,13 @@ describe('OutlierDetector: ejections', () => {
   });
 
   it('lengthens each repeated ejection by 30 s, up to 300 s', () => {
-    const { send, told, time, passTo } = setUp(3);
+    const { send, told: events, time, passTo } = setUp(3);
     const lengths = [30, 60, 90, 120, 150, 180, 210, 240, 270, 300, 300, 300].map((seconds) => seconds * 1000);
     for (const ms of lengths) {
       send('n0', 5, 5);
       passTo(time.now + ms);
     }
-    expect(told).toEqual(lengths.flatMap((ms) => [`n0 consecutive-failures ${ms}`, 'n0 returns']));
+    expect(events).toEqual(lengths.flatMap((ms) => [`n0 consecutive-failures ${ms}`, 'n0 returns']));
   });
 
   it('lowers the multiplier by one for each full interval without an ejection', () => {
@@ -232,9 +236,9 @@ describe('OutlierDetector: ejections', () => {
   });
 
   it('ejects for `baseEjectionMs` even if `maxEjectionMs` is smaller', () => {
-    const { send, told } = setUp(3, { baseEjectionMs: 5000, maxEjectionMs: 1000 });
+    const { send, told: events } = setUp(3, { baseEjectionMs: 5000, maxEjectionMs: 1000 });
     send('n0', 5, 5);
-    expect(told).toEqual(['n0 consecutive-failures 5000']);
+    expect(events).toEqual(['n0 consecutive-failures 5000']);
   });
 
   it('ignores results of requests started before an ejection, even after the node returns', () => {
@@ -249,7 +253,7 @@ describe('OutlierDetector: ejections', () => {
   });
 
   it('resets a removed and re-added node, and ignores late results from before', () => {
-    const { detector, send, ejected, told, passTo } = setUp(3);
+    const { detector, send, ejected, told: events, passTo } = setUp(3);
     const late = Array.from({ length: 10 }, () => detector.begin('n0'));
     send('n0', 5, 5);
     expect([detector.remove('n0'), detector.remove('n0')]).toEqual([true, false]);
@@ -259,17 +263,17 @@ describe('OutlierDetector: ejections', () => {
     expect(ejected()).toEqual([]);
     expect(detector.status().at(-1)).toMatchObject({ node: 'n0', multiplier: 0, requests: 0 });
     passTo(40_000);
-    expect(told).toEqual(['n0 consecutive-failures 30000']);
+    expect(events).toEqual(['n0 consecutive-failures 30000']);
     send('n1', 5, 5); // n0 no longer counts toward `maxEjected`
     expect(ejected()).toEqual(['n1']);
   });
 
   it('ignores late failures of a removed node', () => {
-    const { detector, told, send, ejected } = setUp(4);
+    const { detector, told: events, send, ejected } = setUp(4);
     const late = Array.from({ length: 10 }, () => detector.begin('n0'));
     detector.remove('n0');
     for (const ended of late) ended(true);
-    expect(told).toEqual([]);
+    expect(events).toEqual([]);
     send('n1', 5, 5);
     expect(ejected()).toEqual(['n1']);
   });
@@ -289,12 +293,12 @@ describe('OutlierDetector: ejections', () => {
   });
 
   it('times an ejection from the end of the interval, even if update() runs later', () => {
-    const { send, told, passTo, ejected } = setUp(5, { ...off, successRate: {} });
+    const { send, told: events, passTo, ejected } = setUp(5, { ...off, successRate: {} });
     for (const node of names(5)) send(node, 100, node === 'n0' ? 50 : 0);
     passTo(39_999);
     expect(ejected()).toEqual(['n0']);
     passTo(40_000);
-    expect(told).toEqual(['n0 success-rate 30000', 'n0 returns']);
+    expect(events).toEqual(['n0 success-rate 30000', 'n0 returns']);
   });
 
   it('ejects and restores nodes even if listeners throw', () => {
@@ -315,12 +319,12 @@ describe('OutlierDetector: ejections', () => {
 
 describe('OutlierDetector', () => {
   it('does not update its state in isEjected() or status()', () => {
-    const { detector, send, time, told } = setUp(3);
+    const { detector, send, time, told: events } = setUp(3);
     send('n0', 5, 5);
     time.now = 100_000;
     expect(detector.isEjected('n0')).toBe(true);
     expect(detector.status()[0]).toMatchObject({ ejectedUntil: 30_000, multiplier: 1 });
-    expect(told).toHaveLength(1);
+    expect(events).toHaveLength(1);
   });
 
   it('matches a reference model that ticks every millisecond, however rarely it is updated', () => {
@@ -355,7 +359,7 @@ describe('OutlierDetector', () => {
         const counted = { minNodes, minRequests };
         const successRate = { ...counted, stdevFactor };
         const failurePercentage = { ...counted, threshold };
-        const { detector, time, told } = setUp(0, { ...others, successRate, failurePercentage });
+        const { detector, time, told: notifications } = setUp(0, { ...others, successRate, failurePercentage });
         const naive = new NaiveOutliers(options);
         const open: [(failed: boolean) => void, (failed: boolean) => void][] = [];
         for (const name of ['a', 'b', 'c', 'd', 'e', 'f']) {
@@ -388,9 +392,9 @@ describe('OutlierDetector', () => {
             })),
           );
           // The order of nodes that return within one time jump is unspecified.
-          expect([...told].sort()).toEqual([...naive.told].sort());
+          expect([...notifications].sort()).toEqual([...naive.told].sort());
         }
-        for (const line of told) reasons.add(line.split(' ')[1]!);
+        for (const line of notifications) reasons.add(line.split(' ')[1]!);
       }),
       { examples, numRuns: budget(8, 1000) },
     );
@@ -417,12 +421,12 @@ describe('OutlierDetector', () => {
 });
 
 it('endEjection restores only an ejected server, and keeps its ejection multiplier', () => {
-  const { detector, send, told } = setUp(3);
+  const { detector, send, told: events } = setUp(3);
   expect([detector.endEjection('n0'), detector.endEjection('unknown')]).toEqual([false, false]);
   send('n0', 5, 5);
   expect([detector.endEjection('n0'), detector.endEjection('n0')]).toEqual([true, false]);
   send('n0', 5, 5);
-  expect(told).toEqual(['n0 consecutive-failures 30000', 'n0 returns', 'n0 consecutive-failures 60000']);
+  expect(events).toEqual(['n0 consecutive-failures 30000', 'n0 returns', 'n0 consecutive-failures 60000']);
 });
 
 it('logs errors thrown by a listener', () => {

@@ -1,5 +1,5 @@
 import { it } from 'vitest';
-import { endsByItself } from '../../io/transport/ends-by-itself.js';
+import { expectExit } from '../../io/transport/expect-exit.js';
 
 it('a rolling restart keeps the process alive until it finishes', async () => {
   const program = `
@@ -9,7 +9,7 @@ it('a rolling restart keeps the process alive until it finishes', async () => {
     process.exitCode = 1;
     void rollingRestart(['a', 'b'], actions, { noticeMs: 30, settleMs: 30 }).then(() => (process.exitCode = 0));
   `;
-  await endsByItself(program);
+  await expectExit(program);
 });
 
 it('a check of a hanging server does not keep the process alive', async () => {
@@ -22,5 +22,5 @@ it('a check of a hanging server does not keep the process alive', async () => {
       new HealthChecks({ check: httpCheck(), intervalMs: 50, timeoutMs: 60_000 }).add('127.0.0.1:' + server.address().port);
     });
   `;
-  await endsByItself(program);
+  await expectExit(program);
 });

@@ -13,23 +13,23 @@ import { VirtualClock } from 'quorate/testing';
 import { ConsistentHashing, headerKey } from 'quorate/balancer';
 import { Authority } from '../../io/transport/certificates.js';
 import { SmallServer } from '../health/node/small-server.js';
-import { connectionError, fakeFetch, refused, reset, type Reply, type Sent } from './fake-fetch.js';
-import { ProxyBench } from './proxy-bench.js';
+import { connectionError, fakeFetch, refused, reset, type Reply, type FakeFetchRequest } from './fake-fetch.js';
+import { ProxyFixture } from './proxy-fixture.js';
 
 const servers = ['http://a', 'http://b', 'http://c'];
 
-interface Bench {
+interface Fixture {
   readonly api: BalancedFetch;
   readonly clock: VirtualClock;
-  readonly sent: Sent[];
+  readonly sent: FakeFetchRequest[];
   /** The concatenated names of the servers that received requests, in order. */
   asked(): string;
 }
 
-function bench(
-  reply: (server: string, sent: Sent) => Reply = () => 200,
+function setUp(
+  reply: (server: string, sent: FakeFetchRequest) => Reply = () => 200,
   options: Partial<BalancedFetchOptions> = {},
-): Bench {
+): Fixture {
   const clock = new VirtualClock();
   const { fetch, sent } = fakeFetch(reply);
   const api = balancedFetch({ servers, fetch, clock, random: () => 0, ...options });
@@ -46,7 +46,7 @@ async function get(api: BalancedFetch, path = '/'): Promise<string> {
   return await (await api.fetch(path)).text();
 }
 
-async function failure(call: Promise<unknown>): Promise<unknown> {
+async function errorOf(call: Promise<unknown>): Promise<unknown> {
   return await call.then(
     () => undefined,
     (error: unknown) => error,
@@ -55,13 +55,13 @@ async function failure(call: Promise<unknown>): Promise<unknown> {
 
 describe('server selection', () => {
   it('uses round robin when all servers are idle', async () => {
-    const { api, asked } = bench();
+    const { api, asked } = setUp();
     for (let i = 0; i < 6; i++) await get(api);
     expect(asked()).toBe('abcabc');
   });
 
   it('respects weights even when all servers are idle', async () => {
-    const { api, asked } = bench(undefined, {
+    const { api, asked } = setUp(undefined, {
       servers: [{ url: 'http://a', weight: 3 }, { node: 'b:80' }, 'http://c'],
     });
     for (let i = 0; i < 50; i++) await get(api);
@@ -69,15 +69,15 @@ describe('server selection', () => {
   });
 
   it("does not depend on the clock's start time", async () => {
-    const { api, asked } = bench(undefined, { clock: new VirtualClock(-1e6) });
+    const { api, asked } = setUp(undefined, { clock: new VirtualClock(-1e6) });
     for (let i = 0; i < 6; i++) await get(api);
     expect(asked()).toBe('abcabc');
   });
 
   it('prefers servers with fewer requests in flight', async () => {
-    const { api, asked } = bench((server) => (server === 'a' ? 'never' : 200));
+    const { api, asked } = setUp((server) => (server === 'a' ? 'never' : 200));
     const controller = new AbortController();
-    const hanging = failure(api.fetch('/', { signal: controller.signal }));
+    const hanging = errorOf(api.fetch('/', { signal: controller.signal }));
     for (let i = 0; i < 6; i++) await get(api);
     expect(asked()).toBe('abcbcbc');
     controller.abort();
@@ -91,7 +91,7 @@ describe('server selection', () => {
     const firsts = new Set<string>();
     const random = seededRandom(1);
     for (let i = 0; i < 20; i++) {
-      const { api, asked } = bench(undefined, { random, servers: listed() });
+      const { api, asked } = setUp(undefined, { random, servers: listed() });
       await get(api);
       firsts.add(asked());
     }
@@ -99,7 +99,7 @@ describe('server selection', () => {
   });
 
   it('sticks to one server for each value of a sticky header', async () => {
-    const { api } = bench(undefined, { sticky: { header: 'X-User' } });
+    const { api } = setUp(undefined, { sticky: { header: 'X-User' } });
     const by = async (user: string): Promise<string> =>
       await (await api.fetch('/', { headers: { 'x-user': user } })).text();
     const [first, second] = [await by('1'), await by('2')];
@@ -107,7 +107,7 @@ describe('server selection', () => {
   });
 
   it('sticks to one server for each value of a sticky cookie', async () => {
-    const { api } = bench(undefined, { sticky: { cookie: 'session' } });
+    const { api } = setUp(undefined, { sticky: { cookie: 'session' } });
     const answers = new Set<string>();
     for (let i = 0; i < 5; i++)
       answers.add(await (await api.fetch('/', { headers: [['cookie', `theme=${i}; session=42`]] })).text());
@@ -116,7 +116,7 @@ describe('server selection', () => {
 
   it('moves a sticky session when its server fails, and does not move it back', async () => {
     let down = '';
-    const { api } = bench((server) => (`by ${server}` === down ? refused : 200), { sticky: { header: 'x-user' } });
+    const { api } = setUp((server) => (`by ${server}` === down ? refused : 200), { sticky: { header: 'x-user' } });
     const ask = async (): Promise<string> => await (await api.fetch('/', { headers: { 'x-user': '1' } })).text();
     down = await ask();
     const moved = await ask();
@@ -135,21 +135,21 @@ describe('an attempt that fails', () => {
     ['POST that reached no server', refused, post],
     ['POST to an unresolvable host name', connectionError('ENOTFOUND', 'getaddrinfo'), post],
   ])('is retried on another server: %s', async (_, error, init) => {
-    const { api, asked } = bench((server) => (server === 'a' ? error : 200));
+    const { api, asked } = setUp((server) => (server === 'a' ? error : 200));
     expect(await (await api.fetch('/', init)).text()).toBe('by b');
     expect(asked()).toBe('ab');
   });
 
   it('is not retried for a POST that may have arrived', async () => {
-    const { api, asked } = bench(() => reset);
-    expect(await failure(api.fetch('/orders', post))).toMatchObject({ code: 'no-answer', outcome: 'unknown' });
+    const { api, asked } = setUp(() => reset);
+    expect(await errorOf(api.fetch('/orders', post))).toMatchObject({ code: 'no-answer', outcome: 'unknown' });
     expect(asked()).toBe('a');
   });
 
   it('is not retried if the body is a stream, even if it reached no server', async () => {
-    const { api, asked } = bench(() => refused);
+    const { api, asked } = setUp(() => refused);
     const body = new Blob(['x']).stream();
-    const error = await failure(api.fetch('/', { method: 'PUT', body, duplex: 'half' } as RequestInit));
+    const error = await errorOf(api.fetch('/', { method: 'PUT', body, duplex: 'half' } as RequestInit));
     expect(error).toMatchObject({ code: 'no-answer', outcome: 'failed' });
     expect(asked()).toBe('a');
   });
@@ -158,28 +158,28 @@ describe('an attempt that fails', () => {
     ['at most twice if it reached a server', reset, 'abc'],
     ['on every other server if it reached none', refused, 'abcd'],
   ])('is retried %s', async (_, error, expected) => {
-    const { api, asked } = bench(() => error, { servers: [...servers, 'http://d'] });
-    await failure(api.fetch('/'));
+    const { api, asked } = setUp(() => error, { servers: [...servers, 'http://d'] });
+    await errorOf(api.fetch('/'));
     expect(asked()).toBe(expected);
   });
 
   it.each(['budget', 'retryBudget'])('is not retried once `%s` is exhausted', async (option) => {
     const budget = new RetryBudget({ ratio: 0, minPerSecond: 0.1, now: () => 0 }); // one retry per ten seconds
-    const { api, asked } = bench(() => refused, { [option]: budget });
-    await failure(api.fetch('/'));
+    const { api, asked } = setUp(() => refused, { [option]: budget });
+    await errorOf(api.fetch('/'));
     expect(asked()).toBe('ab');
   });
 
   it('is retried on the same server when there is no other', async () => {
     let failures = 1;
-    const { api, asked } = bench(() => (failures-- > 0 ? reset : 200), { servers: ['http://a'] });
+    const { api, asked } = setUp(() => (failures-- > 0 ? reset : 200), { servers: ['http://a'] });
     expect(await get(api)).toBe('by a');
     expect(asked()).toBe('aa');
   });
 
   it('is listed with its server and cause in the final error, which omits the query string', async () => {
-    const { api } = bench((server) => (server === 'a' ? reset : refused), { maxAttempts: 2 });
-    const error = await failure(api.fetch('/users/1?full'));
+    const { api } = setUp((server) => (server === 'a' ? reset : refused), { maxAttempts: 2 });
+    const error = await errorOf(api.fetch('/users/1?full'));
     expect(error).toBeInstanceOf(NoAnswerError);
     expect(error).toMatchObject({
       message: 'no answer to GET /users/1 from http://a: read ECONNRESET; http://b: connect ECONNREFUSED',
@@ -189,14 +189,14 @@ describe('an attempt that fails', () => {
   });
 
   it('has the outcome `failed` when no server was reached', async () => {
-    const { api } = bench(() => refused);
-    expect(await failure(api.fetch('/', post))).toMatchObject({ code: 'no-answer', outcome: 'failed' });
+    const { api } = setUp(() => refused);
+    expect(await errorOf(api.fetch('/', post))).toMatchObject({ code: 'no-answer', outcome: 'failed' });
   });
 });
 
 describe('an error response', () => {
   it.each([502, 503, 504])('is retried on another server if its status is %i', async (status) => {
-    const { api } = bench((server) => (server === 'a' ? status : 200));
+    const { api } = setUp((server) => (server === 'a' ? status : 200));
     expect(await get(api)).toBe('by b');
   });
 
@@ -205,13 +205,13 @@ describe('an error response', () => {
     ['503 to a POST', 503, 'POST'],
     ['404', 404, 'GET'],
   ])('is returned without a retry: %s', async (_, status, method) => {
-    const { api, asked } = bench(() => status);
+    const { api, asked } = setUp(() => status);
     expect((await api.fetch('/', { method })).status).toBe(status);
     expect(asked()).toBe('a');
   });
 
   it('is returned without a retry when there is only one server', async () => {
-    const { api, asked } = bench(() => 503, { servers: ['http://a'] });
+    const { api, asked } = setUp(() => 503, { servers: ['http://a'] });
     expect((await api.fetch('/')).status).toBe(503);
     expect(asked()).toBe('a');
   });
@@ -219,7 +219,7 @@ describe('an error response', () => {
   it('has its body cancelled when the request is retried', async () => {
     let cancelled = false;
     const body = new ReadableStream({ cancel: () => void (cancelled = true) });
-    const { api } = bench((server) => (server === 'a' ? new Response(body, { status: 503 }) : 200));
+    const { api } = setUp((server) => (server === 'a' ? new Response(body, { status: 503 }) : 200));
     await get(api);
     expect(cancelled).toBe(true);
   });
@@ -227,8 +227,8 @@ describe('an error response', () => {
 
 describe('timeouts', () => {
   it('`timeoutMs` covers all attempts of a request', async () => {
-    const { api, clock } = bench(() => 'never', { timeoutMs: 1000, attemptTimeoutMs: 400 });
-    const error = failure(get(api));
+    const { api, clock } = setUp(() => 'never', { timeoutMs: 1000, attemptTimeoutMs: 400 });
+    const error = errorOf(get(api));
     await clock.run(2000);
     expect(await error).toMatchObject({
       message:
@@ -238,16 +238,16 @@ describe('timeouts', () => {
   });
 
   it('a request that exceeds `timeoutMs` fails without a retry', async () => {
-    const { api, clock, asked } = bench(() => 'never', { timeoutMs: 1000 });
-    const error = failure(get(api));
+    const { api, clock, asked } = setUp(() => 'never', { timeoutMs: 1000 });
+    const error = errorOf(get(api));
     await clock.run(1000);
     expect(await error).toMatchObject({ code: 'no-answer', attempts: [{ server: 'http://a' }] });
     expect(asked()).toBe('a');
   });
 
   it('a server that timed out gets no second attempt', async () => {
-    const { api, clock, asked } = bench(() => 'never', { servers: ['http://a'], attemptTimeoutMs: 1000 });
-    const error = failure(get(api));
+    const { api, clock, asked } = setUp(() => 'never', { servers: ['http://a'], attemptTimeoutMs: 1000 });
+    const error = errorOf(get(api));
     await clock.run(3000); // long enough for every possible attempt
     expect(asked()).toBe('a');
     expect(await error).toMatchObject({ code: 'no-answer' });
@@ -255,20 +255,20 @@ describe('timeouts', () => {
 
   it('a server that timed out gets no second attempt even after another server fails', async () => {
     const servers = ['http://a', 'http://b'];
-    const { api, clock, asked } = bench((server) => (server === 'a' ? 'never' : reset), {
+    const { api, clock, asked } = setUp((server) => (server === 'a' ? 'never' : reset), {
       servers,
       attemptTimeoutMs: 1000,
     });
-    const error = failure(get(api));
+    const error = errorOf(get(api));
     await clock.run(3000);
     expect(await error).toMatchObject({ code: 'no-answer' });
     expect(asked()).toBe('abb');
   });
 
   it('`attemptTimeoutMs` does not apply to a request that cannot be retried', async () => {
-    const { api, clock } = bench(() => 'never', { timeoutMs: 1000, attemptTimeoutMs: 100 });
+    const { api, clock } = setUp(() => 'never', { timeoutMs: 1000, attemptTimeoutMs: 100 });
     let isOver = false;
-    const error = failure(api.fetch('/', { method: 'POST' })).finally(() => (isOver = true));
+    const error = errorOf(api.fetch('/', { method: 'POST' })).finally(() => (isOver = true));
     await clock.run(999);
     expect(isOver).toBe(false);
     await clock.run(1);
@@ -276,7 +276,7 @@ describe('timeouts', () => {
   });
 
   it('`attemptTimeoutMs` aborts an attempt and retries on another server', async () => {
-    const { api, clock, sent } = bench((server) => (server === 'a' ? 'never' : 200), { attemptTimeoutMs: 1000 });
+    const { api, clock, sent } = setUp((server) => (server === 'a' ? 'never' : 200), { attemptTimeoutMs: 1000 });
     const answer = get(api);
     await clock.run(999);
     expect(sent).toHaveLength(1);
@@ -286,8 +286,8 @@ describe('timeouts', () => {
   });
 
   it('a POST that times out has the outcome `unknown`', async () => {
-    const { api, clock } = bench(() => 'never', { timeoutMs: 1000 });
-    const error = failure(api.fetch('/', { method: 'POST' }));
+    const { api, clock } = setUp(() => 'never', { timeoutMs: 1000 });
+    const error = errorOf(api.fetch('/', { method: 'POST' }));
     await clock.run(1000);
     expect(await error).toMatchObject({
       outcome: 'unknown',
@@ -308,7 +308,7 @@ describe('timeouts', () => {
     };
     await using api = balancedFetch({ servers: ['http://a'], clock, fetch, timeoutMs: 1000, maxAttempts: 1 });
     expect(await get(api)).toBe('first');
-    const error = failure(api.fetch('/'));
+    const error = errorOf(api.fetch('/'));
     await clock.run(1000);
     expect(await error).toMatchObject({ code: 'no-answer' });
     answer(late);
@@ -320,26 +320,26 @@ describe('timeouts', () => {
 
 describe('the signal of a call', () => {
   it('rejects the call with its reason, without counting a server failure', async () => {
-    const { api } = bench(() => 'never');
+    const { api } = setUp(() => 'never');
     const controller = new AbortController();
-    const error = failure(api.fetch('/', { signal: controller.signal }));
+    const error = errorOf(api.fetch('/', { signal: controller.signal }));
     controller.abort(new Error('enough'));
     expect(await error).toEqual(new Error('enough'));
     expect(api.status()[0]).toMatchObject({ url: 'http://a', inFlight: 0, failures: 0 });
   });
 
   it('counts a server failure when it aborts with a TimeoutError', async () => {
-    const { api } = bench(() => 'never');
+    const { api } = setUp(() => 'never');
     const controller = new AbortController();
-    const error = failure(api.fetch('/', { signal: controller.signal }));
+    const error = errorOf(api.fetch('/', { signal: controller.signal }));
     controller.abort(new DOMException('late', 'TimeoutError'));
     expect(await error).toMatchObject({ name: 'TimeoutError' });
     expect(api.status()[0]).toMatchObject({ failures: 1 });
   });
 
   it('prevents the request from being sent if it is already aborted', async () => {
-    const { api, sent } = bench();
-    expect(await failure(api.fetch('/', { signal: AbortSignal.abort('no') }))).toBe('no');
+    const { api, sent } = setUp();
+    expect(await errorOf(api.fetch('/', { signal: AbortSignal.abort('no') }))).toBe('no');
     expect(sent).toEqual([]);
   });
 });
@@ -348,15 +348,15 @@ describe('an invalid call', () => {
   it.each(['users', 'http://elsewhere/', '@elsewhere/', ':80@elsewhere/', '', '\\elsewhere'])(
     'is refused when the URL %j is not a path',
     async (url) => {
-      const { api, sent } = bench();
-      expect(await failure(api.fetch(url))).toMatchObject({ code: 'invalid-option' });
+      const { api, sent } = setUp();
+      expect(await errorOf(api.fetch(url))).toMatchObject({ code: 'invalid-option' });
       expect(sent).toEqual([]);
     },
   );
 
   it('is not counted against a server', async () => {
     await using api = balancedFetch({ servers: ['http://127.0.0.1:9'], maxAttempts: 1 });
-    const error = await failure(api.fetch('/', { method: 'GET', body: 'none may be here' }));
+    const error = await errorOf(api.fetch('/', { method: 'GET', body: 'none may be here' }));
     expect(error).toBeInstanceOf(TypeError);
     expect(api.status()[0]).toMatchObject({ failures: 0, inFlight: 0 });
   });
@@ -384,20 +384,20 @@ describe('an invalid call', () => {
 
 describe('URLs', () => {
   it('may be absolute when they match `origin`', async () => {
-    const { api, sent } = bench(undefined, { origin: 'http://api' });
+    const { api, sent } = setUp(undefined, { origin: 'http://api' });
     for (const url of ['http://api/users?x=1', new URL('http://api'), new Request('http://api/c'), 'http://api?q'])
       await (await api.fetch(url)).text();
     expect(sent.map(({ path }) => path)).toEqual(['/users?x=1', '/', '/c', '/?q']);
   });
 
   it('are refused if they merely share a prefix with `origin`', async () => {
-    const { api } = bench(undefined, { origin: 'http://api' });
+    const { api } = setUp(undefined, { origin: 'http://api' });
     for (const url of ['http://api.elsewhere/', 'http://api:81/', 'http://api@elsewhere/'])
-      expect(await failure(api.fetch(url))).toMatchObject({ code: 'invalid-option' });
+      expect(await errorOf(api.fetch(url))).toMatchObject({ code: 'invalid-option' });
   });
 
   it('a detached `fetch` function still accepts paths', async () => {
-    const { fetch } = bench().api;
+    const { fetch } = setUp().api;
     expect(await (await fetch('/')).text()).toBe('by a');
   });
 });
@@ -409,7 +409,7 @@ describe('a changing server list', () => {
       for (;;) yield await new Promise<HttpServer[]>((resolve) => lists.push(resolve));
     }
     const errors: unknown[] = [];
-    const { api, asked, clock } = bench(undefined, { servers: source(), onError: (error) => errors.push(error) });
+    const { api, asked, clock } = setUp(undefined, { servers: source(), onError: (error) => errors.push(error) });
     const first = get(api);
     await clock.run(0);
     expect(asked()).toBe('');
@@ -432,13 +432,13 @@ describe('a changing server list', () => {
     ['a list', () => servers],
     ['the last list of a source', () => sourceOf(['c:80', 'a:80'], servers)],
   ])('status() lists servers in the order of %s', async (_, listed) => {
-    const { api, clock } = bench(undefined, { random: () => 0.5, servers: listed() });
+    const { api, clock } = setUp(undefined, { random: () => 0.5, servers: listed() });
     await clock.run(0);
     expect(api.status().map(({ url }) => url)).toEqual(servers);
   });
 
   it('setServers() replaces the servers, and responses from removed servers stay readable', async () => {
-    const { api, asked } = bench();
+    const { api, asked } = setUp();
     const response = await api.fetch('/');
     api.setServers(['http://c', { url: 'http://d', weight: 3 }]);
     expect(api.status()).toMatchObject([{ url: 'http://c' }, { url: 'http://d', weight: 3 }]);
@@ -448,7 +448,7 @@ describe('a changing server list', () => {
   });
 
   it('setServers() throws and keeps the servers if the list is invalid, and throws after close()', async () => {
-    const { api } = bench();
+    const { api } = setUp();
     expect(() => api.setServers(['http://d', 'ftp://c'])).toThrow('servers[1] is "ftp://c"');
     expect(api.status()).toHaveLength(3);
     await api.close();
@@ -459,14 +459,14 @@ describe('a changing server list', () => {
     async function* source(): AsyncGenerator<HttpServer[]> {
       yield await new Promise<never>(() => {});
     }
-    const { api, clock } = bench(undefined, { servers: source(), timeoutMs: 1000 });
-    const error = failure(api.fetch('/'));
+    const { api, clock } = setUp(undefined, { servers: source(), timeoutMs: 1000 });
+    const error = errorOf(api.fetch('/'));
     await clock.run(1000);
     expect(await error).toMatchObject({ code: 'no-server', message: expect.stringContaining('has not come yet') });
   });
 
   it('a draining server gets no requests until it is resumed', async () => {
-    const { api, asked } = bench();
+    const { api, asked } = setUp();
     const response = await api.fetch('/');
     let drained = false;
     const draining = api.drain('http://a').then(() => (drained = true));
@@ -486,7 +486,7 @@ describe('a changing server list', () => {
 describe('unhealthy servers', () => {
   it('are ejected after five consecutive failures, and return after 30 s', async () => {
     let isDown = true;
-    const { api, clock, sent } = bench((server) => (server === 'a' && isDown ? refused : 200));
+    const { api, clock, sent } = setUp((server) => (server === 'a' && isDown ? refused : 200));
     for (let i = 0; i < 30; i++) await get(api);
     expect(sent.filter(({ server }) => server === 'a')).toHaveLength(5);
     expect(api.status()[0]).toMatchObject({ state: 'ejected', failures: 5, lastError: { cause: refused } });
@@ -499,21 +499,21 @@ describe('unhealthy servers', () => {
   it.each(['a', 'b'])('are tried despite their ejection when all others fail (%s recovers first)', async (first) => {
     let isBack = false;
     const reply = (server: string): Reply => (isBack && server === first ? 200 : refused);
-    const { api } = bench(reply, { servers: ['http://a', 'http://b'] });
-    for (let i = 0; i < 10; i++) await failure(get(api));
+    const { api } = setUp(reply, { servers: ['http://a', 'http://b'] });
+    for (let i = 0; i < 10; i++) await errorOf(get(api));
     isBack = true;
     for (let i = 0; i < 10; i++) expect(await get(api)).toBe(`by ${first}`);
   });
 
   it('are detected by health checks, and listed with their reasons in the `no-server` error', async () => {
-    const { api, clock } = bench((_, { path }) => (path === '/health' ? 500 : 200), {
+    const { api, clock } = setUp((_, { path }) => (path === '/health' ? 500 : 200), {
       servers: ['http://a'],
       checks: { path: '/health', intervalMs: 1000 },
     });
     expect(await get(api)).toBe('by a');
     await clock.run(4000);
     expect(api.status()[0]!.state).toBe('down');
-    expect(await failure(api.fetch('/'))).toMatchObject({
+    expect(await errorOf(api.fetch('/'))).toMatchObject({
       code: 'no-server',
       outcome: 'failed',
       message: 'no server is available: http://a is down (answered GET /health with 500)',
@@ -522,19 +522,19 @@ describe('unhealthy servers', () => {
 
   it('are reported with the underlying network error instead of "fetch failed"', async () => {
     const refused = new Error('connect ECONNREFUSED');
-    const { api, clock } = bench(() => refused, { servers: ['http://a'], checks: { path: '/', intervalMs: 1000 } });
+    const { api, clock } = setUp(() => refused, { servers: ['http://a'], checks: { path: '/', intervalMs: 1000 } });
     await clock.run(4000);
     const message = 'no server is available: http://a is down (connect ECONNREFUSED)';
-    expect(await failure(api.fetch('/'))).toMatchObject({ message });
+    expect(await errorOf(api.fetch('/'))).toMatchObject({ message });
   });
 });
 
 describe('close', () => {
   it('refuses new requests and stops health checks', async () => {
-    const { api, clock, sent } = bench(undefined, { checks: '/health' });
+    const { api, clock, sent } = setUp(undefined, { checks: '/health' });
     await api.close();
     await clock.run(10_000);
-    expect(await failure(api.fetch('/'))).toMatchObject({ code: 'closed' });
+    expect(await errorOf(api.fetch('/'))).toMatchObject({ code: 'closed' });
     expect(sent).toEqual([]);
   });
 
@@ -548,7 +548,7 @@ describe('close', () => {
         };
       },
     });
-    const { api } = bench(() => new Response(body));
+    const { api } = setUp(() => new Response(body));
     const text = (await api.fetch('/')).text();
     let closed = false;
     const closing = api.close().then(() => (closed = true));
@@ -560,7 +560,7 @@ describe('close', () => {
   });
 
   it('waits at most `timeoutMs` for a response that never ends', async () => {
-    const { api, clock } = bench(() => new Response(new ReadableStream()), { timeoutMs: 1000 });
+    const { api, clock } = setUp(() => new Response(new ReadableStream()), { timeoutMs: 1000 });
     void (await api.fetch('/')).text();
     let closed = false;
     const closing = api.close().then(() => (closed = true));
@@ -572,14 +572,14 @@ describe('close', () => {
 
   it('is triggered by aborting the `signal` option', async () => {
     const controller = new AbortController();
-    const { api } = bench(undefined, { signal: controller.signal });
+    const { api } = setUp(undefined, { signal: controller.signal });
     controller.abort();
-    expect(await failure(api.fetch('/'))).toMatchObject({ code: 'closed' });
+    expect(await errorOf(api.fetch('/'))).toMatchObject({ code: 'closed' });
   });
 });
 
 it('sends the method, query, headers and body with each attempt', async () => {
-  const { api, sent } = bench((server) => ({ a: reset, b: 503 })[server] ?? 200);
+  const { api, sent } = setUp((server) => ({ a: reset, b: 503 })[server] ?? 200);
   const init = { method: 'put', headers: { 'if-match': '7' }, body: 'new', redirect: 'manual' } as const;
   await (await api.fetch('/x?y=1', init)).text();
   expect(sent).toMatchObject([...'abc'].map((server) => ({ server, path: '/x?y=1', init })));
@@ -589,21 +589,21 @@ it.each([
   ...['GET', 'HEAD', 'OPTIONS', 'PUT', 'DELETE'].map((method) => [method, 'abc']),
   ...['POST', 'PATCH', 'LOCK'].map((method) => [method, 'a']),
 ])('a %s that may have arrived goes to the servers %s', async (method, expected) => {
-  const fleet = bench(() => reset);
-  await failure(fleet.api.fetch('/', { method }));
+  const fleet = setUp(() => reset);
+  await errorOf(fleet.api.fetch('/', { method }));
   expect(fleet.asked()).toBe(expected);
 });
 
 it.each(['a', 'b', 'c'])(
   'the outcome is `unknown` if only server %s of three may have received the request',
   async (one) => {
-    const { api } = bench((server) => (server === one ? reset : refused));
-    expect(await failure(api.fetch('/'))).toMatchObject({ outcome: 'unknown' });
+    const { api } = setUp((server) => (server === one ? reset : refused));
+    expect(await errorOf(api.fetch('/'))).toMatchObject({ outcome: 'unknown' });
   },
 );
 
 it("every drain() waits until the server's last response has been read", async () => {
-  const { api, clock } = bench(() => 200, { servers: ['http://a'] });
+  const { api, clock } = setUp(() => 200, { servers: ['http://a'] });
   for (let round = 0; round < 2; round++) {
     const answers = await Promise.all([1, 2, 3].map(() => api.fetch('/')));
     const unread = api.drain('http://a').then(() => answers.length);
@@ -617,7 +617,7 @@ it("every drain() waits until the server's last response has been read", async (
 });
 
 it('runs health checks only on the servers of the latest list', async () => {
-  const { api, clock, sent } = bench(() => 200, { checks: '/health' });
+  const { api, clock, sent } = setUp(() => 200, { checks: '/health' });
   api.setServers(['http://b', 'http://d']);
   await clock.run(1000);
   expect(sent.map(({ server, path }) => server + path)).toEqual(['b/health', 'd/health']);
@@ -625,13 +625,13 @@ it('runs health checks only on the servers of the latest list', async () => {
 
 describe('a custom balancer', () => {
   it('receives the request headers', async () => {
-    const { api, asked } = bench(undefined, { balancer: new ConsistentHashing([], { key: headerKey('user') }) });
+    const { api, asked } = setUp(undefined, { balancer: new ConsistentHashing([], { key: headerKey('user') }) });
     for (let i = 0; i < 3; i++) await api.fetch('/', { headers: { user: 'ann' } });
     expect(asked()).toMatch(/^(.)\1\1$/);
   });
 
   it('can reject a request with `overloaded` when all servers are full', async () => {
-    const { api } = bench(undefined, {
+    const { api } = setUp(undefined, {
       balancer: new ConsistentHashing([], { key: headerKey('user'), maxInFlight: 1 }),
     });
     for (let i = 0; i < 3; i++) await api.fetch('/');
@@ -640,13 +640,13 @@ describe('a custom balancer', () => {
 });
 
 it('ejects no server with ejection: false', async () => {
-  const { api, asked } = bench((server) => (server === 'a' ? 500 : 200), { ejection: false });
+  const { api, asked } = setUp((server) => (server === 'a' ? 500 : 200), { ejection: false });
   for (let i = 0; i < 21; i++) await get(api);
   expect(asked()).toBe('abc'.repeat(7));
 });
 
 it('balancedFetch starts closed if its signal is already aborted', async () => {
-  await expect(bench(undefined, { signal: AbortSignal.abort() }).api.fetch('/')).rejects.toMatchObject({
+  await expect(setUp(undefined, { signal: AbortSignal.abort() }).api.fetch('/')).rejects.toMatchObject({
     code: 'closed',
   });
 });
@@ -656,18 +656,21 @@ describe('after a certificate error that may come from a redirect', () => {
   const secure = { servers: ['https://a', 'https://b'] };
 
   it('a GET is retried without a probe', async () => {
-    const { api, asked } = bench((server) => (server === 'a' ? expired : 200), secure);
+    const { api, asked } = setUp((server) => (server === 'a' ? expired : 200), secure);
     expect([await get(api), asked()]).toEqual(['by b', 'ab']);
   });
 
   it.each([refused, reset])('a POST has an unknown outcome if the probe fails with %s', async (error) => {
-    const { api, asked } = bench((_, { init }) => (init.method === 'POST' ? expired : error), secure);
+    const { api, asked } = setUp((_, { init }) => (init.method === 'POST' ? expired : error), secure);
     await expect(api.fetch('/', { method: 'POST' })).rejects.toMatchObject({ outcome: 'unknown' });
     expect(asked()).toBe('aa');
   });
 });
 
-function httpsBench(reply: (server: string, sent: Sent) => Reply, options: Partial<BalancedFetchOptions> = {}) {
+function setUpHttps(
+  reply: (server: string, sent: FakeFetchRequest) => Reply,
+  options: Partial<BalancedFetchOptions> = {},
+) {
   const clock = new VirtualClock();
   const { fetch, sent } = fakeFetch(reply);
   const api = balancedFetch({ servers: ['https://a', 'https://b'], fetch, clock, random: () => 0, ...options });
@@ -684,7 +687,7 @@ describe('a POST that hits an untrusted certificate', () => {
     ['follow', ['POST a', 'OPTIONS a', 'POST b']],
     ['manual', ['POST a', 'POST b']],
   ] as const)('goes to another server, with redirect: %s', async (redirect, expected) => {
-    const { api, asked } = httpsBench((server) => (server === 'a' ? bad : 200));
+    const { api, asked } = setUpHttps((server) => (server === 'a' ? bad : 200));
     expect(await (await api.fetch('/', { ...post, redirect })).text()).toBe('by b');
     expect(asked()).toEqual(expected);
   });
@@ -694,7 +697,7 @@ describe('a POST that hits an untrusted certificate', () => {
     ['http', ['POST a']],
   ])('is not retried when an %s server redirected it to the untrusted host', async (scheme, expected) => {
     const servers = [`${scheme}://a`, `${scheme}://b`];
-    const { api, asked } = httpsBench((_, { init }) => (init.method === 'POST' ? bad : 200), { servers });
+    const { api, asked } = setUpHttps((_, { init }) => (init.method === 'POST' ? bad : 200), { servers });
     await expect(api.fetch('/', post)).rejects.toMatchObject({ code: 'no-answer', outcome: 'unknown' });
     expect(asked()).toEqual(expected);
   });
@@ -703,7 +706,7 @@ describe('a POST that hits an untrusted certificate', () => {
     const identity = await (await Authority.create('nobody')).issue('server');
     const untrusted = await SmallServer.https(identity, (_, response) => response.end('untrusted'));
     const good = await SmallServer.http((request, response) => request.pipe(response));
-    const proxy = await ProxyBench.start([`https://${untrusted.node}`, good]);
+    const proxy = await ProxyFixture.start([`https://${untrusted.node}`, good]);
     expect(await proxy.ask({ method: 'POST' }, 'body')).toMatchObject({ status: 200, body: 'body' });
     expect(proxy.proxy.status().map(({ failures }) => failures)).toEqual([1, 0]);
   });
@@ -712,32 +715,32 @@ describe('a POST that hits an untrusted certificate', () => {
 describe('balancedFetch', () => {
   it('does not retry a POST whose redirect led to a host that refused it', async () => {
     const elsewhere = Object.assign(new Error('connect'), { code: 'ECONNREFUSED', syscall: 'connect', port: 81 });
-    const { api, asked } = httpsBench(() => elsewhere);
+    const { api, asked } = setUpHttps(() => elsewhere);
     await expect(api.fetch('/', post)).rejects.toMatchObject({ outcome: 'unknown' });
     expect(asked()).toEqual(['POST a']);
   });
 
   it('reports an unknown outcome when a 504 is followed by refused connections', async () => {
     const replies: Reply[] = [504];
-    const { api } = httpsBench(() => replies.shift() ?? refused);
+    const { api } = setUpHttps(() => replies.shift() ?? refused);
     await expect(api.fetch('/', { method: 'DELETE' })).rejects.toMatchObject({ code: 'no-answer', outcome: 'unknown' });
   });
 
   it('does not retry a request whose body is an async iterable', async () => {
-    const { api, asked } = httpsBench(() => refused);
+    const { api, asked } = setUpHttps(() => refused);
     const init = { method: 'PUT', body: (async function* () {})(), duplex: 'half' };
     await expect(api.fetch('/', init as never)).rejects.toMatchObject({ code: 'no-answer' });
     expect(asked()).toEqual(['PUT a']);
   });
 
   it('makes no further attempt once it is closed', async () => {
-    const { api, asked } = httpsBench(() => (void api.close(), refused));
+    const { api, asked } = setUpHttps(() => (void api.close(), refused));
     await expect(api.fetch('/')).rejects.toMatchObject({ code: 'no-answer' });
     expect(asked()).toEqual(['GET a']);
   });
 
   it('honours the signal of a call that waits for the first list of servers', async () => {
-    const { api } = httpsBench(() => 200, {
+    const { api } = setUpHttps(() => 200, {
       servers: { [Symbol.asyncIterator]: () => ({ next: () => new Promise(() => {}) }) },
     });
     const controller = new AbortController();
@@ -752,7 +755,7 @@ describe('balancedFetch', () => {
       throw new Error('the registry is away');
     }
     const onError = vi.fn();
-    const { api } = httpsBench(() => 200, { servers: Object.assign(source(), { skipInvalid: true }), onError });
+    const { api } = setUpHttps(() => 200, { servers: Object.assign(source(), { skipInvalid: true }), onError });
     expect(await (await api.fetch('/')).text()).toBe('by b');
     await expect
       .poll(() => onError.mock.calls)
@@ -761,7 +764,7 @@ describe('balancedFetch', () => {
 
   it('leaks no listeners on a signal shared by many calls, however they end', async () => {
     const replies: Reply[] = [200, 200, 503, refused, 500, new Response(null, { status: 204 })];
-    const { api, clock } = httpsBench(() => replies.shift()!);
+    const { api, clock } = setUpHttps(() => replies.shift()!);
     const { signal } = new AbortController();
     await (await api.fetch('/', { signal })).text();
     for (let i = 0; i < 3; i++) await api.fetch('/', { signal }); // these responses are never read
@@ -788,7 +791,7 @@ describe('balancedFetch', () => {
 
   it('lets the signal abort a body whose reader has paused for a long time', async () => {
     const body = new ReadableStream({ start: (stream) => stream.enqueue(Uint8Array.of(1)) });
-    const { api, clock, sent } = httpsBench(() => new Response(body));
+    const { api, clock, sent } = setUpHttps(() => new Response(body));
     const controller = new AbortController();
     const response = await api.fetch('/', { signal: controller.signal });
     await response.body!.getReader().read();

@@ -10,9 +10,9 @@ import { reverseProxy } from 'quorate/http/node';
 import { VirtualClock } from 'quorate/testing';
 import { spinUntil } from '../../support/until.js';
 import { SmallServer } from '../health/node/small-server.js';
-import { dial, listening, pass, proxying, received, refusing, tunnel } from '../tcp/loopback.js';
+import { dial, startListener, sendByte, startProxy, readToEnd, refusingAddress, tunnel } from '../tcp/loopback.js';
 import { fakeFetch, refused, type Reply } from './fake-fetch.js';
-import { ProxyBench, saying } from './proxy-bench.js';
+import { ProxyFixture, serveRaw } from './proxy-fixture.js';
 
 function client(options: Partial<BalancedFetchOptions>, reply: (server: string) => Reply = () => 200) {
   const clock = new VirtualClock();
@@ -56,13 +56,13 @@ describe('server priorities', () => {
 });
 
 it.each([0.01, 1, 65_535])('two clients map sticky sessions to the same servers, at weight %d', async (weight) => {
-  const place = (names: string[]) => {
+  const assign = (names: string[]) => {
     const { ask } = client({ servers: names.map((url) => ({ url, weight })), sticky: { header: 'user' } });
     return Promise.all(Array.from({ length: 30 }, (_, i) => ask({ headers: { user: `${i}` } })));
   };
-  const places = await place(['a', 'b', 'c']);
-  expect(new Set(places).size).toBe(3);
-  expect(await place(['c', 'a', 'b'])).toEqual(places);
+  const assignments = await assign(['a', 'b', 'c']);
+  expect(new Set(assignments).size).toBe(3);
+  expect(await assign(['c', 'a', 'b'])).toEqual(assignments);
 });
 
 describe('unreachable servers', () => {
@@ -93,10 +93,12 @@ describe('unreachable servers', () => {
   });
 
   it('do not count against the default limits of a TCP proxy', async () => {
-    const back = await listening();
+    const back = await startListener();
     back.server.on('connection', (socket) => socket.end('hello'));
-    const { port } = await proxying({ servers: [...(await Promise.all(servers.map(refusing))), back.address] });
-    expect(await received(dial(port))).toBe('hello');
+    const { port } = await startProxy({
+      servers: [...(await Promise.all(servers.map(refusingAddress))), back.address],
+    });
+    expect(await readToEnd(dial(port))).toBe('hello');
   });
 });
 
@@ -110,11 +112,11 @@ it('an ejected server returns when the last other one is drained', async () => {
 });
 
 it('a TCP server that hangs up gets only its share, and catches up once it has recovered', async () => {
-  const [good, bad] = [await listening(), await listening()];
+  const [good, bad] = [await startListener(), await startListener()];
   let isClosing = true;
   good.server.on('connection', (socket) => socket.write('hello'));
   bad.server.on('connection', (socket) => (isClosing ? socket.end('bye') : socket.write('hello')));
-  const { port, open, clock } = await proxying({ servers: [good.address, bad.address] });
+  const { port, open, clock } = await startProxy({ servers: [good.address, bad.address] });
   const connectMany = async (count: number) => {
     for (let i = 0; i < count; i++) {
       const socket = dial(port).on('end', () => socket.end());
@@ -143,7 +145,7 @@ describe('the body of a Request', () => {
       response.writeHead(request.url === '/' ? status : 200, { location: '/next' }).write(`${request.method} `);
       request.pipe(response);
     });
-    await using api = balancedFetch({ servers: [await refusing(), node], origin, random: () => 0 });
+    await using api = balancedFetch({ servers: [await refusingAddress(), node], origin, random: () => 0 });
     expect(await (await api.fetch(new Request(origin, { method: 'POST', body: 'order' }))).text()).toBe(expected);
   });
 
@@ -180,8 +182,8 @@ describe('drain', () => {
   });
 
   it('closes a WebSocket after timeoutMs', async () => {
-    const server = await saying('HTTP/1.1 101 OK\r\nConnection: upgrade\r\nUpgrade: websocket\r\n\r\n');
-    const bench = await ProxyBench.start([server]);
+    const server = await serveRaw('HTTP/1.1 101 OK\r\nConnection: upgrade\r\nUpgrade: websocket\r\n\r\n');
+    const bench = await ProxyFixture.start([server]);
     const socket = bench.connect();
     socket.write('GET / HTTP/1.1\r\nHost: a\r\nConnection: upgrade\r\nUpgrade: websocket\r\n\r\n');
     await once(socket, 'data');
@@ -190,8 +192,8 @@ describe('drain', () => {
   });
 
   it('moves an unanswered GET of a proxy to another server after timeoutMs', async () => {
-    const hung = await listening();
-    const bench = await ProxyBench.start([hung.address, await SmallServer.http((_, response) => response.end('b'))]);
+    const hung = await startListener();
+    const bench = await ProxyFixture.start([hung.address, await SmallServer.http((_, response) => response.end('b'))]);
     const answer = bench.ask();
     await once(await hung.next(), 'data');
     await bench.proxy.drain(hung.address, { timeoutMs: 0 });
@@ -202,7 +204,7 @@ describe('drain', () => {
     const { proxy, clock, back, client: socket } = await tunnel();
     proxy.setServers([]);
     await Promise.all([proxy.drain(back.address, { timeoutMs: 100 }), clock.run(100)]);
-    expect(await received(socket)).toBe('ECONNRESET');
+    expect(await readToEnd(socket)).toBe('ECONNRESET');
     await proxy.drain(back.address);
   });
 });
@@ -219,10 +221,10 @@ describe('autoDrainMs', () => {
     for (const servers of [[], [back.address], []]) {
       proxy.setServers(servers);
       await clock.run(99);
-      await pass(server, socket);
+      await sendByte(server, socket);
     }
     await clock.run(1);
-    expect(await received(socket)).toBe('ECONNRESET');
+    expect(await readToEnd(socket)).toBe('ECONNRESET');
   });
 });
 
@@ -333,7 +335,7 @@ describe("a sticky cookie with whenUnavailable: 'refuse'", () => {
       else response.writeHead(url === '/busy' ? 503 : 200).end('a');
     });
     const b = await SmallServer.http((_, response) => response.end('b'));
-    return await ProxyBench.start([a, b], { sticky: { cookie: 'SRV', whenUnavailable: 'refuse' } });
+    return await ProxyFixture.start([a, b], { sticky: { cookie: 'SRV', whenUnavailable: 'refuse' } });
   }
 
   it.each([

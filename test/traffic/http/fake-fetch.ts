@@ -4,20 +4,23 @@ import type { Fetch } from 'quorate/http';
 export type Reply = number | Response | Error | 'never';
 
 /** A request as received by a fake server. */
-export interface Sent {
+export interface FakeFetchRequest {
   readonly server: string;
   readonly path: string;
   readonly init: RequestInit;
 }
 
 /** A `fetch` that records its requests and uses no network. */
-export function fakeFetch(reply: (server: string, sent: Sent) => Reply): { fetch: Fetch; sent: Sent[] } {
-  const sent: Sent[] = [];
+export function fakeFetch(reply: (server: string, sent: FakeFetchRequest) => Reply): {
+  fetch: Fetch;
+  sent: FakeFetchRequest[];
+} {
+  const sent: FakeFetchRequest[] = [];
   const fetch: Fetch = async (input, init = {}) => {
     const url = new URL(input instanceof Request ? input.url : input);
-    const one = { server: url.host, path: url.pathname + url.search, init };
-    sent.push(one);
-    const answer = reply(url.host, one);
+    const request = { server: url.host, path: url.pathname + url.search, init };
+    sent.push(request);
+    const answer = reply(url.host, request);
     const { signal } = init;
     if (answer === 'never')
       return await new Promise((_, reject) => signal?.addEventListener('abort', () => reject(signal.reason)));

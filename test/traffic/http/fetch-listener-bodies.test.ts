@@ -11,9 +11,9 @@ import { send, serveListener } from './serve-listener.js';
 
 /** Sends a POST, through `agent` if one is given. */
 async function post(url: string, body: Uint8Array | string, headers: Record<string, string> = {}, agent?: Agent) {
-  const asked = request(url, { method: 'POST', headers, agent }).end(body);
-  const [response] = (await once(asked, 'response')) as [IncomingMessage];
-  asked.on('error', () => {});
+  const req = request(url, { method: 'POST', headers, agent }).end(body);
+  const [response] = (await once(req, 'response')) as [IncomingMessage];
+  req.on('error', () => {});
   const { statusCode: status, headers: fields, socket } = response;
   return { status, connection: fields.connection, socket, text: await text(response) };
 }
@@ -45,7 +45,7 @@ describe.each<[string, FetchHandler]>([
 
 it('lets a handler keep reading the request body after it has responded', async () => {
   const read = deferred<string>();
-  const url = await serveListener(fetchListener((asked) => (void asked.text().then(read.resolve), new Response())));
+  const url = await serveListener(fetchListener((req) => (void req.text().then(read.resolve), new Response())));
   await post(url, 'a'.repeat(1 << 20));
   expect(await read.promise).toHaveLength(1 << 20);
 });
@@ -55,8 +55,8 @@ it.each([true, false])(
   async (isAnswered) => {
     const onError = vi.fn();
     const began = deferred<{ body: Promise<string> }>();
-    const handler: FetchHandler = (asked) => {
-      const body = asked.text();
+    const handler: FetchHandler = (req) => {
+      const body = req.text();
       began.resolve({ body });
       return isAnswered ? refuse() : body.then(refuse);
     };
@@ -75,10 +75,10 @@ describe('behind a middleware that has read the body', () => {
   const chunked = { ...json, 'transfer-encoding': 'chunked' };
   const form = { 'content-type': 'application/x-www-form-urlencoded' };
 
-  async function behind(left: object, handler: FetchHandler, onError?: () => void): Promise<string> {
+  async function serveBehindParser(parsed: object, handler: FetchHandler, onError?: () => void): Promise<string> {
     const listener = fetchListener(handler, { onError });
     return serveListener((incoming, outgoing) => {
-      void buffer(incoming).then(() => listener(Object.assign(incoming, left), outgoing));
+      void buffer(incoming).then(() => listener(Object.assign(incoming, parsed), outgoing));
     });
   }
 
@@ -94,13 +94,13 @@ describe('behind a middleware that has read the body', () => {
     ['[ 1.0 ]', json, { body: [1], rawBody: Buffer.from('[ 1.0 ]') }],
     ['bytes', {}, { body: Buffer.from('bytes') }],
     ['a=1&a=2&b=c+d', form, { body: { a: ['1', '2'], b: 'c d' } }],
-  ])('the handler gets %j, sent with %j and parsed into %j', async (sent, headers, left) => {
-    const url = await behind(left, async (asked) => new Response(await asked.text()));
+  ])('the handler gets %j, sent with %j and parsed into %j', async (sent, headers, parsed) => {
+    const url = await serveBehindParser(parsed, async (req) => new Response(await req.text()));
     expect(await post(url, sent, headers)).toMatchObject({ status: 200, text: sent });
   });
 
   it('the request headers describe the re-encoded body', async () => {
-    const url = await behind({ body: 'é' }, ({ headers }) => Response.json(Object.fromEntries(headers)));
+    const url = await serveBehindParser({ body: 'é' }, ({ headers }) => Response.json(Object.fromEntries(headers)));
     const sent = await post(url, 'packed', {
       'content-type': 'text/plain; charset=latin1',
       'content-encoding': 'gzip',
@@ -118,9 +118,9 @@ describe('behind a middleware that has read the body', () => {
     ['a[b]=1', form, { body: { a: { b: '1' } } }],
     ['<a/>', { 'content-type': 'text/xml' }, { body: { a: '' } }],
     ['é', { 'content-type': 'application/msgpack' }, { body: '\uFFFD' }],
-  ])('reading %j, sent with %j and parsed into %j, fails and is reported once', async (sent, headers, left) => {
+  ])('reading %j, sent with %j and parsed into %j, fails and is reported once', async (sent, headers, parsed) => {
     const onError = vi.fn();
-    const url = await behind(left, async (asked) => new Response(await asked.text()), onError);
+    const url = await serveBehindParser(parsed, async (req) => new Response(await req.text()), onError);
     expect((await post(url, sent, headers)).status).toBe(500);
     expect(onError.mock.calls.join()).toMatch(/^Error: a middleware has read the body.*rawBody$/);
     expect(onError).toHaveBeenCalledOnce();
@@ -132,20 +132,20 @@ describe('behind a middleware that has read the body', () => {
     ['-9007199254740993', 1],
   ])('the parsed number %s causes %i precision-loss warnings', async (number, count) => {
     const warnings = catchWarnings();
-    const url = await behind({ body: [Number(number)] }, async (asked) => new Response(await asked.text()));
+    const url = await serveBehindParser({ body: [Number(number)] }, async (req) => new Response(await req.text()));
     expect((await post(url, `[${number}]`, json)).status).toBe(200);
     expect(warnings).toHaveLength(count);
   });
 
   it('a handler that ignores the body responds normally', async () => {
     const onError = vi.fn();
-    expect((await post(await behind({}, refuse, onError), 'a')).status).toBe(413);
+    expect((await post(await serveBehindParser({}, refuse, onError), 'a')).status).toBe(413);
     expect(onError).not.toHaveBeenCalled();
   });
 });
 
 it('reads the body when a middleware has only set a placeholder `body`', async () => {
-  const listener = fetchListener(async (asked) => new Response(await asked.text()));
+  const listener = fetchListener(async (req) => new Response(await req.text()));
   const url = await serveListener((incoming, outgoing) => listener(Object.assign(incoming, { body: {} }), outgoing));
   expect((await post(url, '[1]', { 'content-type': 'application/json' })).text).toBe('[1]');
 });

@@ -9,7 +9,7 @@ import { MAX_DRAINED_BYTES } from '../../../src/traffic/http/node/upload.js';
 import { serve } from './fetch-listener-fixtures.js';
 import { send, serveListener } from './serve-listener.js';
 
-const piece = `10000\r\n${'a'.repeat(0x10000)}\r\n`;
+const chunk = `10000\r\n${'a'.repeat(0x10000)}\r\n`;
 const stream = () => Readable.toWeb(Readable.from([Buffer.from('n'), Buffer.from('o')])) as ReadableStream;
 
 it.each([
@@ -30,7 +30,7 @@ it.each([
     const closed = new Promise((resolve) => client.on('error', () => {}).once('close', resolve));
     new Readable({
       read() {
-        this.push(piece);
+        this.push(chunk);
       },
     }).pipe(client);
     expect(String(await once(client, 'data'))).toMatch(/^HTTP\/1.1 404/);

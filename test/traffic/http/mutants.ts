@@ -1,7 +1,7 @@
 import type { Mutant } from '../../support/mutants.js';
 
 const fetching = 'test/traffic/http/balanced-fetch.test.ts';
-const answered = 'test/traffic/http/answered.test.ts';
+const answered = 'test/traffic/http/response-watcher.test.ts';
 const proxying = 'test/traffic/http/reverse-proxy.test.ts';
 const connections = 'test/traffic/http/proxy-connections.test.ts';
 const headers = 'test/traffic/http/proxy-headers.test.ts';
@@ -66,7 +66,7 @@ export const httpMutants: readonly Mutant[] = [
   },
   {
     name: 'a server counts as idle while its response is being read',
-    suite: 'test/traffic/http/answered.system.test.ts',
+    suite: 'test/traffic/http/response-watcher.system.test.ts',
     file: 'traffic/http/response-watcher.ts',
     find: '    this.startUnreadTimer(attempt);\n    return attachAttempt',
     replace: '    attempt.lease.done();\n    return attachAttempt',

@@ -8,7 +8,7 @@ import { VirtualClock } from 'quorate/testing';
 import { spinUntil } from '../../support/until.js';
 import { freePort, SmallServer } from '../health/node/small-server.js';
 import { Authority } from '../../io/transport/certificates.js';
-import { answerTo, headOf, prepare, ProxyBench, saying } from './proxy-bench.js';
+import { answerTo, headOf, useMiddleware, ProxyFixture, serveRaw } from './proxy-fixture.js';
 
 const mirror: RequestListener = (request, response) => void request.pipe(response);
 const EMPTY = 'HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n';
@@ -23,7 +23,7 @@ describe('connection failures', () => {
     const clock = new VirtualClock();
     const silent = await SmallServer.tcp(); // it never answers the handshake
     const servers = [`https://${silent.node}`, await SmallServer.http(mirror)];
-    const bench = await ProxyBench.start(servers, { clock, ...options });
+    const bench = await ProxyFixture.start(servers, { clock, ...options });
     const answer = bench.ask({ method: 'POST' }, 'body');
     await spinUntil(() => silent.accepted === 1);
     await clock.run(ms - 1);
@@ -36,7 +36,7 @@ describe('connection failures', () => {
   it('a connect timeout on the only server yields 504 with the outcome `failed`', async () => {
     const clock = new VirtualClock();
     const silent = await SmallServer.tcp();
-    const bench = await ProxyBench.start([`https://${silent.node}`], { clock, maxAttempts: 2 });
+    const bench = await ProxyFixture.start([`https://${silent.node}`], { clock, maxAttempts: 2 });
     const answer = bench.ask({ method: 'POST' }, 'body');
     for (const attempts of [1, 2]) {
       await spinUntil(() => silent.accepted === attempts);
@@ -54,14 +54,14 @@ describe('connection failures', () => {
       `https://${misnamed.node}`,
       await SmallServer.http(mirror),
     ];
-    const bench = await ProxyBench.start(servers, { tls: { ca: authority.pem } });
+    const bench = await ProxyFixture.start(servers, { tls: { ca: authority.pem } });
     expect((await bench.ask({ method: 'POST', headers: { host: 'shop' } }, 'body')).body).toBe('body');
     const codes = ['ECONNREFUSED', 'ERR_TLS_CERT_ALTNAME_INVALID'];
     expect(bench.proxy.status()).toMatchObject([...codes.map((code) => ({ lastError: { code } })), { failures: 0 }]);
   });
 
   it('invalid TLS options leak no socket', async () => {
-    const bench = await ProxyBench.start([`https://127.0.0.1:${await freePort()}`], { tls: { key: 'a', cert: 'b' } });
+    const bench = await ProxyFixture.start([`https://127.0.0.1:${await freePort()}`], { tls: { key: 'a', cert: 'b' } });
     // A leaked socket would raise an uncaught error when its connection is refused.
     for (let i = 0; i < 2; i++) expect((await bench.ask()).status).toBe(503);
     expect(String(bench.errors[0])).toContain('PEM');
@@ -70,7 +70,7 @@ describe('connection failures', () => {
   it('a slow response does not trigger the connect timeout', async () => {
     const clock = new VirtualClock();
     let answerNow: (() => void) | undefined;
-    const bench = await ProxyBench.before((_, response) => (answerNow = () => response.end()), { clock });
+    const bench = await ProxyFixture.inFrontOf((_, response) => (answerNow = () => response.end()), { clock });
     const answer = bench.ask({ method: 'POST' });
     await spinUntil(() => answerNow !== undefined);
     await clock.run(29_000);
@@ -86,8 +86,8 @@ describe('a keep-alive connection', () => {
     [4000, {}, 'Keep-Alive: timeout=60\r\n'],
   ])('is closed after %i ms with %j and %j', async (ms, options, hint) => {
     const clock = new VirtualClock();
-    const server = await saying(`HTTP/1.1 200 OK\r\n${hint}Content-Length: 0\r\n\r\n`);
-    const bench = await ProxyBench.start([server], { clock, ...options });
+    const server = await serveRaw(`HTTP/1.1 200 OK\r\n${hint}Content-Length: 0\r\n\r\n`);
+    const bench = await ProxyFixture.start([server], { clock, ...options });
     await bench.ask();
     await clock.run(ms - 1);
     await bench.ask();
@@ -97,8 +97,8 @@ describe('a keep-alive connection', () => {
   });
 
   it('is not reused when `idleTimeoutMs` is 0', async () => {
-    const server = await saying(EMPTY);
-    const bench = await ProxyBench.start([server], { idleTimeoutMs: 0 });
+    const server = await serveRaw(EMPTY);
+    const bench = await ProxyFixture.start([server], { idleTimeoutMs: 0 });
     for (let i = 0; i < 2; i++) await bench.ask();
     expect(server.accepted).toBe(2);
   });
@@ -107,7 +107,7 @@ describe('a keep-alive connection', () => {
     let kept!: Socket;
     // An HTTP server would close the idle connection by itself.
     const server = await SmallServer.tcp((socket) => (kept = socket).on('data', () => socket.write(EMPTY)));
-    await (await ProxyBench.start([server], { clock: new VirtualClock() })).ask();
+    await (await ProxyFixture.start([server], { clock: new VirtualClock() })).ask();
     kept.write('HTTP/1.1 200 OK\r\n');
     await server.idle();
   });
@@ -119,7 +119,7 @@ describe('a keep-alive connection', () => {
       const server = await SmallServer.http(
         (request, response) => ((kept = request.socket), mirror(request, response)),
       );
-      const bench = await ProxyBench.start([server], { maxAttempts: 1 });
+      const bench = await ProxyFixture.start([server], { maxAttempts: 1 });
       await bench.ask();
       bench.server.prependListener('request', () => (kept!.write(last), kept!.destroy()));
       expect(await bench.ask({ method: 'POST' }, 'body')).toMatchObject({ status: 200, body: 'body' });
@@ -130,7 +130,7 @@ describe('a keep-alive connection', () => {
 
 describe('a client that waits for 100 Continue, with the proxy as the listener for checkContinue', () => {
   async function expecting(server: SmallServer, clock = new VirtualClock()) {
-    const bench = await ProxyBench.start([server], { clock });
+    const bench = await ProxyFixture.start([server], { clock });
     bench.server.on('checkContinue', bench.proxy);
     const request: ClientRequest = bench.open({
       method: 'POST',
@@ -147,7 +147,7 @@ describe('a client that waits for 100 Continue, with the proxy as the listener f
   });
 
   it('never sends the body if the server rejects the request', async () => {
-    const server = await saying('HTTP/1.1 413 Too Large\r\nContent-Length: 0\r\n\r\n');
+    const server = await serveRaw('HTTP/1.1 413 Too Large\r\nContent-Length: 0\r\n\r\n');
     const { heard, answer } = await expecting(server);
     expect([(await answer).status, heard.continues]).toEqual([413, 0]);
     await server.idle();
@@ -168,12 +168,12 @@ describe('a client that waits for 100 Continue, with the proxy as the listener f
 
 describe('a message whose body is delayed', () => {
   it('response headers reach the client before the body', async () => {
-    const bench = await ProxyBench.start([await saying('HTTP/1.1 200 OK\r\nContent-Length: 4\r\n\r\n')]);
+    const bench = await ProxyFixture.start([await serveRaw('HTTP/1.1 200 OK\r\nContent-Length: 4\r\n\r\n')]);
     expect((await headOf(bench)).statusCode).toBe(200);
   });
 
   it('request headers reach the server before the body', async () => {
-    const bench = await ProxyBench.before((_, response) => response.end('early'));
+    const bench = await ProxyFixture.inFrontOf((_, response) => response.end('early'));
     const request = bench.open({ method: 'POST', headers: { 'content-length': 4 } }).on('error', () => {});
     request.flushHeaders();
     expect((await answerTo(request)).body).toBe('early');
@@ -185,8 +185,8 @@ describe('a connection that the proxy destroys', () => {
   const AGREED = 'HTTP/1.1 101 OK\r\nConnection: Upgrade\r\nUpgrade: chat\r\n\r\n';
 
   it('is reported as `malformed` when a chunk is invalid', async () => {
-    const server = await saying('HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\nxyz\r\n');
-    const bench = await ProxyBench.start([server]);
+    const server = await serveRaw('HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\nxyz\r\n');
+    const bench = await ProxyFixture.start([server]);
     await expect(bench.ask()).rejects.toThrow();
     expect(bench.errors).toMatchObject([{ code: 'malformed' }]);
   });
@@ -195,7 +195,7 @@ describe('a connection that the proxy destroys', () => {
     const server = await SmallServer.tcp((socket) =>
       socket.once('data', () => socket.once('data', () => socket.resetAndDestroy()).write(AGREED)),
     );
-    const bench = await ProxyBench.start([server]);
+    const bench = await ProxyFixture.start([server]);
     const client = bench.connect();
     client.write(UPGRADE);
     await once(client, 'data');
@@ -207,7 +207,7 @@ describe('a connection that the proxy destroys', () => {
   it('is reported as `closed` when an event stream outlasts close() by `timeoutMs`', async () => {
     const clock = new VirtualClock();
     const server = await SmallServer.http((_, response) => void response.write('data: 1\n\n'));
-    const bench = await ProxyBench.start([server], { clock, timeoutMs: 1000 });
+    const bench = await ProxyFixture.start([server], { clock, timeoutMs: 1000 });
     const stream = await headOf(bench);
     const closed = bench.proxy.close();
     await clock.run(999);
@@ -225,22 +225,22 @@ describe('a request with an empty chunked body', () => {
     const full = await SmallServer.http((request, response) =>
       request.resume().on('end', () => response.writeHead(503).end()),
     );
-    const bench = await ProxyBench.start([full, await SmallServer.http(mirror)]);
+    const bench = await ProxyFixture.start([full, await SmallServer.http(mirror)]);
     expect((await bench.ask({ method: 'PUT', headers: { 'transfer-encoding': 'chunked' } })).status).toBe(200);
   });
 });
 
 describe('a request body on which middleware called setEncoding()', () => {
   it('is refused, since its bytes would change', async () => {
-    const bench = await ProxyBench.before(mirror);
-    prepare(bench, (request) => request.setEncoding('utf8'));
+    const bench = await ProxyFixture.inFrontOf(mirror);
+    useMiddleware(bench, (request) => request.setEncoding('utf8'));
     expect((await bench.ask({ method: 'POST' }, Buffer.of(255))).status).toBe(503);
   });
 });
 
 it('forwards every chunk when read() returns one at a time, as in Node.js 26, Bun and Deno', async () => {
-  const server = await saying('HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n1\r\na\r\n1\r\nb\r\n0\r\n\r\n');
-  const bench = await ProxyBench.start([server], {
+  const server = await serveRaw('HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n1\r\na\r\n1\r\nb\r\n0\r\n\r\n');
+  const bench = await ProxyFixture.start([server], {
     responseHeaders(answer) {
       const read = answer.read.bind(answer);
       answer.read = (size = 1): unknown => read(size);
@@ -255,7 +255,7 @@ it('pools a connection once if the request finishes after its response, as it ca
   const note = (message: unknown) => void sent.push((message as { request: ClientRequest }).request);
   subscribe('http.client.response.finish', note);
   onTestFinished(() => void unsubscribe('http.client.response.finish', note));
-  const bench = await ProxyBench.start([await SmallServer.http(mirror)]);
+  const bench = await ProxyFixture.start([await SmallServer.http(mirror)]);
   await bench.ask({ method: 'POST' }, 'body');
   const toServer = sent[0]!;
   const pooledAgain = vi.fn();

@@ -1,10 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import { ProxyBench, saying } from './proxy-bench.js';
+import { ProxyFixture, serveRaw } from './proxy-fixture.js';
 import { OK } from './proxy-headers-fixtures.js';
 
 describe('a proxied response', () => {
   it('keeps all of its 2,100 headers', async () => {
-    const bench = await ProxyBench.start([await saying(`${OK}${'a: 1\r\n'.repeat(2100)}Content-Length: 0\r\n\r\n`)]);
+    const bench = await ProxyFixture.start([
+      await serveRaw(`${OK}${'a: 1\r\n'.repeat(2100)}Content-Length: 0\r\n\r\n`),
+    ]);
     expect((await bench.raw('GET / HTTP/1.0\r\n\r\n')).match(/^a: 1/gm)).toHaveLength(2100);
   });
 });

@@ -7,7 +7,7 @@ import { reverseProxy } from 'quorate/http/node';
 import { spinUntil } from '../../support/until.js';
 import { catchWarnings } from '../../support/warnings.js';
 import { SmallServer } from '../health/node/small-server.js';
-import { saying } from './proxy-bench.js';
+import { serveRaw } from './proxy-fixture.js';
 
 async function start(back: SmallServer | RequestListener) {
   const { node } = back instanceof SmallServer ? back : await SmallServer.http(back);
@@ -76,7 +76,7 @@ describe('an HTTP/2 client', () => {
 
   it('gets 502 for a response that is invalid in HTTP/2', async () => {
     const { open, errors } = await start(
-      await saying('HTTP/1.1 200 OK\r\nETag: a\r\nETag: b\r\nContent-Length: 0\r\n\r\n'),
+      await serveRaw('HTTP/1.1 200 OK\r\nETag: a\r\nETag: b\r\nContent-Length: 0\r\n\r\n'),
     );
     expect([await read(open()), errors.length]).toMatchObject([{ ':status': 502 }, 1]);
   });

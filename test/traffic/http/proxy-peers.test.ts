@@ -6,7 +6,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { VirtualClock } from 'quorate/testing';
 import { spinUntil } from '../../support/until.js';
 import { SmallServer } from '../health/node/small-server.js';
-import { answerTo, headOf, prepare, ProxyBench, saying, utf8 } from './proxy-bench.js';
+import { answerTo, headOf, useMiddleware, ProxyFixture, serveRaw, utf8 } from './proxy-fixture.js';
 
 const OK = 'HTTP/1.1 200 OK\r\n';
 const CHUNKED = `${OK}Transfer-Encoding: chunked\r\n`;
@@ -18,19 +18,19 @@ describe('proxied response headers', () => {
     ['chunked', CHUNKED],
     ['close-delimited', OK],
   ])('arrive before the first event of a %s stream', async (_, head) => {
-    const bench = await ProxyBench.start([await saying(`${head}X-Name: ${utf8('é')}\r\n\r\n`)]);
+    const bench = await ProxyFixture.start([await serveRaw(`${head}X-Name: ${utf8('é')}\r\n\r\n`)]);
     expect((await headOf(bench)).headers['x-name']).toBe(utf8('é'));
   });
 
   it('keep the bytes of a UTF-8 file name that follows Content-Length', async () => {
     const value = utf8('attachment; filename="文à.txt"');
-    const server = await saying(`${OK}Content-Length: 1\r\nContent-Disposition: ${value}\r\n\r\na`);
-    expect((await (await ProxyBench.start([server])).ask()).headers['content-disposition']).toBe(value);
+    const server = await serveRaw(`${OK}Content-Length: 1\r\nContent-Disposition: ${value}\r\n\r\na`);
+    expect((await (await ProxyFixture.start([server])).ask()).headers['content-disposition']).toBe(value);
   });
 
   it('are trimmed without losing the last byte (0xA0) of à', async () => {
-    const server = await saying(`${OK}Location: \t${utf8('/voilà')} \t\r\nContent-Length: 0\r\n\r\n`);
-    expect((await (await ProxyBench.start([server])).ask()).headers.location).toBe(utf8('/voilà'));
+    const server = await serveRaw(`${OK}Location: \t${utf8('/voilà')} \t\r\nContent-Length: 0\r\n\r\n`);
+    expect((await (await ProxyFixture.start([server])).ask()).headers.location).toBe(utf8('/voilà'));
   });
 });
 
@@ -40,7 +40,7 @@ describe('an answer that announces trailers', () => {
     ['answers a HEAD', 'HEAD / HTTP/1.1', `${CHUNKED}Trailer: X-Sum\r\n\r\n`],
     ['goes to an HTTP/1.0 client', 'GET / HTTP/1.0', `${CHUNKED}Trailer: X-Sum\r\n\r\n1\r\na\r\n0\r\nX-Sum: 1\r\n\r\n`],
   ])('is forwarded even if it %s', async (_, line, answer) => {
-    const bench = await ProxyBench.start([await saying(answer)]);
+    const bench = await ProxyFixture.start([await serveRaw(answer)]);
     expect(await bench.raw(`${line}\r\nHost: a\r\nConnection: close\r\n\r\n`)).toMatch(/^HTTP\/1.1 200 /);
   });
 });
@@ -49,7 +49,7 @@ describe('an upstream response with a control character', () => {
   const bad = 'Set-Cookie: a=\x01\r\n';
 
   it.each([200, 204, 304])('becomes a 502 with a body if the character is in a header of a %i', async (status) => {
-    const bench = await ProxyBench.start([await saying(`HTTP/1.1 ${status} X\r\n${bad}Content-Length: 0\r\n\r\n`)]);
+    const bench = await ProxyFixture.start([await serveRaw(`HTTP/1.1 ${status} X\r\n${bad}Content-Length: 0\r\n\r\n`)]);
     expect(JSON.parse((await bench.ask()).body)).toMatchObject({ status: 502 });
   });
 
@@ -57,8 +57,8 @@ describe('an upstream response with a control character', () => {
     ['a header', `${OK}Content-Encoding: gzip\r\n${bad}\r\n`],
     ['the status line', 'HTTP/1.1 200 \x01\r\nContent-Encoding: gzip\r\n\r\n'],
   ])('leaks none of its headers into the 502 if the character is in %s', async (_, answer) => {
-    const bench = await ProxyBench.start([await saying(answer)]);
-    prepare(bench, (_, response) => response.setHeader('x-front', '1'));
+    const bench = await ProxyFixture.start([await serveRaw(answer)]);
+    useMiddleware(bench, (_, response) => response.setHeader('x-front', '1'));
     const { status, headers } = await bench.ask();
     expect([status, headers['x-front'], headers['content-encoding']]).toEqual([502, '1', undefined]);
   });
@@ -66,15 +66,17 @@ describe('an upstream response with a control character', () => {
   it.each(['X-Sum: \x01', 'X\x01Sum: 1'])(
     'resets the connection if the character is in the trailer %j',
     async (trailer) => {
-      const bench = await ProxyBench.start([await saying(`${CHUNKED}\r\n1\r\na\r\n0\r\n${trailer}\r\n\r\n`)]);
+      const bench = await ProxyFixture.start([await serveRaw(`${CHUNKED}\r\n1\r\na\r\n0\r\n${trailer}\r\n\r\n`)]);
       await expect(bench.ask()).rejects.toMatchObject({ code: 'ECONNRESET' });
     },
   );
 });
 
 describe('early hints', () => {
-  const hinting = async (link: string): Promise<ProxyBench> =>
-    await ProxyBench.start([await saying(`HTTP/1.1 103 Hints\r\nLink: ${link}\r\n\r\n${OK}Content-Length: 0\r\n\r\n`)]);
+  const hinting = async (link: string): Promise<ProxyFixture> =>
+    await ProxyFixture.start([
+      await serveRaw(`HTTP/1.1 103 Hints\r\nLink: ${link}\r\n\r\n${OK}Content-Length: 0\r\n\r\n`),
+    ]);
 
   it('may have several links in one field', async () => {
     const link = '</a,b.css>; rel="preload", </c.js>; rel=preload';
@@ -100,14 +102,14 @@ describe('an answer that comes faster than it can be written', () => {
   const narrow = { highWaterMark: 1024 };
 
   it('leaves its connection ready for the next request', async () => {
-    const server = await saying(`${burst}0\r\n\r\n`);
-    const bench = await ProxyBench.start([server], {}, narrow);
+    const server = await serveRaw(`${burst}0\r\n\r\n`);
+    const bench = await ProxyFixture.start([server], {}, narrow);
     for (let i = 0; i < 2; i++) expect((await bench.ask()).body).toHaveLength(10_000);
     expect(server.accepted).toBe(1);
   });
 
   it('adds only one `drain` listener, however many chunks arrive', async () => {
-    const bench = await ProxyBench.start([await saying(burst)], {}, narrow);
+    const bench = await ProxyFixture.start([await serveRaw(burst)], {}, narrow);
     bench.server.on('connection', (socket: Socket) => socket.cork()); // simulates a full send buffer
     bench.connect().write('GET / HTTP/1.1\r\nHost: a\r\n\r\n');
     const [, response] = (await once(bench.server, 'request')) as [unknown, ServerResponse];
@@ -120,8 +122,8 @@ describe('an answer that comes faster than it can be written', () => {
 describe('proxy timeouts', () => {
   it('a timeout caused by a client that does not read is not a server failure', async () => {
     const clock = new VirtualClock();
-    const server = await saying(`${CHUNKED}\r\n800\r\n${'x'.repeat(2048)}\r\n`);
-    const bench = await ProxyBench.start([server], { clock, silenceTimeoutMs: 5000 }, { highWaterMark: 1024 });
+    const server = await serveRaw(`${CHUNKED}\r\n800\r\n${'x'.repeat(2048)}\r\n`);
+    const bench = await ProxyFixture.start([server], { clock, silenceTimeoutMs: 5000 }, { highWaterMark: 1024 });
     bench.server.on('connection', (socket: Socket) => socket.cork()); // simulates a full send buffer
     bench.connect().write('GET / HTTP/1.1\r\nHost: a\r\n\r\n');
     const [, response] = (await once(bench.server, 'request')) as [unknown, ServerResponse];
@@ -137,9 +139,12 @@ describe('proxy timeouts', () => {
   ])('a timeout after the client has sent %s a server failure', async (_, body, failures) => {
     const clock = new VirtualClock();
     let received = '';
-    const bench = await ProxyBench.before((request) => void request.on('data', (data) => (received += String(data))), {
-      clock,
-    });
+    const bench = await ProxyFixture.inFrontOf(
+      (request) => void request.on('data', (data) => (received += String(data))),
+      {
+        clock,
+      },
+    );
     const request = bench.open({ method: 'POST', headers: { 'content-length': 4 } });
     const answer = answerTo(request);
     request.write(body);
@@ -151,7 +156,7 @@ describe('proxy timeouts', () => {
   it('`silenceTimeoutMs` applies once the response has begun, even while the upload continues', async () => {
     const clock = new VirtualClock();
     let received = '';
-    const bench = await ProxyBench.before(
+    const bench = await ProxyFixture.inFrontOf(
       (request, response) => {
         response.write('begun');
         request.on('data', (data) => (received += String(data)));
@@ -174,8 +179,8 @@ describe('a request body', () => {
     ['fixed length', {}],
     ['chunked', { 'transfer-encoding': 'chunked' }],
   ])('is refused with advice if middleware has already read it (%s)', async (_, headers) => {
-    const bench = await ProxyBench.before(mirror);
-    prepare(bench, (request) => once(request.resume(), 'end'));
+    const bench = await ProxyFixture.inFrontOf(mirror);
+    useMiddleware(bench, (request) => once(request.resume(), 'end'));
     expect((await bench.ask({ method: 'POST', headers }, 'body')).status).toBe(503);
     expect(String(bench.errors[0])).toContain('before any body parser');
   });
@@ -184,7 +189,7 @@ describe('a request body', () => {
     ['has paused', (request) => void request.pause()],
     ['listens to', (request) => void request.on('data', () => {})],
   ])('arrives complete if middleware %s it', async (_, step) => {
-    const bench = await ProxyBench.before(mirror);
+    const bench = await ProxyFixture.inFrontOf(mirror);
     bench.server.prependListener('request', step);
     expect((await bench.ask({ method: 'POST' }, 'body')).body).toBe('body');
   });
@@ -198,7 +203,7 @@ describe('a request body', () => {
     }
     let start = (_: NodeJS.EventEmitter): void => {};
     const started = new Promise<NodeJS.EventEmitter>((resolve) => (start = resolve));
-    const bench = await ProxyBench.start([], { servers: servers() });
+    const bench = await ProxyFixture.start([], { servers: servers() });
     start(bench.server.prependListener('request', (request: IncomingMessage) => request.on('data', () => {})));
     expect((await bench.ask({ method: 'POST' }, 'body')).body).toBe('body');
   });
@@ -207,7 +212,7 @@ describe('a request body', () => {
 describe('a request without Host', () => {
   it("is sent with the server's host, since many servers refuse an empty Host", async () => {
     const server = await SmallServer.http(({ headers }, response) => response.end(headers.host));
-    const answer = await (await ProxyBench.start([server])).raw('GET / HTTP/1.0\r\n\r\n');
+    const answer = await (await ProxyFixture.start([server])).raw('GET / HTTP/1.0\r\n\r\n');
     expect(answer.split('\r\n\r\n')[1]).toBe(server.node);
   });
 });
@@ -216,19 +221,19 @@ describe('a client that offers an h2c upgrade', () => {
   const offer = { connection: 'Upgrade, HTTP2-Settings', upgrade: 'h2c', 'http2-settings': 'AAEAAEAA' };
 
   it('gets 400 for a POST, and the reported error suggests `shouldUpgradeCallback`', async () => {
-    const bench = await ProxyBench.before(mirror);
+    const bench = await ProxyFixture.inFrontOf(mirror);
     expect((await bench.ask({ method: 'POST', headers: offer }, 'body')).status).toBe(400);
     expect(String(bench.errors[0])).toContain('shouldUpgradeCallback');
   });
 
   it('has its POST served when the HTTP server has no `upgrade` listener', async () => {
-    const bench = await ProxyBench.before(mirror);
+    const bench = await ProxyFixture.inFrontOf(mirror);
     bench.server.removeAllListeners('upgrade');
     expect((await bench.ask({ method: 'POST', headers: offer }, 'body')).body).toBe('body');
   });
 
   it('gets no tunnel, through which it could spoof forwarding headers', async () => {
-    const bench = await ProxyBench.before(({ headers }, response) => response.end(headers.upgrade ?? 'none'));
+    const bench = await ProxyFixture.inFrontOf(({ headers }, response) => response.end(headers.upgrade ?? 'none'));
     expect((await bench.ask({ headers: offer })).body).toBe('none');
   });
 });
@@ -243,7 +248,7 @@ describe('a tunnel', () => {
   async function closedBeforeSlowClient() {
     const clock = new VirtualClock();
     const server = await closing();
-    const bench = await ProxyBench.start([server], { clock, silenceTimeoutMs: 5000 });
+    const bench = await ProxyFixture.start([server], { clock, silenceTimeoutMs: 5000 });
     let read = (): void => {};
     const reading = new Promise<void>((resolve) => (read = resolve));
     const received: string[] = [];
@@ -284,7 +289,7 @@ describe('a tunnel', () => {
       tunnel = Object.assign(socket, { allowHalfOpen: true });
       socket.once('data', () => socket.write('HTTP/1.1 101 Go\r\nConnection: Upgrade\r\nUpgrade: chat\r\n\r\n'));
     });
-    const bench = await ProxyBench.start([server], { clock, silenceTimeoutMs: 5000 });
+    const bench = await ProxyFixture.start([server], { clock, silenceTimeoutMs: 5000 });
     const client = bench.connect();
     client.write(`${upgrade}\r\n`);
     await once(client, 'data');
@@ -301,7 +306,7 @@ describe('a tunnel', () => {
   });
 
   it('may be requested with a Content-Length of 0', async () => {
-    const bench = await ProxyBench.start([await closing()]);
+    const bench = await ProxyFixture.start([await closing()]);
     expect(await bench.raw(`${upgrade}Content-Length: 0\r\n\r\n`)).toMatch(/last words$/);
   });
 });

@@ -23,7 +23,7 @@ const redirecting = (status: number, location?: string) =>
     else void text(request).then((body) => response.end(JSON.stringify({ method, url, headers, body })));
   });
 
-async function seen(answer: Promise<Response>): Promise<unknown> {
+async function summarize(answer: Promise<Response>): Promise<unknown> {
   const response = await answer;
   return [response.status, response.url, response.redirected, response.clone().redirected, await response.json()];
 }
@@ -76,7 +76,7 @@ it.each([201, 301, 302, 303, 307, 308])('handles a %d with a Location header exa
       [url, { ...POST, redirect: 'manual' }],
       [new Request(url, { ...POST, body: null })],
     ];
-    for (const call of calls) expect(await seen(api.fetch(...call))).toEqual(await seen(fetch(...call)));
+    for (const call of calls) expect(await summarize(api.fetch(...call))).toEqual(await summarize(fetch(...call)));
   }
 });
 

@@ -1,12 +1,12 @@
 import { type RequestListener } from 'node:http';
 
-export const by =
+export const respondWith =
   (name: string): RequestListener =>
   (_, response) =>
     response.end(name);
 
 /** Returns a promise and its resolve function. */
-export function signal(): [Promise<void>, () => void] {
+export function createLatch(): [Promise<void>, () => void] {
   let resolve = (): void => {};
   const promise = new Promise<void>((done) => (resolve = done));
   return [promise, resolve];

@@ -4,15 +4,15 @@ import { type IncomingMessage } from 'node:http';
 import { describe, expect, it } from 'vitest';
 import { SmallServer } from '../health/node/small-server.js';
 import { budget } from '../../support/budget.js';
-import { ProxyBench } from './proxy-bench.js';
-import { by, signal, upgrade } from './reverse-proxy-fixtures.js';
+import { ProxyFixture } from './proxy-fixture.js';
+import { respondWith, createLatch, upgrade } from './reverse-proxy-fixtures.js';
 
 describe('a proxied request', () => {
   it('delivers a large body intact to a slow server', async () => {
     const bytes = randomBytes(8 << 20);
     let received = 0;
     let isReading = false;
-    const bench = await ProxyBench.before((request, response) => {
+    const bench = await ProxyFixture.inFrontOf((request, response) => {
       const hash = createHash('sha256');
       request.pause();
       request.on('data', (chunk: Buffer) => {
@@ -36,7 +36,7 @@ describe('a proxied response', () => {
   it('applies backpressure to the server when the client reads slowly', async () => {
     const length = budget(32, 64) << 20;
     let sent = 0;
-    const bench = await ProxyBench.before(({ method }, response) => {
+    const bench = await ProxyFixture.inFrontOf(({ method }, response) => {
       if (method === 'HEAD') return void response.end();
       const chunk = Buffer.alloc(1 << 20);
       const more = (): void => {
@@ -53,7 +53,7 @@ describe('a proxied response', () => {
     const [message] = (await once(request, 'response')) as [IncomingMessage];
     message.pause();
     await new Promise((resolve) => setImmediate(resolve));
-    await bench.untilStill(() => sent);
+    await bench.untilStable(() => sent);
     expect(sent).toBeLessThan(length);
     let received = 0;
     for await (const part of message as AsyncIterable<Buffer>) received += part.length;
@@ -65,11 +65,11 @@ describe('a client that requests an upgrade', () => {
   const agreed = 'HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: chat\r\n\r\n';
 
   it('can send data before the server accepts, without unbounded buffering', async () => {
-    const [arrived, arrive] = signal();
+    const [arrived, arrive] = createLatch();
     const length = budget(32, 64) << 20;
     let agree = (): void => {};
     let received = 0;
-    const server = await SmallServer.http(by('page'));
+    const server = await SmallServer.http(respondWith('page'));
     server.onUpgrade((_, socket) => {
       agree = () => void socket.write(agreed);
       socket.on('data', (data) => {
@@ -78,14 +78,14 @@ describe('a client that requests an upgrade', () => {
       });
       arrive();
     });
-    const bench = await ProxyBench.start([server]);
+    const bench = await ProxyFixture.start([server]);
     const client = bench.connect();
     client.write(upgrade);
     await arrived;
     let sent = 0;
     const chunk = Buffer.alloc(1 << 20);
     for (let i = 0; i < length; i += chunk.length) client.write(chunk, () => (sent += chunk.length));
-    await bench.untilStill(() => sent);
+    await bench.untilStable(() => sent);
     expect(sent).toBeLessThan(length);
     agree();
     expect((await client.toArray()).join('')).toMatch(/\r\n\r\nall$/);

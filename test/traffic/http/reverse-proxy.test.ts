@@ -11,8 +11,8 @@ import { catchWarnings } from '../../support/warnings.js';
 import { freePort, SmallServer } from '../health/node/small-server.js';
 import { Authority } from '../../io/transport/certificates.js';
 import { budget } from '../../support/budget.js';
-import { answerTo, ProxyBench, type Answer } from './proxy-bench.js';
-import { by, signal, upgrade } from './reverse-proxy-fixtures.js';
+import { answerTo, ProxyFixture, type ProxyResponse } from './proxy-fixture.js';
+import { respondWith, createLatch, upgrade } from './reverse-proxy-fixtures.js';
 
 /** Responds with the received request as JSON. */
 const echo: RequestListener = (request, response) => {
@@ -23,7 +23,7 @@ const echo: RequestListener = (request, response) => {
   });
 };
 
-interface Got {
+interface EchoedRequest {
   readonly method: string;
   readonly url: string;
   readonly headers: Readonly<Record<string, string>>;
@@ -31,47 +31,47 @@ interface Got {
   readonly body: string;
 }
 
-function got({ body }: { readonly body: string }): Got {
-  return JSON.parse(body) as Got;
+function parseEcho({ body }: { readonly body: string }): EchoedRequest {
+  return JSON.parse(body) as EchoedRequest;
 }
 
 describe('a proxied request', () => {
   it('keeps its method, path, headers and body', async () => {
-    const bench = await ProxyBench.before(echo);
+    const bench = await ProxyFixture.inFrontOf(echo);
     const headers = { 'x-a': '1', accept: 'text/x', cookie: 'a=1; b=2', 'content-type': 'text/plain' };
-    const request = got(await bench.ask({ method: 'PUT', path: '/a%20b?c=1&c=2', headers }, 'body'));
+    const request = parseEcho(await bench.ask({ method: 'PUT', path: '/a%20b?c=1&c=2', headers }, 'body'));
     expect(request).toMatchObject({ method: 'PUT', url: '/a%20b?c=1&c=2', body: 'body', headers });
     expect(request.headers['content-length']).toBe('4');
   });
 
   it('is sent chunked, with its trailers, when its length is unknown', async () => {
-    const bench = await ProxyBench.before(echo);
+    const bench = await ProxyFixture.inFrontOf(echo);
     const request = bench.open({ method: 'POST', headers: { trailer: 'x-sum' } });
     request.write('one ');
     request.write('two');
     request.addTrailers({ 'x-sum': '2', 'x-other': '3' });
     request.end();
-    const { body, headers, rawTrailers } = got(await answerTo(request));
+    const { body, headers, rawTrailers } = parseEcho(await answerTo(request));
     expect(body).toBe('one two');
     expect(headers['transfer-encoding']).toBe('chunked');
     expect(rawTrailers).toEqual(['x-sum', '2', 'x-other', '3']);
   });
 
   it('gets 100 Continue when it has `Expect: 100-continue`', async () => {
-    const bench = await ProxyBench.before(echo);
+    const bench = await ProxyFixture.inFrontOf(echo);
     const request = bench.open({ method: 'POST', headers: { expect: '100-continue' } });
     request.flushHeaders();
     await once(request, 'continue');
     request.end('body');
-    const { body, headers } = got(await answerTo(request));
+    const { body, headers } = parseEcho(await answerTo(request));
     expect(body).toBe('body');
     expect(headers).not.toHaveProperty('expect');
   });
 
   it('loses hop-by-hop headers, including those named in Connection', async () => {
-    const bench = await ProxyBench.before(echo);
+    const bench = await ProxyFixture.inFrontOf(echo);
     const own = { te: 'gzip', 'keep-alive': 'timeout=9', 'proxy-authorization': 'secret', 'proxy-connection': 'x' };
-    const { headers } = got(
+    const { headers } = parseEcho(
       await bench.ask({ headers: { ...own, connection: 'X-Hop, close', 'x-hop': '1', 'x-end': '2' } }),
     );
     for (const name of [...Object.keys(own), 'x-hop']) expect(headers).not.toHaveProperty(name);
@@ -79,29 +79,31 @@ describe('a proxied request', () => {
   });
 
   it("keeps the client's Host, unless `preserveHost` is false", async () => {
-    const bench = await ProxyBench.before(echo);
-    expect(got(await bench.ask({ headers: { host: 'shop.example' } })).headers).toMatchObject({
+    const bench = await ProxyFixture.inFrontOf(echo);
+    expect(parseEcho(await bench.ask({ headers: { host: 'shop.example' } })).headers).toMatchObject({
       host: 'shop.example',
       'x-forwarded-host': 'shop.example',
     });
     const server = await SmallServer.http(echo);
-    const other = await ProxyBench.start([server], { preserveHost: false });
-    expect(got(await other.ask({ headers: { host: 'shop.example' } })).headers).toMatchObject({
+    const other = await ProxyFixture.start([server], { preserveHost: false });
+    expect(parseEcho(await other.ask({ headers: { host: 'shop.example' } })).headers).toMatchObject({
       host: server.node,
       'x-forwarded-host': 'shop.example',
     });
   });
 
   it('has an absolute-form target split into path and Host', async () => {
-    const bench = await ProxyBench.before(echo);
-    const { url, headers } = got(await bench.ask({ path: 'http://shop.example/cart?x=1', headers: { host: 'other' } }));
+    const bench = await ProxyFixture.inFrontOf(echo);
+    const { url, headers } = parseEcho(
+      await bench.ask({ path: 'http://shop.example/cart?x=1', headers: { host: 'other' } }),
+    );
     expect(url).toBe('/cart?x=1');
     expect(headers['host']).toBe('shop.example');
   });
 });
 
 describe('forwarding headers', () => {
-  const lies = {
+  const spoofed = {
     'x-forwarded-for': '1.2.3.4',
     'x-forwarded-proto': 'https',
     'x-forwarded-host': 'evil',
@@ -111,8 +113,8 @@ describe('forwarding headers', () => {
   };
 
   it('are overwritten or removed when the client is not trusted', async () => {
-    const bench = await ProxyBench.before(echo);
-    const { headers } = got(await bench.ask({ headers: { ...lies, host: 'a' } }));
+    const bench = await ProxyFixture.inFrontOf(echo);
+    const { headers } = parseEcho(await bench.ask({ headers: { ...spoofed, host: 'a' } }));
     expect(headers).toMatchObject({
       'x-forwarded-for': '127.0.0.1',
       'x-forwarded-proto': 'http',
@@ -122,8 +124,8 @@ describe('forwarding headers', () => {
   });
 
   it('are kept and extended when the client is a trusted proxy', async () => {
-    const bench = await ProxyBench.before(echo, { trustedProxies: ['127.0.0.0/8'] });
-    const { headers } = got(await bench.ask({ headers: { ...lies, host: 'a' } }));
+    const bench = await ProxyFixture.inFrontOf(echo, { trustedProxies: ['127.0.0.0/8'] });
+    const { headers } = parseEcho(await bench.ask({ headers: { ...spoofed, host: 'a' } }));
     expect(headers).toMatchObject({
       'x-forwarded-for': '1.2.3.4, 127.0.0.1',
       'x-forwarded-proto': 'https',
@@ -134,15 +136,15 @@ describe('forwarding headers', () => {
   });
 
   it('include Forwarded with `forwarded: true`', async () => {
-    const bench = await ProxyBench.before(echo, { forwarded: true });
-    const { headers } = got(await bench.ask({ headers: { host: 'a:80' } }));
+    const bench = await ProxyFixture.inFrontOf(echo, { forwarded: true });
+    const { headers } = parseEcho(await bench.ask({ headers: { host: 'a:80' } }));
     expect(headers['forwarded']).toBe('for=127.0.0.1;host="a:80";proto=http');
   });
 });
 
 describe('a proxied response', () => {
   it('keeps its status, headers and cookies', async () => {
-    const bench = await ProxyBench.before((_, response) => {
+    const bench = await ProxyFixture.inFrontOf((_, response) => {
       response.writeHead(201, 'Made', ['X-A', '1', 'Set-Cookie', 'a=1', 'Set-Cookie', 'b=2', 'Content-Length', '4']);
       response.end('made');
     });
@@ -170,7 +172,7 @@ describe('a proxied response', () => {
     'delivers a body of %i bytes intact, with or without Content-Length',
     async (length) => {
       const bytes = randomBytes(length);
-      const bench = await ProxyBench.before(({ url }, response) => {
+      const bench = await ProxyFixture.inFrontOf(({ url }, response) => {
         if (url === '/known') response.setHeader('content-length', length);
         else response.write('');
         response.end(bytes);
@@ -182,7 +184,7 @@ describe('a proxied response', () => {
 
   it('is streamed as the server writes it', async () => {
     let next = (): void => {};
-    const bench = await ProxyBench.before((_, response) => {
+    const bench = await ProxyFixture.inFrontOf((_, response) => {
       response.write('first');
       next = () => void response.end('last');
     });
@@ -197,7 +199,7 @@ describe('a proxied response', () => {
   });
 
   it('keeps its allowed trailers', async () => {
-    const bench = await ProxyBench.before((_, response) => {
+    const bench = await ProxyFixture.inFrontOf((_, response) => {
       response.writeHead(200, { trailer: 'x-sum' });
       response.write('body');
       response.addTrailers({ 'x-sum': '42', 'content-type': 'text/html' });
@@ -209,7 +211,7 @@ describe('a proxied response', () => {
   });
 
   it('has a Content-Length but no body for a HEAD request', async () => {
-    const bench = await ProxyBench.before((_, response) => response.writeHead(200, { 'content-length': 5 }).end());
+    const bench = await ProxyFixture.inFrontOf((_, response) => response.writeHead(200, { 'content-length': 5 }).end());
     for (let i = 0; i < 2; i++) {
       const { headers, body } = await bench.ask({ method: 'HEAD' });
       expect([headers['content-length'], body]).toEqual(['5', '']);
@@ -218,13 +220,13 @@ describe('a proxied response', () => {
 
   it.each([204, 304])('has no body with status %i, and the connection is reused', async (status) => {
     const server = await SmallServer.http((_, response) => response.writeHead(status, { etag: '"1"' }).end());
-    const bench = await ProxyBench.start([server]);
+    const bench = await ProxyFixture.start([server]);
     for (let i = 0; i < 3; i++) expect(await bench.ask()).toMatchObject({ status, body: '', headers: { etag: '"1"' } });
     expect(server.accepted).toBe(1);
   });
 
   it('may be preceded by early hints', async () => {
-    const bench = await ProxyBench.before((_, response) => {
+    const bench = await ProxyFixture.inFrontOf((_, response) => {
       response.writeEarlyHints({ link: '</a.css>; rel=preload' });
       response.end('body');
     });
@@ -243,7 +245,7 @@ describe('a proxied response', () => {
       const hint = 'HTTP/1.1 103 Early Hints\r\nLink: </a.css>; rel=preload\r\n\r\n';
       socket.once('data', () => socket.write(`${hint}HTTP/1.1 200 OK\r\nX-A: first`));
     });
-    const request = (await ProxyBench.start([tcp])).open();
+    const request = (await ProxyFixture.start([tcp])).open();
     const hints = once(request, 'information');
     const answer = answerTo(request);
     request.end();
@@ -254,7 +256,7 @@ describe('a proxied response', () => {
   });
 
   it('is close-delimited instead of chunked for an HTTP/1.0 client', async () => {
-    const bench = await ProxyBench.before((_, response) => {
+    const bench = await ProxyFixture.inFrontOf((_, response) => {
       response.write('a');
       response.end('b');
     });
@@ -267,15 +269,15 @@ describe('a proxied response', () => {
 
 describe('connections to servers', () => {
   it('are reused for sequential requests', async () => {
-    const server = await SmallServer.http(by('a'));
-    const bench = await ProxyBench.start([server]);
+    const server = await SmallServer.http(respondWith('a'));
+    const bench = await ProxyFixture.start([server]);
     for (let i = 0; i < 5; i++) await bench.ask();
     expect(server.accepted).toBe(1);
   });
 
   it('are not reused after `Connection: close`', async () => {
     const server = await SmallServer.http((_, response) => response.setHeader('connection', 'close').end('a'));
-    const bench = await ProxyBench.start([server]);
+    const bench = await ProxyFixture.start([server]);
     for (let i = 0; i < 3; i++) expect(await bench.ask()).toMatchObject({ body: 'a' });
     expect(server.accepted).toBe(3);
   });
@@ -284,7 +286,7 @@ describe('connections to servers', () => {
     const server = await SmallServer.http((_, response) =>
       response.writeHead(200, { connection: 'keep-alive', 'keep-alive': 'timeout=1' }).end('a'),
     );
-    const bench = await ProxyBench.start([server]);
+    const bench = await ProxyFixture.start([server]);
     for (let i = 0; i < 3; i++) await bench.ask();
     expect(server.accepted).toBe(3);
   });
@@ -292,28 +294,28 @@ describe('connections to servers', () => {
   it("use TLS for https, and verify the server's certificate", async () => {
     const authority = await Authority.create('test');
     const { cert, key } = await authority.identity('localhost');
-    const server = await SmallServer.https({ cert, key }, by('secret'));
-    const trusting = await ProxyBench.start([`https://${server.node}`], {
+    const server = await SmallServer.https({ cert, key }, respondWith('secret'));
+    const trusting = await ProxyFixture.start([`https://${server.node}`], {
       tls: { ca: authority.pem, servername: 'localhost' },
     });
     expect(await trusting.ask()).toMatchObject({ status: 200, body: 'secret' });
-    const wary = await ProxyBench.start([`https://${server.node}`]);
+    const wary = await ProxyFixture.start([`https://${server.node}`]);
     expect(await wary.ask()).toMatchObject({ status: 502 });
   });
 
   it('are closed after 4 s of idle time', async () => {
     const clock = new VirtualClock();
-    const server = await SmallServer.http(by('a'));
-    const bench = await ProxyBench.start([server], { clock });
+    const server = await SmallServer.http(respondWith('a'));
+    const bench = await ProxyFixture.start([server], { clock });
     await bench.ask();
     await clock.run(4000);
     await server.idle();
   });
 
   it('are closed when the client disconnects', async () => {
-    const [arrived, arrive] = signal();
+    const [arrived, arrive] = createLatch();
     let isClosed = false;
-    const bench = await ProxyBench.before((_, response) => {
+    const bench = await ProxyFixture.inFrontOf((_, response) => {
       response.on('close', () => (isClosed = true));
       arrive();
     });
@@ -321,13 +323,13 @@ describe('connections to servers', () => {
     request.end();
     await arrived;
     request.destroy();
-    expect(await soon(() => isClosed)).toBe(true);
+    expect(await becomesTrue(() => isClosed)).toBe(true);
     expect(bench.proxy.status()[0]).toMatchObject({ inFlight: 0, failures: 0 });
   });
 });
 
 /** Whether the condition holds within 1000 event-loop turns, which is enough for any in-process I/O. */
-async function soon(holds: () => boolean): Promise<boolean> {
+async function becomesTrue(holds: () => boolean): Promise<boolean> {
   for (let turns = 0; turns < 1000 && !holds(); turns++) await new Promise((resolve) => setImmediate(resolve));
   return holds();
 }
@@ -336,22 +338,25 @@ describe('when a server fails', () => {
   it('the request is retried on another server if no response has started', async () => {
     const dead = `127.0.0.1:${await freePort()}`;
     const cut = await SmallServer.http((request) => request.socket.destroy());
-    const bench = await ProxyBench.start([dead, cut, await SmallServer.http(by('c'))]);
+    const bench = await ProxyFixture.start([dead, cut, await SmallServer.http(respondWith('c'))]);
     expect(await bench.ask()).toMatchObject({ status: 200, body: 'c' });
     expect(bench.errors).toEqual([]);
   });
 
   it('each request adds to the retry budget that pays for retries', async () => {
     const retryBudget = new RetryBudget({ ratio: 1, minPerSecond: 0 });
-    const bench = await ProxyBench.start([`127.0.0.1:${await freePort()}`, await SmallServer.http(by('b'))], {
-      retryBudget,
-    });
+    const bench = await ProxyFixture.start(
+      [`127.0.0.1:${await freePort()}`, await SmallServer.http(respondWith('b'))],
+      {
+        retryBudget,
+      },
+    );
     expect(await bench.ask()).toMatchObject({ status: 200 });
   });
 
   it('a POST that reached no server is retried with its body', async () => {
-    const bench = await ProxyBench.start([`127.0.0.1:${await freePort()}`, await SmallServer.http(echo)]);
-    expect(got(await bench.ask({ method: 'POST' }, 'body')).body).toBe('body');
+    const bench = await ProxyFixture.start([`127.0.0.1:${await freePort()}`, await SmallServer.http(echo)]);
+    expect(parseEcho(await bench.ask({ method: 'POST' }, 'body')).body).toBe('body');
   });
 
   it('a POST that may have arrived is not retried', async () => {
@@ -360,13 +365,13 @@ describe('when a server fails', () => {
       requests++;
       request.socket.destroy();
     };
-    const bench = await ProxyBench.start([await SmallServer.http(cut), await SmallServer.http(cut)]);
+    const bench = await ProxyFixture.start([await SmallServer.http(cut), await SmallServer.http(cut)]);
     expect(await bench.ask({ method: 'POST' }, 'body')).toMatchObject({ status: 502 });
     expect(requests).toBe(1);
   });
 
   it("a truncated response aborts the client's response and counts as a failure", async () => {
-    const bench = await ProxyBench.before((_, response) => {
+    const bench = await ProxyFixture.inFrontOf((_, response) => {
       response.writeHead(200, { 'content-length': 10 });
       response.write('half', () => response.destroy());
     });
@@ -375,26 +380,26 @@ describe('when a server fails', () => {
   });
 
   it('a truncated response of unknown length does not appear complete', async () => {
-    const bench = await ProxyBench.before((_, response) => void response.write('half', () => response.destroy()));
+    const bench = await ProxyFixture.inFrontOf((_, response) => void response.write('half', () => response.destroy()));
     await expect(bench.ask()).rejects.toThrow('aborted');
   });
 
   it('a 503 is retried on another server', async () => {
     const full = await SmallServer.http((_, response) => response.writeHead(503).end('full'));
-    const bench = await ProxyBench.start([full, await SmallServer.http(by('b'))]);
+    const bench = await ProxyFixture.start([full, await SmallServer.http(respondWith('b'))]);
     expect((await bench.ask()).body).toBe('b');
   });
 
   it('a 503 is forwarded if there is no other server', async () => {
-    const bench = await ProxyBench.before((_, response) => response.writeHead(503).end('full'));
+    const bench = await ProxyFixture.inFrontOf((_, response) => response.writeHead(503).end('full'));
     expect(await bench.ask()).toMatchObject({ status: 503, body: 'full' });
   });
 
   it('health checks take the server out of rotation', async () => {
     const clock = new VirtualClock();
-    const [first, second] = [await SmallServer.http(by('a')), await SmallServer.http(by('b'))];
+    const [first, second] = [await SmallServer.http(respondWith('a')), await SmallServer.http(respondWith('b'))];
     const checks = { path: '/health', intervalMs: 1000, unhealthyThreshold: 1 };
-    const bench = await ProxyBench.start([first, second], { clock, checks });
+    const bench = await ProxyFixture.start([first, second], { clock, checks });
     await first.die();
     await clock.run(1000);
     while (bench.proxy.status()[0]!.state !== 'down') await new Promise((resolve) => setImmediate(resolve));
@@ -409,7 +414,7 @@ describe('a server that answers before it has read the body, and closes', () => 
     response.end('too large');
   };
 
-  async function upload(bench: ProxyBench, headers: Record<string, string | number> = {}): Promise<Answer> {
+  async function upload(bench: ProxyFixture, headers: Record<string, string | number> = {}): Promise<ProxyResponse> {
     const request = bench.open({ method: 'POST', headers }).on('error', () => {});
     const answer = answerTo(request);
     request.end(Buffer.alloc(4 << 20));
@@ -418,14 +423,14 @@ describe('a server that answers before it has read the body, and closes', () => 
 
   it('has its response forwarded, and is not counted as failed', async () => {
     const uploads = budget(6, 20);
-    const bench = await ProxyBench.before(refuse);
+    const bench = await ProxyFixture.inFrontOf(refuse);
     for (let i = 0; i < uploads; i++) expect(await upload(bench)).toMatchObject({ status: 413, body: 'too large' });
     expect(bench.errors).toEqual([]);
     expect(bench.proxy.status()[0]).toMatchObject({ state: 'up', requests: uploads, failures: 0, inFlight: 0 });
   });
 
   it('has its response forwarded when the upload is chunked', async () => {
-    const bench = await ProxyBench.before(refuse);
+    const bench = await ProxyFixture.inFrontOf(refuse);
     for (let i = 0; i < budget(3, 20); i++)
       expect(await upload(bench, { 'transfer-encoding': 'chunked' })).toMatchObject({ status: 413 });
   });
@@ -435,12 +440,12 @@ describe('a server that answers before it has read the body, and closes', () => 
     const { cert, key } = await authority.identity('localhost');
     const server = await SmallServer.https({ cert, key }, refuse);
     const tls = { ca: authority.pem, servername: 'localhost' };
-    const bench = await ProxyBench.start([`https://${server.node}`], { tls });
+    const bench = await ProxyFixture.start([`https://${server.node}`], { tls });
     for (let i = 0; i < budget(3, 10); i++) expect(await upload(bench)).toMatchObject({ status: 413 });
   });
 
   it('counts as failed if it closes before sending a response', async () => {
-    const bench = await ProxyBench.before((request) => request.socket.destroy());
+    const bench = await ProxyFixture.inFrontOf((request) => request.socket.destroy());
     expect(await upload(bench)).toMatchObject({ status: 502 });
     expect(bench.proxy.status()[0]).toMatchObject({ failures: 1, inFlight: 0 });
   });
@@ -449,7 +454,7 @@ describe('a server that answers before it has read the body, and closes', () => 
 describe('the error page', () => {
   it('is JSON or HTML depending on Accept, and reveals no server address', async () => {
     const dead = `127.0.0.1:${await freePort()}`;
-    const bench = await ProxyBench.start([dead]);
+    const bench = await ProxyFixture.start([dead]);
     const { status, headers, body } = await bench.ask();
     expect([status, headers['content-type'], headers['cache-control']]).toEqual([502, 'application/json', 'no-store']);
     expect(JSON.parse(body)).toMatchObject({ status: 502, error: 'Bad Gateway' });
@@ -461,15 +466,15 @@ describe('the error page', () => {
   });
 
   it('has status 503 when there are no servers', async () => {
-    const bench = await ProxyBench.start([]);
+    const bench = await ProxyFixture.start([]);
     expect(await bench.ask()).toMatchObject({ status: 503 });
     expect(bench.errors[0]).toMatchObject({ code: 'no-server' });
   });
 
   it('has status 504 when no server responds in time', async () => {
     const clock = new VirtualClock();
-    const [arrived, arrive] = signal();
-    const bench = await ProxyBench.before(arrive, { clock, timeoutMs: 1000 });
+    const [arrived, arrive] = createLatch();
+    const bench = await ProxyFixture.inFrontOf(arrive, { clock, timeoutMs: 1000 });
     const answer = bench.ask();
     await arrived;
     await clock.run(1000);
@@ -480,7 +485,7 @@ describe('the error page', () => {
 
   it("retrying one request does not delay another request's attempt timeout", async () => {
     const clock = new VirtualClock();
-    const bench = await ProxyBench.start([await SmallServer.http(() => {}), await SmallServer.http(() => {})], {
+    const bench = await ProxyFixture.start([await SmallServer.http(() => {}), await SmallServer.http(() => {})], {
       clock,
       attemptTimeoutMs: 1000,
     });
@@ -500,7 +505,7 @@ describe('the error page', () => {
 
   it('can be customized with `errorPage`', async () => {
     const errorPage = ({ status }: ProxyFailure): ErrorPage => ({ type: 'text/plain', body: `sorry: ${status}, ü` });
-    const bench = await ProxyBench.start([], { errorPage });
+    const bench = await ProxyFixture.start([], { errorPage });
     expect(await (await fetch(`http://127.0.0.1:${bench.port}`)).text()).toBe('sorry: 503, ü');
   });
 
@@ -511,7 +516,7 @@ describe('the error page', () => {
     ['returns no body', () => ({ type: 'text/html' })],
     ['returns a promise', async () => ({ type: 'text/html', body: 'sorry' })],
   ])('falls back to the default and reports an error when `errorPage` %s', async (_, errorPage) => {
-    const bench = await ProxyBench.start([], { errorPage: errorPage as () => ErrorPage });
+    const bench = await ProxyFixture.start([], { errorPage: errorPage as () => ErrorPage });
     const answer = await fetch(`http://127.0.0.1:${bench.port}`);
     expect(await answer.json()).toMatchObject({ status: 503 });
     expect(bench.errors).toMatchObject([expect.any(Error), { code: 'no-server' }]);
@@ -520,8 +525,8 @@ describe('the error page', () => {
 
 describe('setServers', () => {
   it('sends later requests to the new servers', async () => {
-    const [a, b] = await Promise.all([SmallServer.http(by('a')), SmallServer.http(by('b'))]);
-    const bench = await ProxyBench.start([a]);
+    const [a, b] = await Promise.all([SmallServer.http(respondWith('a')), SmallServer.http(respondWith('b'))]);
+    const bench = await ProxyFixture.start([a]);
     expect((await bench.ask()).body).toBe('a');
     bench.proxy.setServers([b.node]);
     expect((await bench.ask()).body).toBe('b');
@@ -531,7 +536,7 @@ describe('setServers', () => {
 describe('a stalled response', () => {
   it('is aborted after `silenceTimeoutMs`', async () => {
     const clock = new VirtualClock();
-    const bench = await ProxyBench.before((_, response) => void response.write('first'), {
+    const bench = await ProxyFixture.inFrontOf((_, response) => void response.write('first'), {
       clock,
       silenceTimeoutMs: 5000,
     });
@@ -563,7 +568,7 @@ describe('a request with ambiguous framing', () => {
       response.end();
     });
     for (const options of [{}, lenient]) {
-      const bench = await ProxyBench.start([server], {}, options);
+      const bench = await ProxyFixture.start([server], {}, options);
       expect(await bench.raw(`POST / HTTP/1.1\r\nHost: a\r\n${rest}`)).toMatch(/^HTTP\/1\.1 400 [^]*$/);
     }
     expect(urls).toEqual([]);
@@ -581,7 +586,7 @@ describe('a response with ambiguous framing', () => {
     const server = await SmallServer.tcp((socket) => {
       socket.once('data', () => socket.write(`HTTP/1.1 200 OK\r\n${rest}`));
     });
-    const bench = await ProxyBench.start([server], { maxAttempts: 1 });
+    const bench = await ProxyFixture.start([server], { maxAttempts: 1 });
     expect(await bench.ask()).toMatchObject({ status: 502 });
   });
 
@@ -594,7 +599,7 @@ describe('a response with ambiguous framing', () => {
         socket.write(requests === 1 ? `${answer}HTTP/1.1 200 OK\r\nContent-Length: 4\r\n\r\nevil` : answer);
       });
     });
-    const bench = await ProxyBench.start([server]);
+    const bench = await ProxyFixture.start([server]);
     expect((await bench.ask()).body).toBe('1');
     expect((await bench.ask()).body).toBe('2');
     expect(server.accepted).toBe(2);
@@ -602,13 +607,13 @@ describe('a response with ambiguous framing', () => {
 });
 
 describe('sticky sessions', () => {
-  async function pair(options: Partial<ReverseProxyOptions>): Promise<ProxyBench> {
+  async function pair(options: Partial<ReverseProxyOptions>): Promise<ProxyFixture> {
     const serve = (name: string): Promise<SmallServer> =>
       SmallServer.http(({ headers }, response) => {
         response.setHeader('set-cookie', `app=${name}`);
         response.end(`${name} ${headers.cookie ?? 'none'}`);
       });
-    return await ProxyBench.start([await serve('a'), await serve('b')], options);
+    return await ProxyFixture.start([await serve('a'), await serve('b')], options);
   }
 
   it('use a proxy cookie that is hidden from servers and reveals no address', async () => {
@@ -636,8 +641,8 @@ describe('sticky sessions', () => {
 });
 
 describe('WebSockets', () => {
-  async function webSockets(options: Partial<ReverseProxyOptions> = {}): Promise<ProxyBench> {
-    const server = await SmallServer.http(by('page'));
+  async function webSockets(options: Partial<ReverseProxyOptions> = {}): Promise<ProxyFixture> {
+    const server = await SmallServer.http(respondWith('page'));
     const sockets = new WebSocketServer({ noServer: true });
     sockets.on('connection', (socket, { headers }) => {
       socket.send(`from ${headers['x-forwarded-for'] as string}`);
@@ -646,7 +651,7 @@ describe('WebSockets', () => {
     server.onUpgrade((request, socket, head) =>
       sockets.handleUpgrade(request, socket, head, (client) => sockets.emit('connection', client, request)),
     );
-    return await ProxyBench.start([`127.0.0.1:${await freePort()}`, server], options);
+    return await ProxyFixture.start([`127.0.0.1:${await freePort()}`, server], options);
   }
 
   it('carry messages both ways, and count as in flight until they close', async () => {
@@ -664,7 +669,7 @@ describe('WebSockets', () => {
   });
 
   it("receive the server's own response when it refuses the upgrade", async () => {
-    const bench = await ProxyBench.before((_, response) => response.writeHead(403).end('no'));
+    const bench = await ProxyFixture.inFrontOf((_, response) => response.writeHead(403).end('no'));
     const socket = new WebSocket(`ws://127.0.0.1:${bench.port}/`);
     const [, response] = (await once(socket, 'unexpected-response')) as [unknown, IncomingMessage];
     expect(response.statusCode).toBe(403);
@@ -673,7 +678,7 @@ describe('WebSockets', () => {
 
   it('are retried on another server after a 503, which counts as a server failure', async () => {
     const busy = await SmallServer.http((_, response) => response.writeHead(503).end());
-    const bench = await ProxyBench.start([
+    const bench = await ProxyFixture.start([
       busy,
       await SmallServer.http((_, response) => response.writeHead(500).end()),
     ]);
@@ -683,7 +688,7 @@ describe('WebSockets', () => {
   });
 
   it('get a 502 when no server is reachable', async () => {
-    const bench = await ProxyBench.start([`127.0.0.1:${await freePort()}`]);
+    const bench = await ProxyFixture.start([`127.0.0.1:${await freePort()}`]);
     const socket = new WebSocket(`ws://127.0.0.1:${bench.port}/`);
     const [, response] = (await once(socket, 'unexpected-response')) as [unknown, IncomingMessage];
     expect(response.statusCode).toBe(502);
@@ -693,14 +698,14 @@ describe('WebSockets', () => {
 
 describe('an upgrade request', () => {
   it('is aborted upstream if the client disconnects before the response', async () => {
-    const [arrived, arrive] = signal();
+    const [arrived, arrive] = createLatch();
     const server = await SmallServer.tcp((socket) => void socket.once('data', arrive));
-    const bench = await ProxyBench.start([server]);
+    const bench = await ProxyFixture.start([server]);
     const client = bench.connect();
     client.write(upgrade);
     await arrived;
     client.destroy();
-    expect(await soon(() => bench.proxy.status()[0]!.inFlight === 0)).toBe(true);
+    expect(await becomesTrue(() => bench.proxy.status()[0]!.inFlight === 0)).toBe(true);
     await server.idle();
     await bench.ended();
     expect(bench.proxy.status()[0]).toMatchObject({ requests: 1, failures: 0 });
@@ -713,7 +718,7 @@ describe('an upgrade request', () => {
     async function* source(): AsyncGenerator<string[]> {
       yield await new Promise<string[]>((resolve) => (list = resolve));
     }
-    const bench = await ProxyBench.start([], { servers: source() });
+    const bench = await ProxyFixture.start([], { servers: source() });
     const client = bench.connect();
     client.write(upgrade);
     await once(bench.server, 'upgrade');
@@ -729,7 +734,7 @@ describe('an upgrade request', () => {
     ['the server refuses', undefined, 403],
   ])('has its connection closed despite early data when %s', async (_, servers, status) => {
     servers ??= [await SmallServer.http((_, response) => response.writeHead(403).end())];
-    const bench = await ProxyBench.start(servers);
+    const bench = await ProxyFixture.start(servers);
     const client = bench.connect();
     client.write(upgrade);
     await once(bench.server, 'upgrade');
@@ -739,9 +744,9 @@ describe('an upgrade request', () => {
   });
 
   it('is aborted upstream if the client sends early data and then disconnects', async () => {
-    const [arrived, arrive] = signal();
+    const [arrived, arrive] = createLatch();
     const server = await SmallServer.tcp((socket) => void socket.once('data', arrive));
-    const bench = await ProxyBench.start([server]);
+    const bench = await ProxyFixture.start([server]);
     const client = bench.connect();
     client.write(upgrade);
     await arrived;
@@ -752,7 +757,7 @@ describe('an upgrade request', () => {
 
   it("has its connection closed when the server's refusal stalls mid-body", async () => {
     const clock = new VirtualClock();
-    const bench = await ProxyBench.before((_, response) => void response.writeHead(403).write('no'), {
+    const bench = await ProxyFixture.inFrontOf((_, response) => void response.writeHead(403).write('no'), {
       clock,
       silenceTimeoutMs: 5000,
     });
@@ -767,9 +772,9 @@ describe('an upgrade request', () => {
 
 describe('closing the proxy', () => {
   it('waits for in-flight responses, and sends them with `Connection: close`', async () => {
-    const [arrived, arrive] = signal();
+    const [arrived, arrive] = createLatch();
     let end = (): void => {};
-    const bench = await ProxyBench.before((_, response) => {
+    const bench = await ProxyFixture.inFrontOf((_, response) => {
       end = () => void response.end('all');
       arrive();
     });
@@ -823,9 +828,9 @@ describe('reverseProxy', () => {
 });
 
 it('closes only after the last of several open requests', async () => {
-  const [arrived, arrive] = signal();
+  const [arrived, arrive] = createLatch();
   const ends = new Map<string | undefined, () => void>();
-  const bench = await ProxyBench.before(({ url }, response) => {
+  const bench = await ProxyFixture.inFrontOf(({ url }, response) => {
     ends.set(url, () => void response.end(url));
     if (ends.size === 3) arrive();
   });
@@ -849,12 +854,12 @@ describe('the proxy', () => {
     ['200 OK\r\nContent-Length: 2, 2', 502],
     ['101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: websocket', 502],
   ])('turns the upstream response %j into a %d', async (head, status) => {
-    const proxy = await ProxyBench.start([await answering(`HTTP/1.1 ${head}\r\n\r\nok`)]);
+    const proxy = await ProxyFixture.start([await answering(`HTTP/1.1 ${head}\r\n\r\nok`)]);
     expect((await proxy.ask()).status).toBe(status);
   });
 
   it('does not retry a bodyless POST that the server may have received', async () => {
-    const proxy = await ProxyBench.start([
+    const proxy = await ProxyFixture.start([
       await answering(''),
       await SmallServer.http((_, response) => response.end()),
     ]);
@@ -862,19 +867,19 @@ describe('the proxy', () => {
   });
 
   it('sends a second body on the same connection', async () => {
-    const proxy = await ProxyBench.before((request, response) => request.pipe(response));
+    const proxy = await ProxyFixture.inFrontOf((request, response) => request.pipe(response));
     for (const body of ['one', 'two']) expect((await proxy.ask({ method: 'POST' }, body)).body).toBe(body);
   });
 
   it('reports a truncated response as `connection-lost`', async () => {
-    const proxy = await ProxyBench.start([await answering('HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\nhalf')]);
+    const proxy = await ProxyFixture.start([await answering('HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\nhalf')]);
     await expect(proxy.ask()).rejects.toThrow();
     expect(proxy.errors).toMatchObject([{ code: 'connection-lost' }]);
   });
 
   it('rejects a malformed request with 400, releases the server and logs no warning', async () => {
     const warnings = catchWarnings();
-    const proxy = await ProxyBench.before(() => {}, { onError: undefined as never });
+    const proxy = await ProxyFixture.inFrontOf(() => {}, { onError: undefined as never });
     expect((await proxy.ask({ path: 'ftp://server/' })).status).toBe(400);
     expect(proxy.proxy.status()).toMatchObject([{ inFlight: 0, failures: 0 }]);
     expect(warnings).toEqual([]);
@@ -882,7 +887,7 @@ describe('the proxy', () => {
 
   it('sends no requests to a draining server until it is resumed', async () => {
     const server = await SmallServer.http((_, response) => response.end());
-    const proxy = await ProxyBench.start([server]);
+    const proxy = await ProxyFixture.start([server]);
     await proxy.proxy.drain(server.node);
     expect((await proxy.ask()).status).toBe(503);
     proxy.proxy.resume(server.node);
@@ -892,7 +897,7 @@ describe('the proxy', () => {
   it('closes itself and its idle connections when its signal aborts', async () => {
     const controller = new AbortController();
     let closed!: Promise<unknown>;
-    const proxy = await ProxyBench.before(
+    const proxy = await ProxyFixture.inFrontOf(
       ({ socket }, response) => ((closed = once(socket, 'close')), response.end()),
       { signal: controller.signal, clock: new VirtualClock() },
     );
@@ -905,7 +910,7 @@ describe('the proxy', () => {
   it("warns when the sticky cookie's `secret` option is misspelt", async () => {
     const sticky = { cookie: 'SRV', secrets: 'x'.repeat(16) };
     const warnings = catchWarnings();
-    await ProxyBench.start([], { sticky });
+    await ProxyFixture.start([], { sticky });
     expect(warnings).toMatchObject([{ message: expect.stringContaining('WITHOUT secret') }]);
   });
 });

@@ -20,7 +20,7 @@ import { until } from '../../support/until.js';
 import { slice } from './mock-api.js';
 
 const SLICES = '/apis/discovery.k8s.io/v1/namespaces/default/endpointslices';
-const may = (...verbs: string[]) => [{ apiGroups: ['discovery.k8s.io'], resources: ['endpointslices'], verbs }];
+const rulesFor = (...verbs: string[]) => [{ apiGroups: ['discovery.k8s.io'], resources: ['endpointslices'], verbs }];
 
 // The server refuses loopback addresses in slices. These are reserved for documentation, and no test dials them.
 const [A, B, C] = ['192.0.2.1', '192.0.2.2', '192.0.2.3'];
@@ -31,7 +31,7 @@ describe.runIf(isInstalled('kubernetes'))('kubernetesEndpoints on a real API ser
 
   beforeAll(async () => {
     server = await startKubernetes();
-    token = await server.serviceAccount('reader', may('list', 'watch'));
+    token = await server.serviceAccount('reader', rulesFor('list', 'watch'));
   }, 180_000);
   afterAll(() => server.stop());
 
@@ -121,7 +121,7 @@ describe.runIf(isInstalled('kubernetes'))('kubernetesEndpoints on a real API ser
     for (const verb of ['list', 'watch']) {
       const advice = `resources: ["endpointslices"], verbs: ["${verb}"] } to a Role in the namespace default, and bind that Role to system:serviceaccount:default:new`;
       await expect.poll(() => errors.at(-1)?.message).toContain(advice);
-      await server.grant('new', may(verb));
+      await server.grant('new', rulesFor(verb));
     }
     expect((await first).value).toEqual([{ node: `${A}:80`, weight: 1 }]);
   });

@@ -28,7 +28,7 @@ afterEach(() => void vi.unstubAllEnvs());
 /**
  * Starts a server that echoes each request's token and path, and sets up a pod's environment and files to point to it.
  */
-async function pod() {
+async function setUpPod() {
   const seen: string[] = [];
   const echo = ({ headers, url }: IncomingMessage, response: ServerResponse): void => {
     const token = headers.authorization!.replace('Bearer ', '');
@@ -60,19 +60,19 @@ async function pod() {
 
 describe('a client in a pod', () => {
   it('reads the address, namespace, CA and token from the pod', async () => {
-    const { url, connect } = await pod();
+    const { url, connect } = await setUpPod();
     const { client, tokenSent } = await connect();
     expect([client.url, client.namespace, await tokenSent()]).toEqual([url, 'shop', 'token-one']);
   });
 
   it('puts an IPv6 address in brackets', async () => {
-    const { connect } = await pod();
+    const { connect } = await setUpPod();
     vi.stubEnv('KUBERNETES_SERVICE_HOST', '::1').stubEnv('KUBERNETES_SERVICE_PORT', '6443');
     expect((await connect()).client.url).toBe('https://[::1]:6443');
   });
 
   it('reads the token again when its copy is a minute old', async () => {
-    const { connect, write, clock } = await pod();
+    const { connect, write, clock } = await setUpPod();
     const { tokenSent } = await connect();
     write('token', 'token-two');
     clock.advance(59_999);
@@ -82,7 +82,7 @@ describe('a client in a pod', () => {
   });
 
   it('reads the token again at once after a 401', async () => {
-    const { connect, write, seen } = await pod();
+    const { connect, write, seen } = await setUpPod();
     write('token', 'expired-token');
     const { tokenSent } = await connect();
     write('token', 'token-two');
@@ -92,7 +92,7 @@ describe('a client in a pod', () => {
   });
 
   it('reports an expired token without revealing it', async () => {
-    const { connect, write } = await pod();
+    const { connect, write } = await setUpPod();
     write('token', 'expired-token');
     const { client, tokenSent } = await connect();
     const error: unknown = await tokenSent().catch((thrown: unknown) => thrown);
@@ -101,7 +101,7 @@ describe('a client in a pod', () => {
   });
 
   it('sends nothing to a server with an unknown CA until ca.crt includes that CA', async () => {
-    const { connect, write, server, seen, clock } = await pod();
+    const { connect, write, server, seen, clock } = await setUpPod();
     const { tokenSent } = await connect();
     server.setSecureContext(second);
     await expect(tokenSent()).rejects.toMatchObject({ code: 'unreachable', outcome: 'failed' });
@@ -114,7 +114,7 @@ describe('a client in a pod', () => {
   it('trusts an intermediate CA without its root, but not a sibling intermediate', async () => {
     const root = await Authority.create('company');
     const [own, other] = [await issue('own', root), await issue('other', root)];
-    const { connect, write, server } = await pod();
+    const { connect, write, server } = await setUpPod();
     write('ca.crt', own.ca);
     const { tokenSent } = await connect();
     server.setSecureContext({ key: other.key, cert: [other.cert, other.ca, root.pem].join('\n') });
@@ -124,7 +124,7 @@ describe('a client in a pod', () => {
   });
 
   it.each(['token', 'ca.crt'])('keeps its cached %s and reports an error while the file is empty', async (name) => {
-    const { connect, write, folder, clock } = await pod();
+    const { connect, write, folder, clock } = await setUpPod();
     const onError = vi.fn();
     const { tokenSent } = await connect({ serviceAccountFolder: folder, onError });
     write(name, '');
@@ -134,7 +134,7 @@ describe('a client in a pod', () => {
   });
 
   it.each(['token', 'ca.crt', 'namespace'])('fails to connect if the file %s is missing', async (name) => {
-    const { connect, folder } = await pod();
+    const { connect, folder } = await setUpPod();
     rmSync(join(folder, name));
     await expect(connect()).rejects.toThrow(new RegExp(`cannot read .*${name}: .*automountServiceAccountToken`));
   });
@@ -142,7 +142,7 @@ describe('a client in a pod', () => {
 
 describe('a client with explicit credentials', () => {
   it('keeps the path prefix of `url`, and uses the namespace `default`', async () => {
-    const { connect, url } = await pod();
+    const { connect, url } = await setUpPod();
     const { client } = await connect({ url: `${url}/clusters/a/`, token: 'by-hand', ca: Buffer.from(first.ca) });
     expect(await client.request(call)).toMatchObject({
       token: 'by-hand',
@@ -152,7 +152,7 @@ describe('a client with explicit credentials', () => {
   });
 
   it('calls the `token` function before each request and after a 401', async () => {
-    const { connect, url, seen } = await pod();
+    const { connect, url, seen } = await setUpPod();
     const tokens = ['one', 'expired', 'two'];
     const { tokenSent } = await connect({ url, ca: first.ca, token: async () => tokens.shift()! });
     await tokenSent();
@@ -161,7 +161,7 @@ describe('a client with explicit credentials', () => {
   });
 
   it('reports the outcome `failed` if the `token` function throws', async () => {
-    const { connect, url } = await pod();
+    const { connect, url } = await setUpPod();
     const { tokenSent } = await connect({ url, ca: first.ca, token: () => Promise.reject(new Error('no login')) });
     await expect(tokenSent()).rejects.toMatchObject({
       outcome: 'failed',
@@ -187,7 +187,7 @@ describe('a client with explicit credentials', () => {
 
 describe('an API server connection', () => {
   it('is reused for later requests', async () => {
-    const { connect, server } = await pod();
+    const { connect, server } = await setUpPod();
     const { tokenSent } = await connect();
     const connected = vi.fn();
     server.on('secureConnection', connected);
@@ -196,7 +196,7 @@ describe('an API server connection', () => {
   });
 
   it('is closed when a request times out', async () => {
-    const { connect, server, answerBy, clock } = await pod();
+    const { connect, server, answerBy, clock } = await setUpPod();
     answerBy((_, response) => void response.write('{'));
     const ended = (await connect()).tokenSent().catch((error: unknown) => error);
     const [, response] = (await once(server, 'request')) as [unknown, ServerResponse];
@@ -209,26 +209,26 @@ describe('an API server connection', () => {
     ['before the response', (response: ServerResponse) => response.destroy()],
     ['during the response', (response: ServerResponse) => response.write('{}', () => response.destroy())],
   ])('leaves the outcome unknown if it breaks %s', async (_, cut) => {
-    const { connect, answerBy } = await pod();
+    const { connect, answerBy } = await setUpPod();
     answerBy((_, response) => void cut(response));
     await expect((await connect()).tokenSent()).rejects.toMatchObject({ code: 'connection-lost', outcome: 'unknown' });
   });
 
   it('follows no redirect', async () => {
-    const { connect, answerBy, url } = await pod();
+    const { connect, answerBy, url } = await setUpPod();
     answerBy((_, response) => void response.writeHead(307, { location: `${url}/elsewhere` }).end());
     await expect((await connect()).tokenSent()).rejects.toMatchObject({ status: 307 });
   });
 
   it('exposes Retry-After as `retryAfterMs`', async () => {
-    const { connect, answerBy } = await pod();
+    const { connect, answerBy } = await setUpPod();
     answerBy((_, response) => void response.writeHead(429, { 'retry-after': '2' }).end());
     await expect((await connect()).tokenSent()).rejects.toMatchObject({ code: 'rate-limited', retryAfterMs: 2000 });
   });
 });
 
 it('sends a body as JSON', async () => {
-  const { connect, answerBy } = await pod();
+  const { connect, answerBy } = await setUpPod();
   answerBy((request, response) => {
     void text(request).then((body) => response.end(JSON.stringify({ body, type: request.headers['content-type'] })));
   });
@@ -240,13 +240,13 @@ it('sends a body as JSON', async () => {
 });
 
 it('refuses an answer beyond maxAnswerBytes', async () => {
-  const { connect, folder } = await pod();
+  const { connect, folder } = await setUpPod();
   const { tokenSent } = await connect({ serviceAccountFolder: folder, maxAnswerBytes: 10 });
   await expect(tokenSent()).rejects.toMatchObject({ code: 'too-large' });
 });
 
 it('sends no token to a server with a private CA when `ca` is not set', async () => {
-  const { connect, url, seen } = await pod();
+  const { connect, url, seen } = await setUpPod();
   const { tokenSent } = await connect({ url, token: 'by-hand' });
   await expect(tokenSent()).rejects.toMatchObject({ code: 'unreachable' });
   expect(seen).toEqual([]);

@@ -7,7 +7,7 @@ import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
 import { nextTurn } from '../../support/next-turn.js';
 import { MockApi, slice } from './mock-api.js';
 
-function bench() {
+function setUp() {
   const api = Object.assign(new MockApi(), { items: [slice('a', ['10.0.0.1'])] });
   const leaving = { addresses: ['10.0.0.1'], conditions: { ready: false, serving: true, terminating: true } };
   const replacePod = () => api.emit('MODIFIED', slice('a', [leaving, '10.0.0.2']));
@@ -20,7 +20,7 @@ const fetch = async (input: string | URL | Request) =>
 
 describe('when a pod is replaced', () => {
   it('a balancer keeps the terminating pod listed, but picks only the new pod', async () => {
-    const { servers, replacePod } = bench();
+    const { servers, replacePod } = setUp();
     const balancer = new RoundRobin();
     const following = followEndpoints(balancer, servers);
     await nextTurn();
@@ -35,7 +35,7 @@ describe('when a pod is replaced', () => {
   });
 
   it('balancedFetch switches to the new pod', async () => {
-    const { servers, replacePod } = bench();
+    const { servers, replacePod } = setUp();
     await using stock = balancedFetch({ servers, fetch });
     const ask = async () => (await stock.fetch('/')).text();
     expect(await ask()).toBe('10.0.0.1');
@@ -44,7 +44,7 @@ describe('when a pod is replaced', () => {
   });
 
   it('rpcClient switches to the new pod', async () => {
-    const { servers, replacePod } = bench();
+    const { servers, replacePod } = setUp();
     const stock = defineService('stock', { who: method({ input: type<null>(), output: type<string>() }) });
     const network = new MemoryNetwork();
     const pods = ['10.0.0.1:80', '10.0.0.2:80'].map((id) => {
@@ -63,7 +63,7 @@ describe('when a pod is replaced', () => {
 
 describe('closing balancedFetch', () => {
   it('ends the watch without waiting for another list', async () => {
-    const { api, servers } = bench();
+    const { api, servers } = setUp();
     const stock = balancedFetch({ servers, fetch });
     await nextTurn();
     await stock.close();

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { follow } from './bench.js';
+import { follow } from './endpoints-fixture.js';
 import { page } from './list-watch-fixtures.js';
 
 describe('a list request', () => {

@@ -3,15 +3,16 @@ import { describe, expect, it } from 'vitest';
 import { isBackgroundSignal } from '../../../src/base/waiting/index.js';
 import { kubernetesEndpoints } from '../../../src/entries/kubernetes.js';
 import { nextTurn } from '../../support/next-turn.js';
-import { follow } from './bench.js';
-import { MockApi, refused, reset, slice, type Reply, type Seen } from './mock-api.js';
+import { follow } from './endpoints-fixture.js';
+import { MockApi, refused, reset, slice, type Reply, type RecordedApiRequest } from './mock-api.js';
 import { page } from './list-watch-fixtures.js';
 
 const ONE = [slice('a', ['10.0.0.1'])];
 const TWO = [slice('b', ['10.0.0.2'])];
 const errorLine = (code: number): string => `${JSON.stringify({ type: 'ERROR', object: { kind: 'Status', code } })}\n`;
-const toWatches = (reply: Reply) => (request: Seen) => (request.isWatch ? reply : undefined);
-const pausesOf = (requests: readonly Seen[]): number[] => requests.slice(1).map(({ at }, n) => at - requests[n]!.at);
+const toWatches = (reply: Reply) => (request: RecordedApiRequest) => (request.isWatch ? reply : undefined);
+const delaysOf = (requests: readonly RecordedApiRequest[]): number[] =>
+  requests.slice(1).map(({ at }, n) => at - requests[n]!.at);
 
 describe('a list request', () => {
   it("selects the Service's slices, and its resourceVersion starts the watch", async () => {
@@ -242,7 +243,7 @@ describe('the backoff', () => {
     const { api, clock, errors } = await follow(ONE, {}, toWatches(reply));
     await clock.run(120_000);
     const watches = api.requests.filter(({ isWatch }) => isWatch);
-    expect(pausesOf(watches)).toEqual([800, 1600, 3200, 6400, 12_800, 25_600, 30_000, 30_000]);
+    expect(delaysOf(watches)).toEqual([800, 1600, 3200, 6400, 12_800, 25_600, 30_000, 30_000]);
     expect(errors).toHaveLength(watches.length);
   });
 
@@ -262,7 +263,7 @@ describe('the backoff', () => {
   ])('honours Retry-After: %s, capped at five minutes', async (retryAfter, ms) => {
     const { api, clock } = await follow(ONE, {}, () => ({ status: 429, retryAfter }));
     await clock.run(ms);
-    expect(pausesOf(api.requests)).toEqual([ms]);
+    expect(delaysOf(api.requests)).toEqual([ms]);
   });
 
   it('is followed by a relist when the watch permission is missing, so servers still update', async () => {
@@ -334,7 +335,7 @@ describe('an endpoint source', () => {
 it('a `backoffMs` above 30 s is not capped', async () => {
   const { api, clock } = await follow(ONE, { backoffMs: 45_000 }, refused);
   await clock.run(100_000);
-  expect(pausesOf(api.requests)).toEqual([45_000, 45_000]);
+  expect(delaysOf(api.requests)).toEqual([45_000, 45_000]);
 });
 
 it.each([

@@ -11,7 +11,7 @@ import {
 import { nextTurn } from '../../support/next-turn.js';
 
 /** A request as received by the mock. */
-export interface Seen extends ApiRequest {
+export interface RecordedApiRequest extends ApiRequest {
   readonly at: number;
   readonly isWatch: boolean;
   readonly query: Readonly<Record<string, string>>;
@@ -38,7 +38,7 @@ export const refused = (): Error => Object.assign(new Error('connect ECONNREFUSE
 export const reset = (): Error => Object.assign(new Error('aborted'), { code: 'ECONNRESET' });
 
 /** A virtual clock that lets streams settle between timers. */
-class PatientClock extends VirtualClock {
+class SettlingClock extends VirtualClock {
   readonly #due = new Set<{ readonly at: number }>();
 
   override after(ms: number, callback: () => void): Cancel {
@@ -63,14 +63,14 @@ class PatientClock extends VirtualClock {
 
 /** An in-memory API server. It lists `items`; the test writes the watch events. */
 export class MockApi {
-  readonly clock = new PatientClock();
-  readonly requests: Seen[] = [];
+  readonly clock = new SettlingClock();
+  readonly requests: RecordedApiRequest[] = [];
   /** The bodies of all watches that were accepted. */
   readonly watches: PassThrough[] = [];
   items: readonly object[] = [];
   version = 10;
   /** Overrides the mock's reply, unless it returns `undefined`. */
-  answer: (request: Seen) => Reply | undefined = () => undefined;
+  answer: (request: RecordedApiRequest) => Reply | undefined = () => undefined;
   token: (wasRefused: boolean) => string = () => 'the-first-token';
 
   client(settings: Partial<ClientSettings> = {}): KubernetesClient {

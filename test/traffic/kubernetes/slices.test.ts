@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { kubernetesEndpoints } from '../../../src/entries/kubernetes.js';
-import { follow } from './bench.js';
+import { follow } from './endpoints-fixture.js';
 import { MockApi, slice } from './mock-api.js';
 
 const pod = (address: string, conditions: object | null) => ({ addresses: [address], conditions });

@@ -15,7 +15,7 @@ import { VirtualClock } from 'quorate/testing';
 export type Overload = 'spike' | 'slow-dependency' | 'retry-storm';
 
 /** The start and end of each incident, in seconds. */
-export const TROUBLE: Readonly<Record<Overload, readonly [number, number]>> = {
+export const INCIDENT_SECONDS: Readonly<Record<Overload, readonly [number, number]>> = {
   spike: [10, 20],
   'slow-dependency': [10, 20],
   'retry-storm': [10, 15],
@@ -25,7 +25,7 @@ export const TROUBLE: Readonly<Record<Overload, readonly [number, number]>> = {
 export const SECONDS = 35;
 
 /** The calls that users made in one second. */
-export interface Second {
+export interface SecondStats {
   sent: number;
   /** The calls that succeeded before the user timed out. */
   answered: number;
@@ -33,16 +33,16 @@ export interface Second {
 
 /** A server with limited concurrency and an unbounded queue. It still serves requests whose clients have timed out. */
 class Server {
-  readonly #places: number;
+  readonly #slots: number;
   readonly #waiting: (() => void)[] = [];
   #busy = 0;
 
-  constructor(places: number) {
-    this.#places = places;
+  constructor(slots: number) {
+    this.#slots = slots;
   }
 
   async run<T>(work: () => Promise<T>): Promise<T> {
-    if (this.#busy >= this.#places) await new Promise<void>((resolve) => this.#waiting.push(resolve));
+    if (this.#busy >= this.#slots) await new Promise<void>((resolve) => this.#waiting.push(resolve));
     else this.#busy++;
     try {
       return await work();
@@ -57,18 +57,18 @@ class Server {
 /** Generates calls with Poisson arrivals on virtual time. */
 class Users {
   readonly clock = new VirtualClock();
-  readonly seconds: Second[] = Array.from({ length: SECONDS }, () => ({ sent: 0, answered: 0 }));
+  readonly seconds: SecondStats[] = Array.from({ length: SECONDS }, () => ({ sent: 0, answered: 0 }));
   readonly random: () => number;
 
   constructor(seed: number) {
     this.random = seededRandom(seed);
   }
 
-  takes(ms: number): Promise<void> {
+  sleep(ms: number): Promise<void> {
     return new Promise((resolve) => void this.clock.after(ms, resolve));
   }
 
-  isIn([begin, end]: readonly [number, number]): boolean {
+  isDuring([begin, end]: readonly [number, number]): boolean {
     return this.clock.now() >= 1000 * begin && this.clock.now() < 1000 * end;
   }
 
@@ -89,7 +89,7 @@ class Users {
     });
   }
 
-  async run(): Promise<readonly Second[]> {
+  async run(): Promise<readonly SecondStats[]> {
     await this.clock.run(1000 * (SECONDS + 2));
     return this.seconds;
   }
@@ -102,12 +102,12 @@ function spike(users: Users, isProtected: boolean): void {
   const { clock } = users;
   const server = new Server(10);
   const scheduler = new RequestScheduler({ maxConcurrent: 10, queueTimeoutMs: 500, clock });
-  const patience = new TimeLimit({ timeoutMs: 1000, clock });
-  const work = (): Promise<void> => users.takes(100);
+  const userTimeout = new TimeLimit({ timeoutMs: 1000, clock });
+  const work = (): Promise<void> => users.sleep(100);
   const answer = isProtected ? () => scheduler.run(work) : () => server.run(work);
   users.send(
-    () => (users.isIn(TROUBLE.spike) ? 200 : 70),
-    () => patience.run(answer),
+    () => (users.isDuring(INCIDENT_SECONDS.spike) ? 200 : 70),
+    () => userTimeout.run(answer),
   );
 }
 
@@ -115,8 +115,9 @@ function spike(users: Users, isProtected: boolean): void {
 function slowDependency(users: Users, isProtected: boolean): void {
   const { clock, random } = users;
   const server = new Server(50);
-  const patience = new TimeLimit({ timeoutMs: 1000, clock });
-  const dependency = (): Promise<void> => users.takes(users.isIn(TROUBLE['slow-dependency']) ? 10_000 : 20);
+  const userTimeout = new TimeLimit({ timeoutMs: 1000, clock });
+  const dependency = (): Promise<void> =>
+    users.sleep(users.isDuring(INCIDENT_SECONDS['slow-dependency']) ? 10_000 : 20);
   const guard = wrap(
     new CircuitBreaker({ clock, random }),
     new TimeLimit({ timeoutMs: 200, clock }),
@@ -125,12 +126,12 @@ function slowDependency(users: Users, isProtected: boolean): void {
   const call = isProtected ? () => guard.run(dependency) : dependency;
   users.send(
     () => 50,
-    () => patience.run(() => server.run(call)),
+    () => userTimeout.run(() => server.run(call)),
     false,
   );
   users.send(
     () => 50,
-    () => patience.run(() => server.run(() => users.takes(10))),
+    () => userTimeout.run(() => server.run(() => users.sleep(10))),
   );
 }
 
@@ -141,8 +142,8 @@ function slowDependency(users: Users, isProtected: boolean): void {
 function retryStorm(users: Users, isProtected: boolean): void {
   const { clock, random } = users;
   const server = new Server(10);
-  const [begin, end] = TROUBLE['retry-storm'];
-  const work = (): Promise<void> => users.takes(users.isIn([begin, end]) ? 1000 * end - clock.now() + 100 : 100);
+  const [begin, end] = INCIDENT_SECONDS['retry-storm'];
+  const work = (): Promise<void> => users.sleep(users.isDuring([begin, end]) ? 1000 * end - clock.now() + 100 : 100);
   const attempt = new TimeLimit({ timeoutMs: 500, clock });
   const rules = { maxAttempts: 4, idempotent: true, random, clock };
   const unlimited = new RetryBudget({ ratio: 1000, now: () => clock.now() });
@@ -158,7 +159,7 @@ function retryStorm(users: Users, isProtected: boolean): void {
 const scenarios = { spike, 'slow-dependency': slowDependency, 'retry-storm': retryStorm };
 
 /** Simulates an incident with or without `quorate/resilience` policies, and returns per-second results. */
-export function overload(kind: Overload, isProtected: boolean, seed: number): Promise<readonly Second[]> {
+export function overload(kind: Overload, isProtected: boolean, seed: number): Promise<readonly SecondStats[]> {
   const users = new Users(seed);
   scenarios[kind](users, isProtected);
   return users.run();

@@ -13,11 +13,11 @@ import { ERRORS } from '../../../src/base/core/error-table.js';
 import { isCallersMistake, isFinalError, isSameEverywhere } from '../../../src/traffic/resilience/verdict.js';
 
 /** Creates an error as a server would return it. */
-const answer = (code: string, outcome: 'failed' | 'unknown' = 'failed'): Error =>
+const serverError = (code: string, outcome: 'failed' | 'unknown' = 'failed'): Error =>
   new QuorateError(code, code, { outcome });
 const wrapped = (cause: Error): Error => new Error('wrapped', { cause });
-const http = (fields: object): Error => Object.assign(new Error('refused'), fields);
-const system = (code: string): Error => Object.assign(new Error(code), { code });
+const httpError = (fields: object): Error => Object.assign(new Error('refused'), fields);
+const systemError = (code: string): Error => Object.assign(new Error(code), { code });
 
 /** Returns a summary of how each policy reacts to an error by default. */
 async function reactions(error: Error): Promise<string> {
@@ -49,41 +49,45 @@ describe('default error classification', () => {
     ['a timeout', new TimeoutError('it', 1), 'counts drop repeats-if-idempotent fallback'],
     [
       'a timeout after a refusal',
-      new TimeoutError('it', 1, { cause: answer('unreachable') }),
+      new TimeoutError('it', 1, { cause: serverError('unreachable') }),
       'counts drop repeats-if-idempotent fallback',
     ],
-    ['a refused connection', system('ECONNREFUSED'), 'counts repeats-if-idempotent fallback'],
-    ['local file descriptor exhaustion', system('EMFILE'), 'repeats-if-idempotent fallback'],
-    ['an overloaded server', answer('overloaded'), 'counts drop repeats fallback'],
-    ['a server-side rate limit', answer('rate-limited'), 'counts repeats fallback'],
+    ['a refused connection', systemError('ECONNREFUSED'), 'counts repeats-if-idempotent fallback'],
+    ['local file descriptor exhaustion', systemError('EMFILE'), 'repeats-if-idempotent fallback'],
+    ['an overloaded server', serverError('overloaded'), 'counts drop repeats fallback'],
+    ['a server-side rate limit', serverError('rate-limited'), 'counts repeats fallback'],
     ['a custom RequestError', new RequestError('sold-out', 'no'), 'fallback'],
     [
       'a custom RequestError with an unknown outcome',
       new RequestError('half-done', 'no', { outcome: 'unknown' }),
       'counts repeats-if-idempotent fallback',
     ],
-    ['status 404 from an HTTP client', http({ response: { status: 404 } }), 'counts repeats-if-idempotent fallback'],
-    ['status 400', http({ statusCode: 400 }), 'fallback'],
-    ['status 429', http({ status: 429 }), 'counts repeats-if-idempotent fallback'],
-    ['status 503', http({ response: { statusCode: 503 } }), 'counts drop repeats-if-idempotent fallback'],
-    ['the exit status of a program', http({ status: 1 }), 'counts repeats-if-idempotent fallback'],
+    [
+      'status 404 from an HTTP client',
+      httpError({ response: { status: 404 } }),
+      'counts repeats-if-idempotent fallback',
+    ],
+    ['status 400', httpError({ statusCode: 400 }), 'fallback'],
+    ['status 429', httpError({ status: 429 }), 'counts repeats-if-idempotent fallback'],
+    ['status 503', httpError({ response: { statusCode: 503 } }), 'counts drop repeats-if-idempotent fallback'],
+    ['the exit status of a program', httpError({ status: 1 }), 'counts repeats-if-idempotent fallback'],
     ['a local rate limit', new RefusedError('rate-limited', 'no'), 'repeats refused'],
     ['a full local queue', new OverloadedError('it', 1), 'drop repeats refused'],
-    ['an application error code', answer('sold-out'), 'counts repeats fallback'],
+    ['an application error code', serverError('sold-out'), 'counts repeats fallback'],
     [
       'an application error code with an unknown outcome',
-      answer('sold-out', 'unknown'),
+      serverError('sold-out', 'unknown'),
       'counts repeats-if-idempotent fallback',
     ],
-    ['a conflict', answer('conflict'), 'counts repeats fallback'],
-    ['an expired token', answer('unauthenticated'), 'counts repeats fallback'],
+    ['a conflict', serverError('conflict'), 'counts repeats fallback'],
+    ['an expired token', serverError('unauthenticated'), 'counts repeats fallback'],
     [
       'invalid input with an unknown outcome',
-      answer('invalid-input', 'unknown'),
+      serverError('invalid-input', 'unknown'),
       'counts repeats-if-idempotent fallback',
     ],
-    ['invalid input', answer('invalid-input'), ''],
-    ['a call that the server cannot read', answer('malformed'), ''],
+    ['invalid input', serverError('invalid-input'), ''],
+    ['a call that the server cannot read', serverError('malformed'), ''],
     ['a local parse error', new MalformedError('no'), 'counts repeats fallback'],
     [
       'an answer that cannot be read',
@@ -96,8 +100,8 @@ describe('default error classification', () => {
   });
 
   it('retries a wrapped `not-found` error only if the task is idempotent', async () => {
-    expect(await reactions(answer('not-found'))).toBe('counts repeats fallback');
-    expect(await reactions(wrapped(answer('not-found')))).toBe('counts repeats-if-idempotent fallback');
+    expect(await reactions(serverError('not-found'))).toBe('counts repeats fallback');
+    expect(await reactions(wrapped(serverError('not-found')))).toBe('counts repeats-if-idempotent fallback');
   });
 });
 

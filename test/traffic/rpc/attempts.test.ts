@@ -20,7 +20,7 @@ const IDS = ['a', 'b', 'c'];
  * Starts three servers that fail after 100 ms. The server named `doubtful` reports the outcome `unknown`. Network
  * latency is 1 ms.
  */
-async function failing(options: Partial<RpcClientOptions> = {}, doubtful = '') {
+async function startFailingServers(options: Partial<RpcClientOptions> = {}, doubtful = '') {
   const scene = new Scene();
   const seen: (Pick<CallContext, 'metadata' | 'timeLeftMs' | 'signal'> & { id: string; input: number })[] = [];
   for (const id of IDS) {
@@ -37,20 +37,22 @@ async function failing(options: Partial<RpcClientOptions> = {}, doubtful = '') {
 
 describe('each attempt of a call', () => {
   it("carries the call's input, metadata and remaining time", async () => {
-    const { scene, seen, get } = await failing();
+    const { scene, seen, get } = await startFailingServers();
     const metadata = { user: 'ann', tenant: 'x' };
     await scene.rejection(get(7, { metadata, timeoutMs: 777 }));
     expect(seen).toMatchObject([777, 675, 573].map((timeLeftMs) => ({ input: 7, metadata, timeLeftMs })));
   });
 
   it.each(['ann', 'bob', 'eve', 'joe'])('goes to the next server that the key %s prefers', async (key) => {
-    const { scene, seen, get } = await failing({ balancer: new ConsistentHashing([], { key: (own: string) => own }) });
+    const { scene, seen, get } = await startFailingServers({
+      balancer: new ConsistentHashing([], { key: (own: string) => own }),
+    });
     await scene.rejection(get(7, { key }));
     expect(seen.map(({ id }) => id)).toEqual(new HashRing(IDS).getN(key, 3));
   });
 
   it("is aborted by the caller's signal", async () => {
-    const { scene, seen, get } = await failing();
+    const { scene, seen, get } = await startFailingServers();
     const caller = new AbortController();
     scene.clock.after(150, () => caller.abort());
     await scene.rejection(get(7, { signal: caller.signal }));
@@ -61,7 +63,7 @@ describe('each attempt of a call', () => {
   it.each([...IDS, 'none'])(
     'contributes to the final outcome (server with an unknown outcome: %s)',
     async (doubtful) => {
-      const { scene, get } = await failing({}, doubtful);
+      const { scene, get } = await startFailingServers({}, doubtful);
       expect(await scene.rejection(get(7))).toMatchObject({ outcome: doubtful === 'none' ? 'failed' : 'unknown' });
     },
   );
@@ -69,7 +71,7 @@ describe('each attempt of a call', () => {
 
 describe('a client that hedges', () => {
   it('sends a second attempt even with maxAttempts 1', async () => {
-    const { scene, seen, get } = await failing({ hedgeMs: 10, maxAttempts: 1 });
+    const { scene, seen, get } = await startFailingServers({ hedgeMs: 10, maxAttempts: 1 });
     await scene.rejection(get(7));
     expect(seen.map(({ id }) => id)).toEqual(['a', 'b']);
   });

@@ -47,7 +47,7 @@ const handlers = {
 };
 
 /** MessagePack under another content type, with a count of the values encoded. */
-function counting(name: string): CallCodec & { written: number } {
+function countingCodec(name: string): CallCodec & { written: number } {
   const inner = messagePackCodec();
   const codec: Codec = {
     encode(value) {
@@ -79,14 +79,14 @@ describe('the codec of a call', () => {
   });
 
   it("is the client's first codec that the server also supports", async () => {
-    const [best, second, third] = [counting('x/best'), counting('x/second'), counting('x/third')];
+    const [best, second, third] = [countingCodec('x/best'), countingCodec('x/second'), countingCodec('x/third')];
     const { time, client } = await scene({ codecs: [third, second] }, { codecs: [best, second, third] });
     for (let i = 0; i < 10; i++) await time.settled(client.plain('a'));
     expect([best.written, second.written, third.written]).toEqual([1, 20, 0]); // the client tried its preferred codec once
   });
 
   it('falls back to the next codec for methods that the first does not cover', async () => {
-    const codecs = [protobufCodec(root), counting('x/other')] as const;
+    const codecs = [protobufCodec(root), countingCodec('x/other')] as const;
     const { time, client } = await scene({ codecs }, { codecs });
     expect(await time.settled(client.plain('a'))).toBe('a');
     expect(codecs[1].written).toBe(2);
@@ -110,7 +110,7 @@ describe('the codec of a call', () => {
   });
 
   it('is renegotiated after a minute, since the server may have been upgraded', async () => {
-    const codec = counting('x/new');
+    const codec = countingCodec('x/new');
     const { time, client } = await scene({}, { codecs: [codec] });
     await time.settled(client.plain('a'));
     await time.server('server', implement(stock, handlers), { codecs: [codec] });
@@ -122,7 +122,7 @@ describe('the codec of a call', () => {
   });
 
   it('is remembered for a limited number of servers', () => {
-    const negotiation = new Negotiation([counting('x/a')], new VirtualClock());
+    const negotiation = new Negotiation([countingCodec('x/a')], new VirtualClock());
     const call = { service: 'stock', method: 'plain', metadata: {} };
     const codec = negotiation.choose('0', call)!;
     const refusal = new RequestError('unsupported-type', '');
@@ -175,16 +175,16 @@ describe('the codec of a call', () => {
 });
 
 describe('protobufCodec', () => {
-  const through = (value: unknown): unknown => codecs.decode(codecs.encode(value));
+  const roundTrip = (value: unknown): unknown => codecs.decode(codecs.encode(value));
 
   it('decodes to plain numbers, strings and Uint8Arrays, like other codecs', () => {
     const item = { name: 'a', count: 2 ** 40, color: 'BLUE', data: new Uint8Array([1, 2]) };
-    expect(through({ ...item, parts: [item] })).toEqual({ ...item, parts: [{ ...item, parts: [] }] });
-    expect(Object.getPrototypeOf((through(item) as Item).data)).toBe(Uint8Array.prototype);
+    expect(roundTrip({ ...item, parts: [item] })).toEqual({ ...item, parts: [{ ...item, parts: [] }] });
+    expect(Object.getPrototypeOf((roundTrip(item) as Item).data)).toBe(Uint8Array.prototype);
   });
 
   it('fills in defaults for absent fields, but omits absent messages', () => {
-    expect(through({})).toEqual({ name: '', count: 0, color: 'RED', data: new Uint8Array(0), parts: [] });
+    expect(roundTrip({})).toEqual({ name: '', count: 0, color: 'RED', data: new Uint8Array(0), parts: [] });
   });
 
   it.each(['shop.Stock', 'shop.stock', 'Stock', 'stock'])('finds the service by the name %s', (name) => {

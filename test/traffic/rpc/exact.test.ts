@@ -11,10 +11,10 @@ import {
 } from '../../../src/entries/rpc.js';
 import { grpcClient, openGrpcServer } from '../../../src/entries/rpc/grpc.js';
 import { httpHandler } from '../../../src/entries/rpc/http.js';
-import { WAYS, type Connected } from './promises/ways.js';
+import { TRANSPORTS, type ConnectedRpcClient } from './promises/transports.js';
 
-async function connect(way: string, server: RpcServer): Promise<Connected['client']> {
-  if (way !== 'gRPC') return (await WAYS[way]!.connect([server], {})).client;
+async function connect(way: string, server: RpcServer): Promise<ConnectedRpcClient['client']> {
+  if (way !== 'gRPC') return (await TRANSPORTS[way]!.connect([server], {})).client;
   const grpc = await openGrpcServer(server, { listen: { host: '127.0.0.1', port: 0 } });
   const client = grpcClient({ servers: [grpc.address] });
   onTestFinished(async () => void (await client.close().then(() => grpc.close())));

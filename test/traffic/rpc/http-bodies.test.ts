@@ -3,9 +3,9 @@ import { VirtualClock } from 'quorate/testing';
 import { BodyWriter } from '../../../src/traffic/rpc/http/bodies.js';
 import { EMPTY_LINE, lineOf, linesIn, parseLine } from '../../../src/traffic/rpc/http/lines.js';
 
-async function linesOf(pieces: string[], cancel = (): void => {}): Promise<unknown[]> {
+async function linesOf(chunks: string[], cancel = (): void => {}): Promise<unknown[]> {
   const start = (controller: ReadableStreamDefaultController<Uint8Array>): void => {
-    for (const piece of pieces) controller.enqueue(new TextEncoder().encode(piece));
+    for (const chunk of chunks) controller.enqueue(new TextEncoder().encode(chunk));
     controller.close();
   };
   const values: unknown[] = [];

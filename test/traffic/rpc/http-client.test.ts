@@ -5,7 +5,7 @@ import { VirtualClock } from 'quorate/testing';
 import { math } from './math-service.js';
 
 /** A client whose requests are all refused with this status and code. */
-function refused(status: number, code: string, options: Partial<HttpClientOptions> = {}) {
+function refusedClient(status: number, code: string, options: Partial<HttpClientOptions> = {}) {
   const headers: Headers[] = [];
   const fetch: HttpClientOptions['fetch'] = async (_, init) => {
     headers.push(new Headers(init?.headers));
@@ -19,13 +19,13 @@ function refused(status: number, code: string, options: Partial<HttpClientOption
 
 it('tries the codec of the service, then those of the client, then JSON', async () => {
   const named = (type: string) => ({ ...jsonCodec(), type });
-  const { client, sent } = refused(415, 'unsupported-type', { codecs: ['x/a', 'x/b'].map(named) });
+  const { client, sent } = refusedClient(415, 'unsupported-type', { codecs: ['x/a', 'x/b'].map(named) });
   await expect(client.service({ ...math, codec: named('x/own') }).echo(1)).rejects.toThrow('no');
   expect(sent('content-type')).toEqual(['x/own', 'x/a', 'x/b', 'application/json']);
 });
 
 it("sends the client's timeout in `timeout-ms`, rounded up", async () => {
-  const { client, sent } = refused(422, 'sold-out', { timeoutMs: 70.2 });
+  const { client, sent } = refusedClient(422, 'sold-out', { timeoutMs: 70.2 });
   await expect(client.service(math).echo(1)).rejects.toThrow('no');
   expect(sent('timeout-ms')).toEqual(['71']);
 });
@@ -34,7 +34,7 @@ it.each([
   [422, 'sold-out', 'failed'],
   [502, 'dependency-failed', 'unknown'],
 ])('status %i with `%s` only in the body has the outcome `%s`', async (status, code, outcome) => {
-  await expect(refused(status, code).client.service(math).echo(1)).rejects.toMatchObject({ outcome });
+  await expect(refusedClient(status, code).client.service(math).echo(1)).rejects.toMatchObject({ outcome });
 });
 
 const shop = defineService('shop', { ask: method({ input: type<null>(), output: type<unknown>() }) });

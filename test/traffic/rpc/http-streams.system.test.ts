@@ -55,7 +55,7 @@ const handlers: All = {
 };
 
 /** Doubles 1 until it exceeds 100, sending each response back as the next request. */
-async function talk({ double }: ServiceClient<typeof numbers.methods>): Promise<number[]> {
+async function pingPong({ double }: ServiceClient<typeof numbers.methods>): Promise<number[]> {
   let answered!: (item: number) => void;
   async function* questions(): AsyncGenerator<number> {
     for (let next = 1; next < 100;) {
@@ -73,10 +73,10 @@ async function talk({ double }: ServiceClient<typeof numbers.methods>): Promise<
 }
 
 /** A server and a client in one process, with virtual time. */
-function scene(own: Partial<All> = {}, options: HttpHandlerOptions = {}) {
+function scene(overrides: Partial<All> = {}, options: HttpHandlerOptions = {}) {
   const time = new VirtualTime();
   const { clock } = time;
-  const server = rpcServer({ services: [implement(numbers, { ...handlers, ...own })], clock });
+  const server = rpcServer({ services: [implement(numbers, { ...handlers, ...overrides })], clock });
   const handler = httpHandler(server, options);
   const fetch = (path: unknown, init?: RequestInit): Promise<Response> =>
     handler(new Request(`http://api${path as string}`, init));
@@ -118,7 +118,7 @@ describe('streaming over HTTP', () => {
 
   it('a bidirectional stream interleaves requests and responses', async () => {
     const { time, client } = scene();
-    expect(await time.settled(talk(client))).toEqual([2, 4, 8, 16, 32, 64, 128]);
+    expect(await time.settled(pingPong(client))).toEqual([2, 4, 8, 16, 32, 64, 128]);
   });
 
   it('a server stream waits for a slow reader', async () => {
@@ -139,8 +139,8 @@ describe('streaming over HTTP', () => {
     const texts = function* (): Generator<string> {
       for (; made < 100; made++) yield LARGE;
     };
-    let goOn!: () => void;
-    const free = new Promise<void>((resolve) => (goOn = resolve));
+    let resume!: () => void;
+    const free = new Promise<void>((resolve) => (resume = resolve));
     const lengths: All['lengths'] = async (items) => {
       await free;
       return handlers.lengths(items, undefined as never);
@@ -149,7 +149,7 @@ describe('streaming over HTTP', () => {
     const call = client.lengths(texts());
     await time.clock.run(1000);
     expect(made).toBeLessThan(5);
-    goOn();
+    resume();
     expect(await time.settled(call)).toBe(100 * LARGE.length);
   });
 
@@ -309,8 +309,8 @@ describe('over a socket', () => {
     http.close();
   });
 
-  async function connect(own: Partial<All> = {}) {
-    const server = rpcServer({ services: [implement(numbers, { ...handlers, ...own })] });
+  async function connect(overrides: Partial<All> = {}) {
+    const server = rpcServer({ services: [implement(numbers, { ...handlers, ...overrides })] });
     http = createServer(fetchListener(httpHandler(server))).listen(0, '127.0.0.1');
     await once(http, 'listening');
     const url = `http://127.0.0.1:${(http.address() as AddressInfo).port}`;
@@ -319,7 +319,7 @@ describe('over a socket', () => {
 
   it('a bidirectional stream interleaves requests and responses', async () => {
     const client = await connect();
-    expect(await talk(client)).toEqual([2, 4, 8, 16, 32, 64, 128]);
+    expect(await pingPong(client)).toEqual([2, 4, 8, 16, 32, 64, 128]);
   });
 
   it('a handler can respond before an endless client stream ends', async () => {

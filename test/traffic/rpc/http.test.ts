@@ -27,7 +27,9 @@ const handlers = {
 };
 const handler = httpHandler(rpcServer({ services: [implement(stock, handlers)] }), { maxBodyBytes: 1000 });
 
-const odd = httpHandler(rpcServer({ services: [implement(stock, { ...handlers, count: () => 1n as never })] }));
+const unencodableHandler = httpHandler(
+  rpcServer({ services: [implement(stock, { ...handlers, count: () => 1n as never })] }),
+);
 
 /** Sends a plain request to the handler, and returns the status and the JSON body. */
 async function ask(path: string, init: RequestInit = {}): Promise<readonly [number, unknown]> {
@@ -144,7 +146,7 @@ describe('httpClient', () => {
     'reports the outcome `unknown` when the output cannot be encoded as %s',
     async (type) => {
       const fetch = (path: unknown, init?: RequestInit): Promise<Response> =>
-        odd(new Request(`http://api${path as string}`, init));
+        unencodableHandler(new Request(`http://api${path as string}`, init));
       const error = { code: 'internal', outcome: 'unknown', message: expect.stringContaining('bigint') as string };
       await expect(httpClient({ fetch, type }).service(stock).count()).rejects.toMatchObject(error);
     },

@@ -28,9 +28,9 @@ export const handlers: Handlers<typeof math.methods> = {
 
 export const services = [implement(math, handlers)];
 
-export async function mathScene(own: Partial<typeof handlers> = {}, options = {}) {
+export async function mathScene(overrides: Partial<typeof handlers> = {}, options = {}) {
   const time = new Scene();
-  const server = await time.server('server', implement(math, { ...handlers, ...own }), options);
+  const server = await time.server('server', implement(math, { ...handlers, ...overrides }), options);
   const client = await time.client(['server']);
   return { time, server, client, ...client.service(math) };
 }

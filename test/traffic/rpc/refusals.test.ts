@@ -8,17 +8,17 @@ import { services } from './math-service.js';
 import { Scene } from './scene.js';
 
 /** Opens a server. Returns a function that sends a string as JSON to a method of `math`. */
-type Way = (options: rpc.RpcServerOptions) => Promise<(method: string, text: string) => Promise<unknown>>;
+type Protocol = (options: rpc.RpcServerOptions) => Promise<(method: string, text: string) => Promise<unknown>>;
 
 const overHttp =
-  (more: object): Way =>
+  (more: object): Protocol =>
   async (options) => {
     const handler = httpHandler(rpc.rpcServer(options));
     const headers = { 'content-type': 'application/json', ...more };
     return (method, body) => handler(new Request(`http://a/math/${method}`, { method: 'POST', headers, body }));
   };
 
-const ways: Record<string, Way> = {
+const protocols: Record<string, Protocol> = {
   HTTP: overHttp({}),
   Connect: overHttp({ 'connect-protocol-version': '1' }),
   async gRPC(options) {
@@ -36,7 +36,7 @@ const ways: Record<string, Way> = {
   },
 };
 
-it.each(Object.keys(ways))('%s: each call is logged, counted and traced once', async (way) => {
+it.each(Object.keys(protocols))('%s: each call is logged, counted and traced once', async (protocol) => {
   const seen: string[] = [];
   const [own, onSpan, log] = [1, 2, 3].map(() => vi.fn());
   const metrics = rpc.callMetrics();
@@ -46,7 +46,7 @@ it.each(Object.keys(ways))('%s: each call is logged, counted and traced once', a
     rpc.logging(({ method, code }) => seen.push(`${method} ${code}`)),
     metrics,
   ];
-  const call = await ways[way]!({ services, middleware, log });
+  const call = await protocols[protocol]!({ services, middleware, log });
   await call('echo', '{');
   await call('other', '1');
   await call('half', '1');
@@ -58,7 +58,7 @@ it.each(Object.keys(ways))('%s: each call is logged, counted and traced once', a
 
 it('without logging middleware, malformed input logs one warning per method', async () => {
   const log = vi.fn();
-  const call = await ways['gRPC']!({ services, log });
+  const call = await protocols['gRPC']!({ services, log });
   for (const method of ['echo', 'other', 'echo', 'halves', 'halves']) await call(method, '{');
   expect(log.mock.calls.map((line) => /math\/\w+/.exec(String(line))?.[0])).toEqual(['math/echo', 'math/halves']);
 });

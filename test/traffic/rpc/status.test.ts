@@ -9,36 +9,36 @@ import { metadataOf, withMetadata } from '../../../src/traffic/rpc/header-metada
 import { errorOfStatus, STATUSES, statusOf } from '../../../src/traffic/rpc/status.js';
 
 const trailersOf = (error: RequestError) => fields.statusFields(statusOf(error, 's/m', fields.MAX_DETAIL_BYTES));
-const sent = (error: RequestError, path = 's/m') => errorOfStatus(fields.parseStatus(trailersOf(error))!, path);
-const foreign = (trailers: Record<string, string>) => errorOfStatus(fields.parseStatus(trailers)!, 's/m');
+const roundTrip = (error: RequestError, path = 's/m') => errorOfStatus(fields.parseStatus(trailersOf(error))!, path);
+const errorFromTrailers = (trailers: Record<string, string>) => errorOfStatus(fields.parseStatus(trailers)!, 's/m');
 
 describe('an error sent as a gRPC status', () => {
   it('keeps its code, message, outcome, details and retry delay', () => {
     const options = { details: { item: 'ä' }, retryAfterMs: 1500 };
-    const error = sent(new RequestError('sold-out', 'none is left', options));
+    const error = roundTrip(new RequestError('sold-out', 'none is left', options));
     expect(error).toMatchObject({ code: 'sold-out', message: 'none is left', outcome: 'failed', ...options });
   });
 
   it('converts a non-string code and message to strings', () => {
     const error = Object.assign(new RequestError(404 as never, 'a'), { message: undefined });
-    expect(sent(error)).toMatchObject({ code: '404', message: 'undefined' });
+    expect(roundTrip(error)).toMatchObject({ code: '404', message: 'undefined' });
   });
 
   it('keeps the outcome unknown', () => {
-    expect(sent(new RequestError('sold-out', 'a', { outcome: 'unknown' })).outcome).toBe('unknown');
+    expect(roundTrip(new RequestError('sold-out', 'a', { outcome: 'unknown' })).outcome).toBe('unknown');
   });
 
   it("has the outcome `unknown` when another method's server forwards it", () => {
-    expect(sent(new RequestError('draining', 'a'), 'middle/m').outcome).toBe('unknown');
+    expect(roundTrip(new RequestError('draining', 'a'), 'middle/m').outcome).toBe('unknown');
   });
 
   it('keeps Protobuf messages among its details', () => {
     const details = { protobuf: [{ type: 'google.rpc.BadRequest', value: Uint8Array.of(1, 2) }] };
-    expect(sent(new RequestError('invalid-input', 'a', { details })).details).toEqual(details);
+    expect(roundTrip(new RequestError('invalid-input', 'a', { details })).details).toEqual(details);
   });
 
   it('mentions in its message when oversized details are dropped', () => {
-    const error = sent(new RequestError('sold-out', 'a', { details: 'x'.repeat(fields.MAX_DETAIL_BYTES) }));
+    const error = roundTrip(new RequestError('sold-out', 'a', { details: 'x'.repeat(fields.MAX_DETAIL_BYTES) }));
     expect([error.details, error.message]).toEqual([undefined, expect.stringMatching(/details.*could not be sent/)]);
   });
 
@@ -62,7 +62,7 @@ describe('an error sent as a gRPC status', () => {
 
   it('keeps any short message', () => {
     const texts = fc.string({ unit: codePoint, minLength: 1, maxLength: 50 });
-    const property = fc.property(texts, (text) => sent(new RequestError('a', text)).message === text);
+    const property = fc.property(texts, (text) => roundTrip(new RequestError('a', text)).message === text);
     fc.assert(property);
   });
 
@@ -81,24 +81,24 @@ describe('an error sent as a gRPC status', () => {
 
 describe('a status from a third-party server', () => {
   it('has the outcome unknown', () => {
-    expect(foreign({ 'grpc-status': '14' })).toMatchObject({ code: 'unavailable', outcome: 'unknown' });
+    expect(errorFromTrailers({ 'grpc-status': '14' })).toMatchObject({ code: 'unavailable', outcome: 'unknown' });
   });
 
   it.each(['17', '-1', '', '0x0', '0, 0', 'ok'])('is an error when it is "%s"', (text) => {
     expect(fields.parseStatus({ 'grpc-status': text })!.code).not.toBe(0);
-    expect(foreign({ 'grpc-status': text }).code).toBe('failed');
+    expect(errorFromTrailers({ 'grpc-status': text }).code).toBe('failed');
   });
 
   it('keeps a message that is badly encoded', () => {
-    expect(foreign({ 'grpc-status': '3', 'grpc-message': '100% %zz %ff%' }).message).toBe('100% %zz \uFFFD%');
+    expect(errorFromTrailers({ 'grpc-status': '3', 'grpc-message': '100% %zz %ff%' }).message).toBe('100% %zz \uFFFD%');
   });
 
   it('keeps its code when its details cannot be parsed', () => {
-    expect(foreign({ 'grpc-status': '5', 'grpc-status-details-bin': '////' }).code).toBe('not-found');
+    expect(errorFromTrailers({ 'grpc-status': '5', 'grpc-status-details-bin': '////' }).code).toBe('not-found');
   });
 
   it('ignores details that belong to a different status', () => {
-    const error = foreign({ ...trailersOf(new RequestError('draining', 'a')), 'grpc-status': '13' });
+    const error = errorFromTrailers({ ...trailersOf(new RequestError('draining', 'a')), 'grpc-status': '13' });
     expect([error.code, error.outcome]).toEqual(['internal', 'unknown']);
   });
 });
@@ -161,7 +161,7 @@ describe('the details of a status', () => {
     ['are too large together', { protobuf: [detail, detail, detail] }],
     ['JSON cannot represent', { count: 1n }],
   ])('are left out for values that %s', (_, details) => {
-    expect(sent(new RequestError('sold-out', 'a', { details }))).toMatchObject({
+    expect(roundTrip(new RequestError('sold-out', 'a', { details }))).toMatchObject({
       code: 'sold-out',
       details: undefined,
       message: expect.stringContaining('could not be sent'),
@@ -170,7 +170,7 @@ describe('the details of a status', () => {
 
   it('stay JSON when they only look like Protobuf messages', () => {
     const details = { protobuf: [{ type: 'a.B', value: 'text' }] };
-    expect(sent(new RequestError('sold-out', 'a', { details })).details).toEqual(details);
+    expect(roundTrip(new RequestError('sold-out', 'a', { details })).details).toEqual(details);
   });
 
   it.each([
@@ -182,7 +182,7 @@ describe('the details of a status', () => {
   });
 
   it('may be an empty list', () => {
-    expect(foreign(fields.statusFields({ code: 5, message: 'a', details: [] })).code).toBe('not-found');
+    expect(errorFromTrailers(fields.statusFields({ code: 5, message: 'a', details: [] })).code).toBe('not-found');
   });
 });
 

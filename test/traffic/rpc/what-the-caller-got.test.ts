@@ -29,10 +29,10 @@ const shop = defineService('shop', {
   list: method({ output: type<unknown>(), stream: 'server' }),
 });
 
-type Way = 'a transport' | 'a transport with a codec' | 'HTTP';
+type Protocol = 'a transport' | 'a transport with a codec' | 'HTTP';
 
 /** Starts a server whose methods all return the result of `output`, and collects its logs, spans and metrics. */
-async function scene(way: Way, output: (time: Scene) => unknown, more: Partial<RpcServerOptions> = {}) {
+async function scene(protocol: Protocol, output: (time: Scene) => unknown, more: Partial<RpcServerOptions> = {}) {
   const time = new Scene({ maxMessageBytes: 2000 });
   const { clock } = time;
   const [records, spans, metrics, onError] = [[] as CallRecord[], [] as Span[], callMetrics(), vi.fn()];
@@ -42,9 +42,9 @@ async function scene(way: Way, output: (time: Scene) => unknown, more: Partial<R
   const server = await time.server('server', services, { middleware, onError, ...more });
   const handler = httpHandler(server);
   const client =
-    way === 'HTTP'
+    protocol === 'HTTP'
       ? httpClient({ fetch: (path, init) => handler(new Request(`http://api${path as string}`, init)), clock })
-      : await time.client(['server'], { codecs: way === 'a transport' ? [] : [jsonCodec()] });
+      : await time.client(['server'], { codecs: protocol === 'a transport' ? [] : [jsonCodec()] });
   const { get: unary, sum, list } = client.service(shop);
   const calls = {
     get: (options = {}) => unary(undefined, options),
@@ -70,58 +70,61 @@ async function scene(way: Way, output: (time: Scene) => unknown, more: Partial<R
 }
 
 const all = (code: string): string[] => Array<string>(4).fill(code);
-const bug = (): never => {
+const throwBug = (): never => {
   throw new TypeError('a secret');
 };
 
-describe.each<Way>(['a transport', 'a transport with a codec', 'HTTP'])('log, span and metrics over %s', (way) => {
-  it.each(['get', 'sum', 'list'] as const)('record `ok` for a successful call to `%s`', async (name) => {
-    expect(await (await scene(way, () => 1)).codes(name)).toEqual(all('ok'));
-  });
-
-  it.each([
-    ['get', 'internal', 1],
-    ['sum', 'internal', 1],
-    ['list', 'not-encodable', 0],
-  ] as const)(
-    "record the caller's error code when the output of `%s` cannot be encoded",
-    async (name, code, reports) => {
-      const { codes, onError } = await scene(way, () => ({ list: new Set() }));
-      expect(await codes(name)).toEqual(all(code));
-      expect(onError).toHaveBeenCalledTimes(reports);
-    },
-  );
-
-  it('record `timeout` when the deadline passes before the handler returns', async () => {
-    const { codes } = await scene(way, ({ clock }) => pauseInBackground(clock, 100));
-    expect(await codes('get', { timeoutMs: 20 })).toEqual(all('timeout'));
-  });
-
-  it('record `cancelled` when the caller aborts', async () => {
-    const controller = new AbortController();
-    const { codes } = await scene(way, ({ clock }) => {
-      controller.abort(new RequestError('cancelled', 'enough'));
-      return pauseInBackground(clock, 100);
+describe.each<Protocol>(['a transport', 'a transport with a codec', 'HTTP'])(
+  'log, span and metrics over %s',
+  (protocol) => {
+    it.each(['get', 'sum', 'list'] as const)('record `ok` for a successful call to `%s`', async (name) => {
+      expect(await (await scene(protocol, () => 1)).codes(name)).toEqual(all('ok'));
     });
-    expect(await codes('get', { signal: controller.signal })).toEqual(all('cancelled'));
-  });
 
-  it("include an unexpected error's message as plain data, although the caller never sees it", async () => {
-    const { time, calls, records, spans } = await scene(way, bug);
-    expect(String(await time.rejection(calls.get()))).not.toContain('a secret');
-    const plain = JSON.parse(JSON.stringify([records[0], spans[0]])) as unknown;
-    const said = { code: 'internal', message: 'a secret' };
-    expect(plain).toMatchObject([{ ...said, stack: expect.stringContaining('what-the-caller-got') }, said]);
-  });
-});
+    it.each([
+      ['get', 'internal', 1],
+      ['sum', 'internal', 1],
+      ['list', 'not-encodable', 0],
+    ] as const)(
+      "record the caller's error code when the output of `%s` cannot be encoded",
+      async (name, code, reports) => {
+        const { codes, onError } = await scene(protocol, () => ({ list: new Set() }));
+        expect(await codes(name)).toEqual(all(code));
+        expect(onError).toHaveBeenCalledTimes(reports);
+      },
+    );
 
-describe.each<Way>(['a transport', 'a transport with a codec'])('log, span and metrics over %s', (way) => {
+    it('record `timeout` when the deadline passes before the handler returns', async () => {
+      const { codes } = await scene(protocol, ({ clock }) => pauseInBackground(clock, 100));
+      expect(await codes('get', { timeoutMs: 20 })).toEqual(all('timeout'));
+    });
+
+    it('record `cancelled` when the caller aborts', async () => {
+      const controller = new AbortController();
+      const { codes } = await scene(protocol, ({ clock }) => {
+        controller.abort(new RequestError('cancelled', 'enough'));
+        return pauseInBackground(clock, 100);
+      });
+      expect(await codes('get', { signal: controller.signal })).toEqual(all('cancelled'));
+    });
+
+    it("include an unexpected error's message as plain data, although the caller never sees it", async () => {
+      const { time, calls, records, spans } = await scene(protocol, throwBug);
+      expect(String(await time.rejection(calls.get()))).not.toContain('a secret');
+      const plain = JSON.parse(JSON.stringify([records[0], spans[0]])) as unknown;
+      const said = { code: 'internal', message: 'a secret' };
+      expect(plain).toMatchObject([{ ...said, stack: expect.stringContaining('what-the-caller-got') }, said]);
+    });
+  },
+);
+
+describe.each<Protocol>(['a transport', 'a transport with a codec'])('log, span and metrics over %s', (protocol) => {
   it.each([
     ['get', 'reply-dropped'],
     ['sum', 'reply-dropped'],
     ['list', 'too-large'],
   ] as const)("record the caller's error code when the output of `%s` is too large", async (name, code) => {
-    expect(await (await scene(way, () => 'x'.repeat(2000))).codes(name)).toEqual(all(code));
+    expect(await (await scene(protocol, () => 'x'.repeat(2000))).codes(name)).toEqual(all(code));
   });
 });
 
@@ -181,7 +184,7 @@ describe('an error from a nested call', () => {
     const time = new Scene();
     const codes: string[] = [];
     const serve = (id: string, get: (_: void, context: CallContext) => unknown): Promise<unknown> =>
-      time.server(id, implement(shop, { get, sum: bug, list: bug }), {
+      time.server(id, implement(shop, { get, sum: throwBug, list: throwBug }), {
         middleware: [logging(({ code }) => codes.push(code))],
       });
     const clientOf = async (id: string) =>
@@ -206,7 +209,7 @@ describe('an unexpected handler error without onError', () => {
     ['causes no warning if the logging middleware records it', [logging(() => {})], []],
   ])('%s', async (_, middleware, expected) => {
     const [time, warnings] = [new Scene(), catchWarnings()];
-    await time.server('server', implement(shop, { get: bug, sum: bug, list: bug }), { middleware });
+    await time.server('server', implement(shop, { get: throwBug, sum: throwBug, list: throwBug }), { middleware });
     const { get } = (await time.client(['server'])).service(shop);
     for (let i = 0; i < 3; i++) await time.rejection(get());
     expect(warnings.map(({ message }) => message)).toEqual(
@@ -219,7 +222,7 @@ describe('the log of a client', () => {
   it('records the result code of each call', async () => {
     const time = new Scene();
     const codes: string[] = [];
-    await time.server('server', implement(shop, { get: () => 1, sum: bug, list: bug }), { onError() {} });
+    await time.server('server', implement(shop, { get: () => 1, sum: throwBug, list: throwBug }), { onError() {} });
     const client = await time.client(['server'], { middleware: [logging(({ code }) => codes.push(code))] });
     await time.settled(client.service(shop).get());
     await time.rejection(client.service(shop).sum([]));
@@ -230,9 +233,12 @@ describe('the log of a client', () => {
 describe('httpHandler', () => {
   it('calls onError for an already consumed body, but not for a malformed request', async () => {
     const onError = vi.fn();
-    const handler = httpHandler(rpcServer({ services: [implement(shop, { get: bug, sum: bug, list: bug })] }), {
-      onError,
-    });
+    const handler = httpHandler(
+      rpcServer({ services: [implement(shop, { get: throwBug, sum: throwBug, list: throwBug })] }),
+      {
+        onError,
+      },
+    );
     const request = (): Request =>
       new Request('http://api/shop/get', {
         method: 'POST',

@@ -4,14 +4,14 @@ import { onTestFinished } from 'vitest';
 import { tcpProxy, type TcpProxyOptions } from 'quorate/balancer/node';
 import { VirtualClock } from 'quorate/testing';
 
-function kept(socket: Socket): Socket {
+function destroyAfterTest(socket: Socket): Socket {
   onTestFinished(() => void socket.destroy());
   return socket.on('error', () => {});
 }
 
 /** Starts a server. `next` returns its accepted connections one by one. */
-export async function listening(host = '127.0.0.1', allowHalfOpen = true) {
-  const server = createServer({ allowHalfOpen }, kept).listen(0, host);
+export async function startListener(host = '127.0.0.1', allowHalfOpen = true) {
+  const server = createServer({ allowHalfOpen }, destroyAfterTest).listen(0, host);
   const accepted = on(server, 'connection');
   onTestFinished(() => void server.close());
   await once(server, 'listening');
@@ -21,25 +21,25 @@ export async function listening(host = '127.0.0.1', allowHalfOpen = true) {
 }
 
 export function dial(port: number, host = '127.0.0.1', localAddress = host): Socket {
-  return kept(connect({ port, host, localAddress, allowHalfOpen: true }));
+  return destroyAfterTest(connect({ port, host, localAddress, allowHalfOpen: true }));
 }
 
 /**
  * Returns an address that refuses connections. It is the local end of an open connection, so no other test can take its
  * port.
  */
-export async function refusing(): Promise<string> {
-  const { port, next } = await listening();
+export async function refusingAddress(): Promise<string> {
+  const { port, next } = await startListener();
   dial(port);
   return `127.0.0.1:${(await next()).remotePort}`;
 }
 
 /** Starts a proxy on a virtual clock. Servers are picked in turn, starting with the first. */
-export async function proxying(options: TcpProxyOptions, host?: string) {
+export async function startProxy(options: TcpProxyOptions, host?: string) {
   const clock = new VirtualClock();
   const errors: unknown[] = [];
   const proxy = tcpProxy({ clock, random: () => 0, onError: (error) => errors.push(error), ...options });
-  const front = await listening(host, false);
+  const front = await startListener(host, false);
   front.server.on('connection', proxy);
   onTestFinished(async () => {
     const closed = proxy.close();
@@ -50,23 +50,23 @@ export async function proxying(options: TcpProxyOptions, host?: string) {
 }
 
 /** Sends a byte, and waits until it has arrived. */
-export async function pass(from: Socket, to: Socket): Promise<void> {
+export async function sendByte(from: Socket, to: Socket): Promise<void> {
   from.write('.');
   await once(to, 'data');
 }
 
 /** Both ends of an open connection through a proxy. */
 export async function tunnel(options: Partial<TcpProxyOptions> = {}) {
-  const back = await listening();
-  const scene = await proxying({ servers: [back.address], ...options });
+  const back = await startListener();
+  const scene = await startProxy({ servers: [back.address], ...options });
   const client = dial(scene.port);
   const server = await back.next();
-  await pass(server, client);
+  await sendByte(server, client);
   return { ...scene, back, client, server };
 }
 
 /** Reads a socket to its end. Returns the data, or the error code if it fails. */
-export async function received(socket: Socket): Promise<string> {
+export async function readToEnd(socket: Socket): Promise<string> {
   const chunks: Buffer[] = [];
   try {
     if (socket.errored) throw socket.errored;

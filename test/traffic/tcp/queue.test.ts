@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { RoundRobin } from 'quorate/balancer';
 import { ConnectionLimits } from 'quorate/balancer/layers';
 import { VirtualClock } from 'quorate/testing';
-import { dial, pass, received, refusing, tunnel } from './loopback.js';
+import { dial, sendByte, readToEnd, refusingAddress, tunnel } from './loopback.js';
 
 /** A proxy whose only server is full. */
 async function full() {
@@ -21,7 +21,7 @@ it('connects waiting clients in order, with their early data', async () => {
     await queued(i + 1);
   }
   client.resetAndDestroy();
-  for (const text of texts) expect(await received((await back.next()).end())).toBe(text);
+  for (const text of texts) expect(await readToEnd((await back.next()).end())).toBe(text);
   expect(errors).toEqual([]);
 });
 
@@ -39,13 +39,13 @@ it('resets a client that has waited for timeoutMs', async () => {
   const waiting = dial(port);
   await queued(1);
   queueClock.advance(500);
-  expect(await received(waiting)).toBe('ECONNRESET');
+  expect(await readToEnd(waiting)).toBe('ECONNRESET');
   expect(errors).toMatchObject([{ code: 'timeout' }]);
 });
 
 it('keeps a client queued after a failed connect, even if the dead server is drained', async () => {
   const { proxy, port, back, client, clock, queued } = await full();
-  const dead = await refusing();
+  const dead = await refusingAddress();
   proxy.setServers([back.address, dead]);
   const waiting = dial(port);
   await queued(1);
@@ -53,7 +53,7 @@ it('keeps a client queued after a failed connect, even if the dead server is dra
   clock.advance(1);
   await drained;
   client.resetAndDestroy();
-  await pass(waiting, await back.next());
+  await sendByte(waiting, await back.next());
 });
 
 it('resets waiting clients when it closes', async () => {
@@ -63,6 +63,6 @@ it('resets waiting clients when it closes', async () => {
   const closed = proxy.close();
   clock.advance(5000);
   await closed;
-  expect(await received(waiting)).toBe('ECONNRESET');
+  expect(await readToEnd(waiting)).toBe('ECONNRESET');
   expect(open()).toEqual([0]);
 });

@@ -9,12 +9,12 @@ import { startMosquitto } from '../../support/servers/mosquitto.js';
 import { startNginxStream } from '../../support/servers/nginx.js';
 import type { EngineServer } from '../../support/servers/server.js';
 import { hasIpv6 } from '../../io/transport/ipv6.js';
-import { dial, proxying, received, refusing } from './loopback.js';
+import { dial, startProxy, readToEnd, refusingAddress } from './loopback.js';
 
 const run = promisify(execFile);
 
 /** Stops the server after the test, and returns its address. */
-function keep(server: EngineServer & { readonly port: number }): string {
+function stopAfterTest(server: EngineServer & { readonly port: number }): string {
   onTestFinished(() => server.stop());
   return `127.0.0.1:${server.port}`;
 }
@@ -22,7 +22,7 @@ function keep(server: EngineServer & { readonly port: number }): string {
 describe('tcpProxy', () => {
   it.runIf(isInstalled('mosquitto'))('keeps MQTT clients on one broker, and moves them when it stops', async () => {
     const brokers = [await startMosquitto(), await startMosquitto(), await startMosquitto()];
-    const { port, proxy } = await proxying({ servers: brokers.map(keep), sticky: true });
+    const { port, proxy } = await startProxy({ servers: brokers.map(stopAfterTest), sticky: true });
     async function publishAndRead(message: string): Promise<string> {
       const topic = ['-h', '127.0.0.1', '-p', String(port), '-t', 'news', '-q', '1'];
       await run(findProgram('mosquitto_pub')!, [...topic, '--retain', '-m', message]);
@@ -36,9 +36,12 @@ describe('tcpProxy', () => {
   it.runIf(isInstalled('mariadb'))(
     "proxies MariaDB's server-first protocol, with and without a PROXY header",
     async () => {
-      const servers = [await refusing(), keep(await startMariadb(false, ['--proxy-protocol-networks=127.0.0.1']))];
+      const servers = [
+        await refusingAddress(),
+        stopAfterTest(await startMariadb(false, ['--proxy-protocol-networks=127.0.0.1'])),
+      ];
       for (const proxyProtocol of [false, 1, 2] as const) {
-        const { port } = await proxying({ servers, proxyProtocol });
+        const { port } = await startProxy({ servers, proxyProtocol });
         const stream = dial(port);
         const connection = await createConnection({ stream, user: 'root' });
         const [rows] = await connection.query(
@@ -55,12 +58,12 @@ describe('tcpProxy', () => {
     'passes source and destination addresses to nginx with PROXY protocol v%i',
     async (proxyProtocol) => {
       const ends = ['addr', 'port', 'server_addr', 'server_port'].map((name) => `$proxy_protocol_${name}`);
-      const servers = [keep(await startNginxStream(`return "${ends.join(' ')}";`))];
+      const servers = [stopAfterTest(await startNginxStream(`return "${ends.join(' ')}";`))];
       for (const [host, source] of [['127.0.0.1', '127.0.0.7'], ...(hasIpv6 ? [['::1', '::1']] : [])]) {
-        const { port } = await proxying({ servers, proxyProtocol }, host);
+        const { port } = await startProxy({ servers, proxyProtocol }, host);
         const client = dial(port, host, source);
         await once(client, 'connect');
-        expect(await received(client)).toBe(`${source} ${client.localPort} ${host} ${port}`);
+        expect(await readToEnd(client)).toBe(`${source} ${client.localPort} ${host} ${port}`);
       }
     },
   );

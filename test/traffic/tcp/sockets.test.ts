@@ -1,10 +1,10 @@
 import { Socket } from 'node:net';
 import { expect, it, vi } from 'vitest';
 import { plainIp, prepare, reset } from '../../../src/traffic/tcp/node/sockets.js';
-import { dial, listening } from './loopback.js';
+import { dial, startListener } from './loopback.js';
 
 it('resets a socket that was ended, but still has data to send', async () => {
-  const { port, next } = await listening();
+  const { port, next } = await startListener();
   dial(port);
   const socket = await next();
   const resetAndDestroy = vi.spyOn(socket, 'resetAndDestroy');

@@ -9,7 +9,7 @@ import { ConnectionLimits } from 'quorate/balancer/layers';
 import type { TcpProxyOptions } from 'quorate/balancer/node';
 import { deferred } from '../../../src/base/waiting/index.js';
 import { hasIpv6 } from '../../io/transport/ipv6.js';
-import { dial, listening, pass, proxying, received, refusing, tunnel } from './loopback.js';
+import { dial, startListener, sendByte, startProxy, readToEnd, refusingAddress, tunnel } from './loopback.js';
 
 const RESET = 'ECONNRESET';
 const SIGNATURE = '\r\n\r\n\0\r\nQUIT\n';
@@ -24,30 +24,30 @@ const IPV6_LISTENERS: [host: string, address: string][] = [
 const three = <T>(make: () => Promise<T>): Promise<T[]> => Promise.all([make(), make(), make()]);
 
 /** Starts a server that sends its own address to each client and closes. Returns that address. */
-async function naming(): Promise<string> {
-  const { server, address } = await listening();
+async function startNamedServer(): Promise<string> {
+  const { server, address } = await startListener();
   server.on('connection', (socket) => socket.end(address));
   return address;
 }
 
 /** Starts a proxy whose server list arrives only when `release` is called. */
-async function waiting() {
-  const back = await listening();
+async function proxyAwaitingServers() {
+  const back = await startListener();
   const listed = deferred();
   async function* servers(): AsyncGenerator<string[]> {
     await listed.promise;
     yield [back.address];
   }
-  return { ...(await proxying({ servers: servers() })), back, release: listed.resolve };
+  return { ...(await startProxy({ servers: servers() })), back, release: listed.resolve };
 }
 
 describe.each(DIRECTIONS)('from the %s to the %s', (from, to) => {
   it('forwards a half-close, and keeps the other direction open', async () => {
     const scene = await tunnel();
     scene[from].end('question');
-    expect(await received(scene[to])).toBe('question');
+    expect(await readToEnd(scene[to])).toBe('question');
     scene[to].end('answer');
-    expect(await received(scene[from])).toBe('answer');
+    expect(await readToEnd(scene[from])).toBe('answer');
     await expect.poll(scene.open).toEqual([0]);
     expect(scene.errors).toEqual([]);
   });
@@ -55,7 +55,7 @@ describe.each(DIRECTIONS)('from the %s to the %s', (from, to) => {
   it('forwards a reset, and reports it only if it came from the server', async () => {
     const scene = await tunnel();
     scene[from].resetAndDestroy();
-    expect(await received(scene[to])).toBe(RESET);
+    expect(await readToEnd(scene[to])).toBe(RESET);
     expect(scene.proxy.status()).toMatchObject([{ inFlight: 0, failures: 0 }]);
     expect(scene.errors).toMatchObject(from === 'server' ? [{ code: 'connection-lost' }] : []);
   });
@@ -68,7 +68,7 @@ describe.each(DIRECTIONS)('from the %s to the %s', (from, to) => {
     scene[from].end(data);
     await expect.poll(() => accepted.isPaused() || accepted.writableNeedDrain).toBe(true);
     expect(accepted.readableLength + accepted.writableLength).toBeLessThan(1 << 20);
-    expect((await received(scene[to])) === data.toString('latin1')).toBe(true);
+    expect((await readToEnd(scene[to])) === data.toString('latin1')).toBe(true);
   });
 
   it.each(['idleTimeoutMs', 'silenceTimeoutMs'])('counts %s from the last data', async (option) => {
@@ -76,14 +76,14 @@ describe.each(DIRECTIONS)('from the %s to the %s', (from, to) => {
     if (option === 'silenceTimeoutMs') {
       scene.clock.advance(5000);
       scene[to].end();
-      await received(scene[from]);
+      await readToEnd(scene[from]);
     }
     scene.clock.advance(700);
-    await pass(scene[from], scene[to]);
+    await sendByte(scene[from], scene[to]);
     scene.clock.advance(999);
     expect(scene.open()).toEqual([1]);
     scene.clock.advance(1);
-    expect(await received(scene[to])).toBe(RESET);
+    expect(await readToEnd(scene[to])).toBe(RESET);
     expect(scene.errors).toMatchObject([{ code: 'timeout', message: expect.stringContaining(option) }]);
   });
 });
@@ -97,16 +97,16 @@ describe('an open connection', () => {
 
   it('stays open when its server is removed from the list', async () => {
     const { proxy, port, client, server } = await tunnel();
-    const other = await naming();
+    const other = await startNamedServer();
     proxy.setServers([other]);
-    expect(await received(dial(port))).toBe(other);
-    await pass(client, server);
+    expect(await readToEnd(dial(port))).toBe(other);
+    await sendByte(client, server);
   });
 
   it('closes without an error report when the client writes to a closed server', async () => {
     const { client, server, open, errors } = await tunnel();
     server.end('bye').destroySoon();
-    expect(await received(client)).toBe('bye');
+    expect(await readToEnd(client)).toBe('bye');
     client.write(Buffer.alloc(1 << 20));
     await expect.poll(open).toEqual([0]);
     expect(errors).toEqual([]);
@@ -115,11 +115,11 @@ describe('an open connection', () => {
 
 describe('connecting', () => {
   it('delivers early client data to the server that finally accepts', async () => {
-    const back = await listening();
-    const servers = [await refusing(), await refusing(), back.address];
-    const { port, proxy } = await proxying({ servers, balancer: new RoundRobin() });
+    const back = await startListener();
+    const servers = [await refusingAddress(), await refusingAddress(), back.address];
+    const { port, proxy } = await startProxy({ servers, balancer: new RoundRobin() });
     dial(port).end('early');
-    expect(await received(await back.next())).toBe('early');
+    expect(await readToEnd(await back.next())).toBe('early');
     expect(proxy.status()[0]).toMatchObject({ inFlight: 0, failures: 1, lastError: { code: 'ECONNREFUSED' } });
   });
 
@@ -127,8 +127,8 @@ describe('connecting', () => {
     [2, 2],
     [5, 3],
   ])('with maxAttempts %i tries %i of three servers', async (maxAttempts, length) => {
-    const { port, errors, open } = await proxying({ servers: await three(refusing), maxAttempts });
-    expect(await received(dial(port))).toBe(RESET);
+    const { port, errors, open } = await startProxy({ servers: await three(refusingAddress), maxAttempts });
+    expect(await readToEnd(dial(port))).toBe(RESET);
     expect(errors).toMatchObject([{ code: 'no-answer', outcome: 'failed' }]);
     expect(errors[0]).toHaveProperty('attempts.length', length);
     expect(open()).toEqual([0, 0, 0]);
@@ -139,10 +139,10 @@ describe('connecting', () => {
     [1000, 1],
     [3000, -1],
   ])('when the first connect takes %i ms, uses server %i (-1 for none)', async (ms, index) => {
-    const servers = [await naming(), await naming()];
-    const { port, front, clock } = await proxying({ servers, connectTimeoutMs: 1000, timeoutMs: 3000 });
+    const servers = [await startNamedServer(), await startNamedServer()];
+    const { port, front, clock } = await startProxy({ servers, connectTimeoutMs: 1000, timeoutMs: 3000 });
     front.server.on('connection', () => clock.advance(ms));
-    expect(await received(dial(port))).toBe(servers[index] ?? RESET);
+    expect(await readToEnd(dial(port))).toBe(servers[index] ?? RESET);
   });
 
   it.each([
@@ -153,46 +153,49 @@ describe('connecting', () => {
   ])(
     'derives the connect timeout from timeoutMs %i: a %i ms connect leads to server %i',
     async (timeoutMs, ms, index) => {
-      const servers = [await naming(), await naming()];
-      const { port, front, clock } = await proxying({ servers, timeoutMs });
+      const servers = [await startNamedServer(), await startNamedServer()];
+      const { port, front, clock } = await startProxy({ servers, timeoutMs });
       front.server.on('connection', () => clock.advance(ms));
-      expect(await received(dial(port))).toBe(servers[index]);
+      expect(await readToEnd(dial(port))).toBe(servers[index]);
     },
   );
 
   it('serves many concurrent clients that all try a dead server first', async () => {
-    const alive = await naming();
-    const { port } = await proxying({ servers: [{ url: await refusing(), weight: 1000 }, alive], ejection: false });
-    const answers = await Promise.all(Array.from({ length: 150 }, () => received(dial(port))));
+    const alive = await startNamedServer();
+    const { port } = await startProxy({
+      servers: [{ url: await refusingAddress(), weight: 1000 }, alive],
+      ejection: false,
+    });
+    const answers = await Promise.all(Array.from({ length: 150 }, () => readToEnd(dial(port))));
     expect(new Set(answers)).toEqual(new Set([alive]));
   });
 
   it('does not count a client disconnect as a server failure', async () => {
-    const { port, front, proxy, errors } = await proxying({ servers: [await naming()] });
+    const { port, front, proxy, errors } = await startProxy({ servers: [await startNamedServer()] });
     front.server.on('connection', (accepted) => accepted.destroy());
-    await received(dial(port));
+    await readToEnd(dial(port));
     await expect.poll(() => proxy.status()).toMatchObject([{ requests: 1, inFlight: 0, failures: 0 }]);
     expect(errors).toEqual([]);
   });
 
   it('picks no server for a client that disconnects before the first server list', async () => {
-    const { port, front, proxy, back, release } = await waiting();
+    const { port, front, proxy, back, release } = await proxyAwaitingServers();
     const client = dial(port);
     const accepted = await front.next();
     client.resetAndDestroy();
     await new Promise((resolve) => accepted.on('close', resolve));
     release();
     dial(port).end('second');
-    expect(await received(await back.next())).toBe('second');
+    expect(await readToEnd(await back.next())).toBe('second');
     expect(proxy.status()).toMatchObject([{ requests: 1 }]);
   });
 
   it('forwards a half-close received before the first server list, then times out on silence', async () => {
-    const { port, front, back, release, clock, open } = await waiting();
+    const { port, front, back, release, clock, open } = await proxyAwaitingServers();
     dial(port).end();
     await once(await front.next(), 'end');
     release();
-    expect(await received(await back.next())).toBe('');
+    expect(await readToEnd(await back.next())).toBe('');
     clock.advance(300_000);
     expect(open()).toEqual([0]);
   });
@@ -202,26 +205,26 @@ describe('connecting', () => {
     ['maxPerNode', { balancer: new ConnectionLimits(new RoundRobin(), { maxPerNode: 3, maxQueued: 0 }) }],
   ])('refuses clients beyond %s, until one leaves', async (_, options) => {
     const { port, back, client, server, errors } = await tunnel(options);
-    for (let i = 0; i < 2; i++) await pass(dial(port), await back.next());
-    expect(await received(dial(port))).toBe(RESET);
+    for (let i = 0; i < 2; i++) await sendByte(dial(port), await back.next());
+    expect(await readToEnd(dial(port))).toBe(RESET);
     expect(errors).toMatchObject([{ code: 'overloaded' }]);
     client.resetAndDestroy();
-    await received(server);
-    await pass(dial(port), await back.next());
+    await readToEnd(server);
+    await sendByte(dial(port), await back.next());
   });
 });
 
 describe('server selection', () => {
   const sources = Array.from({ length: 20 }, (_, i) => `127.0.${i}.1`);
   async function picks(options: TcpProxyOptions, host?: string): Promise<string[]> {
-    const { port } = await proxying(options, host);
-    return Promise.all(sources.map((source) => received(dial(port, '127.0.0.1', source))));
+    const { port } = await startProxy(options, host);
+    return Promise.all(sources.map((source) => readToEnd(dial(port, '127.0.0.1', source))));
   }
 
   it('distributes connections by weight', async () => {
-    const servers = (await three(naming)).map((url, i) => ({ url, weight: i + 1 }));
-    const { port, open } = await proxying({ servers });
-    for (let i = 0; i < 12; i++) await received(dial(port));
+    const servers = (await three(startNamedServer)).map((url, i) => ({ url, weight: i + 1 }));
+    const { port, open } = await startProxy({ servers });
+    for (let i = 0; i < 12; i++) await readToEnd(dial(port));
     expect(open()).toEqual([2, 4, 6]);
   });
 
@@ -229,18 +232,18 @@ describe('server selection', () => {
     ['sticky', () => ({ sticky: true })],
     ['NginxIpHash', () => ({ balancer: new NginxIpHash<Socket>([], { address: (client) => client.remoteAddress }) })],
   ])('with %s, all proxies pick the same server, even for IPv4-mapped addresses', async (_, affinity) => {
-    const servers = await three(naming);
+    const servers = await three(startNamedServer);
     const first = await picks({ servers, ...affinity() });
     expect(new Set(first).size).toBeGreaterThan(1);
     expect(await picks({ servers, random: () => 0.5, ...affinity() }, '::ffff:127.0.0.1')).toEqual(first);
   });
 
   it('skips a server that fails its health checks', async () => {
-    const servers = [await refusing(), await naming()];
-    const { port, proxy, clock, errors } = await proxying({ servers, checks: { unhealthyThreshold: 1 } });
+    const servers = [await refusingAddress(), await startNamedServer()];
+    const { port, proxy, clock, errors } = await startProxy({ servers, checks: { unhealthyThreshold: 1 } });
     clock.advance(1);
     await expect.poll(() => errors).toHaveLength(1);
-    expect(await received(dial(port))).toBe(servers[1]);
+    expect(await readToEnd(dial(port))).toBe(servers[1]);
     expect(proxy.status()[0]).toMatchObject({ state: 'down', requests: 0 });
   });
 });
@@ -252,10 +255,10 @@ describe.each([
   it.each([['127.0.0.1', '127.0.0.1'], ...(hasIpv6 ? IPV6_LISTENERS : [])])(
     'precedes the data and, for a listener on %s, contains the address %s',
     async (host, address) => {
-      const back = await listening(address);
-      const { port } = await proxying({ servers: [await refusing(), back.address], proxyProtocol }, host);
+      const back = await startListener(address);
+      const { port } = await startProxy({ servers: [await refusingAddress(), back.address], proxyProtocol }, host);
       const client = dial(port, address).end('data');
-      const text = await received(await back.next());
+      const text = await readToEnd(await back.next());
       const isIpv6 = address === '::1';
       expect(text).toContain(
         proxyProtocol === 1 ? `PROXY TCP${isIpv6 ? 6 : 4}` : `${SIGNATURE}\x21${isIpv6 ? '\x21' : '\x11'}`,
@@ -269,20 +272,20 @@ describe.each([
   );
 
   it('is sent by health checks', async () => {
-    const back = await listening();
-    const { clock } = await proxying({ servers: [back.address], proxyProtocol, checks: true });
+    const back = await startListener();
+    const { clock } = await startProxy({ servers: [back.address], proxyProtocol, checks: true });
     clock.advance(1);
-    expect(await received(await back.next())).toBe(local);
+    expect(await readToEnd(await back.next())).toBe(local);
   });
 
   it('has no address for a client on a UNIX socket', async () => {
-    const back = await listening();
-    const { proxy } = await proxying({ servers: [back.address], proxyProtocol });
+    const back = await startListener();
+    const { proxy } = await startProxy({ servers: [back.address], proxyProtocol });
     const path = join(tmpdir(), `quorate-${randomBytes(8).toString('hex')}`);
     const front = createServer(proxy).listen(path);
     onTestFinished(() => void front.close());
     connect(path).end();
-    expect(await received(await back.next())).toBe(local);
+    expect(await readToEnd(await back.next())).toBe(local);
   });
 });
 
@@ -290,19 +293,19 @@ describe('drain', () => {
   it('gives the server no new clients, and waits for its connections', async () => {
     const { proxy, port, back, client, server, clock, errors, open } = await tunnel();
     const drained = proxy.drain(back.address).then(open);
-    expect(await received(dial(port))).toBe(RESET);
+    expect(await readToEnd(dial(port))).toBe(RESET);
     expect(errors).toMatchObject([{ code: 'no-server' }]);
     clock.advance(86_400_000);
-    await pass(client, server);
+    await sendByte(client, server);
     client.end();
     server.end();
     expect(await drained).toEqual([0]);
   });
 
   it('resets the connections of only that server after timeoutMs', async () => {
-    const servers = await three(naming);
-    const { proxy, port, clock, open } = await proxying({ servers });
-    for (let i = 0; i < 9; i++) await received(dial(port));
+    const servers = await three(startNamedServer);
+    const { proxy, port, clock, open } = await startProxy({ servers });
+    for (let i = 0; i < 9; i++) await readToEnd(dial(port));
     const drained = proxy.drain(servers[1]!, { timeoutMs: 1000 });
     clock.advance(999);
     expect(open()).toEqual([3, 3, 3]);
@@ -313,19 +316,19 @@ describe('drain', () => {
 
   it('includes connections from before the server was removed and re-added', async () => {
     const { proxy, back, client, server, clock } = await tunnel();
-    proxy.setServers([await naming()]);
+    proxy.setServers([await startNamedServer()]);
     proxy.setServers([back.address]);
     void proxy.drain(back.address, { timeoutMs: 1000 });
-    await pass(client, server);
+    await sendByte(client, server);
     clock.advance(1000);
-    expect(await received(client)).toBe(RESET);
+    expect(await readToEnd(client)).toBe(RESET);
   });
 
   it('resume() cancels the drain timeout', async () => {
     const { proxy, port, back, clock, open } = await tunnel();
     void proxy.drain(back.address, { timeoutMs: 1000 });
     proxy.resume(back.address);
-    await pass(dial(port), await back.next());
+    await sendByte(dial(port), await back.next());
     clock.advance(1000);
     expect(open()).toEqual([2]);
   });
@@ -335,12 +338,12 @@ describe('close', () => {
   it('refuses new clients, and resets the others after closeTimeoutMs', async () => {
     const { proxy, port, client, server, clock } = await tunnel({ closeTimeoutMs: 1000 });
     const closed = proxy.close();
-    expect(await received(dial(port))).toBe(RESET);
+    expect(await readToEnd(dial(port))).toBe(RESET);
     clock.advance(999);
-    await pass(client, server);
+    await sendByte(client, server);
     clock.advance(1);
     await closed;
-    expect([await received(client), await received(server)]).toEqual([RESET, RESET]);
+    expect([await readToEnd(client), await readToEnd(server)]).toEqual([RESET, RESET]);
   });
 
   it('resolves as soon as the last connection ends', async () => {
@@ -356,7 +359,7 @@ describe('close', () => {
       const { proxy, client, server, clock, open } = await tunnel();
       const closed = proxy[method]().then(open);
       clock.advance(4999);
-      await pass(client, server);
+      await sendByte(client, server);
       clock.advance(1);
       expect(await closed).toEqual([0]);
     },
@@ -366,7 +369,7 @@ describe('close', () => {
     const stop = new AbortController();
     const { port, errors } = await tunnel({ signal: stop.signal });
     stop.abort();
-    await received(dial(port));
+    await readToEnd(dial(port));
     expect(errors).toMatchObject([{ code: 'closed' }]);
   });
 });

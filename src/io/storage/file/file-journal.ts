@@ -61,8 +61,8 @@ export class FileJournal implements Journal {
   /** The groups that hold data. A log with only its first entry has none: any start writes that entry. @internal */
   groupsWithData(): string[] {
     const used = [...this.#store.groups.values()].filter(
-      ({ checkpoint, entries, unindexed: loose }) =>
-        checkpoint !== undefined || entries.last > 1 || (entries.last === 0 && loose.last >= loose.first),
+      ({ checkpoint, entries, unindexed }) =>
+        checkpoint !== undefined || entries.last > 1 || (entries.last === 0 && unindexed.last >= unindexed.first),
     );
     return used.map(({ name }) => name);
   }

@@ -70,7 +70,7 @@ export class Comparisons {
    * directions.
    */
   answer(from: NodeId, message: MergeMessage & { readonly type: 'compare' }, now: number): void {
-    const { store, state, send: say, outputAtOnce } = this.#node;
+    const { store, state, send, outputAtOnce } = this.#node;
     const { context, ranges, run, members, fetches, question, answers } = message;
     const theirs = decodeContext(context);
     this.hasShared ||= state.run in theirs.vector;
@@ -88,7 +88,7 @@ export class Comparisons {
     else if (!isEmpty(lacking)) this.#catchUp.fetchLacking(from, lacking, now);
     // A peer that supports `fetch` gets an empty delta, which prompts it to fetch the events.
     if (!isEmpty(missingAtPeer))
-      say(from, this.#deltas.messageOf(fetches ? emptyContext() : missingAtPeer, store.context));
+      send(from, this.#deltas.messageOf(fetches ? emptyContext() : missingAtPeer, store.context));
     if (sizeOf(lacking) + sizeOf(missingAtPeer) <= MAX_LAG_EVENTS) this.answerRanges(from, ranges);
   }
 

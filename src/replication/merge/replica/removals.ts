@@ -47,12 +47,12 @@ export class Removals {
     if (isEmpty(removed)) return;
     this.#removed = emptyContext();
     const newest = newestOf(events);
-    const runs = Math.max(
+    const rangeCount = Math.max(
       Array.from(eventRangesOf(removed)).length,
       Math.ceil(Object.keys(newest).length / ACTORS_PER_RANGE),
     );
-    this.#changes.add({ newest, removed, rangeCount: runs });
-    this.#rangeCount += runs;
+    this.#changes.add({ newest, removed, rangeCount });
+    this.#rangeCount += rangeCount;
     if (this.#rangeCount > MAX_REMOVALS) this.#dropOldest();
   }
 

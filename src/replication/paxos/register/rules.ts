@@ -79,11 +79,11 @@ export function finishTurn(context: Context): void {
   const { options, turn } = context;
   let items: readonly LoopbackItem[];
   do {
-    const { ready, loopbackRequests: ownQuestions } = turn;
+    const { ready, loopbackRequests } = turn;
     turn.ready = [];
     turn.loopbackRequests = [];
     for (const key of ready) startRound(context, key);
-    items = [...ownQuestions, ...takeLoopbackReplies(context)];
+    items = [...loopbackRequests, ...takeLoopbackReplies(context)];
     for (const { type, item } of items) handle(context, options.id, type, item);
   } while (items.length + turn.ready.length + turn.loopbackRequests.length > 0);
 }

@@ -127,11 +127,11 @@ export class Watches {
   }
 
   #answer(name: string, request: WatchRequest, signal: AbortSignal): Promise<WatchAnswer> {
-    const { clock, random, withRetries, callTimeoutMs, routeChanged: news } = this.#options;
+    const { clock, random, withRetries, callTimeoutMs, routeChanged } = this.#options;
     const ask = (): Promise<WatchAnswer> => this.#ask(request, signal);
     if (request.digest === null) return withRetries(name, ask, signal);
     let failingSince: number | undefined;
-    return retryTemporary({ ...BACKOFF, clock, random, signal, news }, ask, (error) => {
+    return retryTemporary({ ...BACKOFF, clock, random, signal, news: routeChanged }, ask, (error) => {
       if (!isQuorateError(error) || !isWorthRepeating(error)) return false;
       const now = clock.now();
       if (now - Math.max((failingSince ??= now), this.#quietSince) < callTimeoutMs) return true;

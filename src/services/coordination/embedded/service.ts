@@ -136,11 +136,11 @@ export class StoreService {
    */
   #compact(): void {
     const { local } = this.#replica;
-    const { budgetBytes: share } = this.#limit;
-    if (share >= MAX_HISTORY_BYTES) return;
-    if (this.#isCompacting || local.historyBytes() <= share || !this.#isLeader || this.#limit.allowsMoreHistory())
+    const { budgetBytes } = this.#limit;
+    if (budgetBytes >= MAX_HISTORY_BYTES) return;
+    if (this.#isCompacting || local.historyBytes() <= budgetBytes || !this.#isLeader || this.#limit.allowsMoreHistory())
       return;
-    const revision = local.excess(share);
+    const revision = local.excess(budgetBytes);
     if (revision === null) return;
     this.#isCompacting = true;
     const compacting = Promise.resolve().then(() => unlessRefused('compacted', this.#maintenance.compact(revision)));

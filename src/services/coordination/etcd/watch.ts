@@ -79,8 +79,8 @@ async function follow(
       try {
         // etcd was replaced, or has lost data and would wait for that revision.
         if (stream.first.cluster !== first.first.cluster || stream.first.revision < revision) return watch.gap();
-        for await (const { changes, revision: upTo, isCanceled: isOver } of stream.others) {
-          if (isOver) return watch.gap();
+        for await (const { changes, revision: upTo, isCanceled } of stream.others) {
+          if (isCanceled) return watch.gap();
           for (const change of changes) if (revisionOf(change) > revision) watch.push(change);
           if (changes.length > 0) checkpoint = checkpointOf(watch, changes.at(-1)!);
           revision = upTo;
@@ -122,15 +122,15 @@ async function open({ client, keys, prefix }: RangeWatch, revision: bigint, sign
   const connection = new AbortController();
   const create_request = { ...keys.startingWith(prefix), start_revision: String(revision), progress_notify: true };
   const decode = (answer: WatchAnswer): WatchUpdate => {
-    const { header, events = [], canceled: isOver = false, cancel_reason: reason } = answer;
-    if (isOver && reason !== undefined) throw refusedWatchError(reason);
+    const { header, events = [], canceled: isCanceled = false, cancel_reason: reason } = answer;
+    if (isCanceled && reason !== undefined) throw refusedWatchError(reason);
     const changes = events.map(({ type, kv }): StoreChange => {
       if (type !== 'DELETE') return { type: 'put', entry: keys.entry(kv) };
       return { type: 'delete', key: keys.decode(kv.key), revision: BigInt(kv.mod_revision) };
     });
     const last = changes.at(-1);
     const upTo = last === undefined ? BigInt(header.revision ?? 0) : revisionOf(last);
-    return { changes, revision: upTo, isCanceled: isOver, cluster: header.cluster_id };
+    return { changes, revision: upTo, isCanceled, cluster: header.cluster_id };
   };
   const unlink = linkAbort(connection, [signal]);
   const end = (): void => {

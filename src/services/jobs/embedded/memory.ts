@@ -60,9 +60,9 @@ export class MemoryAccess implements JobsAccess {
   async close(): Promise<void> {}
 
   #run(name: string, args: readonly unknown[]): unknown {
-    const { scheduler: agenda, changes } = this.store;
+    const { scheduler, changes } = this.store;
     const time = this.#now();
-    while (agenda.next !== undefined && agenda.next[0] <= time) changes.during(() => agenda.takeNext());
+    while (scheduler.next !== undefined && scheduler.next[0] <= time) changes.during(() => scheduler.takeNext());
     const result = this.store.run({ name, args }, ++this.#index, time);
     changes.keep();
     this.#changed.resolve();

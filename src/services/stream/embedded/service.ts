@@ -141,14 +141,14 @@ export class StreamsService {
 
   /** Format 1 has one limit for all streams. Beyond it, a stream is created only if all members read format 2. */
   async #open(definition: StreamDefinition): Promise<unknown> {
-    const { machine, outdatedMembers: outdated } = this.#deps;
+    const { machine, outdatedMembers } = this.#deps;
     try {
       return await this.#propose({ ...definition, $stream: 'open' });
     } catch (error) {
       if (!isQuorateError(error, 'stream-full') || !canCreateStream(definition.name, machine.state.streams))
         throw error;
-      if (outdated().length === 0) return this.#propose({ ...definition, $stream: 'openMore' }, 2);
-      const problem = `the version of quorate on ${outdated().join(', ')} allows ${MAX_STREAMS} streams with those of dead letters`;
+      if (outdatedMembers().length === 0) return this.#propose({ ...definition, $stream: 'openMore' }, 2);
+      const problem = `the version of quorate on ${outdatedMembers().join(', ')} allows ${MAX_STREAMS} streams with those of dead letters`;
       throw streamFull(definition, `${problem}; upgrade all members, or delete some streams`);
     }
   }

@@ -183,7 +183,7 @@ class KeyScheduler {
   /** Returns whether the record is finished, or a verdict on its failure. */
   async #attempt(record: StoredRecord, attempt: number, onStuck: () => void): Promise<boolean | FailureVerdict> {
     const run = this.#run;
-    const { assignment, processor: handling, signal } = run;
+    const { assignment, processor, signal } = run;
     // A draining run still finishes records below `#highestBegun`, so that the next owner repeats nothing.
     if (signal.aborted || (run.releasing.aborted && (record.offset > this.#highestBegun || !run.closesGaps)))
       return false;
@@ -192,10 +192,10 @@ class KeyScheduler {
     try {
       await run.attempt(record, { attempt }, onStuck);
     } catch (error) {
-      return !run.signal.aborted && handling.handleFailure(run.originalOf(record), attempt, error);
+      return !run.signal.aborted && processor.handleFailure(run.originalOf(record), attempt, error);
     }
     // A handler may return early because of its signal.
-    if (!run.signal.aborted) handling.counts.handled++;
+    if (!run.signal.aborted) processor.counts.handled++;
     return !run.signal.aborted;
   }
 

@@ -208,7 +208,7 @@ export class Agent implements AsyncDisposable {
   #change(): void {
     // Wait for the first readiness checks. A program that wrongly appears unready would be restarted without regard to
     // quorum.
-    if (this.#isClosing || [...this.#programs.values()].some(({ awaitsFirstProbe: isUnasked }) => isUnasked)) return;
+    if (this.#isClosing || [...this.#programs.values()].some(({ awaitsFirstProbe }) => awaitsFirstProbe)) return;
     this.#assignments.change(this.#members());
     this.#assign();
   }

@@ -50,13 +50,13 @@ export class SymmetryCheck {
   }
 
   /** Returns a string that describes a state's successors, up to renaming. */
-  #successors(words: Uint32Array, expand: (words: Uint32Array, found: () => void) => void): string {
+  #successors(words: Uint32Array, expand: (words: Uint32Array, successor: () => void) => void): string {
     const keys: string[] = [];
-    const { successor: found } = this.#space;
+    const { successor } = this.#space;
     expand(words, () => {
       const isWithin = this.#space.within(); // evaluate the actual state, before canonicalization
-      this.#renamings.canonicalize(found);
-      keys.push(`${found.join()} ${isWithin}`);
+      this.#renamings.canonicalize(successor);
+      keys.push(`${successor.join()} ${isWithin}`);
     });
     return keys.sort().join('\n');
   }

@@ -42,10 +42,10 @@ export class UpstreamCall {
   #listener: CallListener | undefined;
   #answer: IncomingMessage | undefined;
 
-  constructor(agent: ServerAgent, { method, path, fields, hopFields: own }: RequestHead, listener: CallListener) {
+  constructor(agent: ServerAgent, { method, path, fields, hopFields }: RequestHead, listener: CallListener) {
     const { address, settings } = agent;
     this.#agent = agent;
-    this.#hopFields = own;
+    this.#hopFields = hopFields;
     this.#listener = listener;
     this.outgoing = request({
       agent,

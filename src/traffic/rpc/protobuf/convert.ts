@@ -37,9 +37,9 @@ export function fieldOf(message: MessageValues, name: string): unknown {
 }
 
 /** Whether a later field of the same `oneof` is set, which would override this field when decoded. */
-export function isOverridden({ field, oneofSiblings: rivals }: Slot, message: MessageValues): boolean {
+export function isOverridden({ field, oneofSiblings }: Slot, message: MessageValues): boolean {
   const { fields } = field.parent as MessageType;
-  return rivals.some((other) => fields[other]!.id > field.id && (fieldOf(message, other) ?? null) !== null);
+  return oneofSiblings.some((other) => fields[other]!.id > field.id && (fieldOf(message, other) ?? null) !== null);
 }
 
 export function convertKey(type: string, key: string): string {

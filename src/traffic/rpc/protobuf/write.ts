@@ -153,8 +153,8 @@ class MessageNormalizer {
     return message;
   }
 
-  #checkOneof({ name, oneofSiblings: rivals }: Slot, message: MessageValues): void {
-    const sibling = rivals.find((other) => Object.hasOwn(message, other) && message[other] !== undefined);
+  #checkOneof({ name, oneofSiblings }: Slot, message: MessageValues): void {
+    const sibling = oneofSiblings.find((other) => Object.hasOwn(message, other) && message[other] !== undefined);
     if (sibling === undefined || message[name] === undefined) return;
     this.#keys.push(sibling);
     refuse(`is in the same oneof as ${name}; set only one of them`);

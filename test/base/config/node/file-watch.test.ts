@@ -35,23 +35,23 @@ const at = (...names: readonly string[]): string => join(folder, ...names);
 const write = (path: string, port: number): void => writeFileSync(path, JSON.stringify({ port }));
 
 /** Opens a config that watches `path`. Returns a function that waits until the config has a given port. */
-async function follow(path: string): Promise<(port: number) => Promise<void>> {
+async function watchConfig(path: string): Promise<(port: number) => Promise<void>> {
   const opened = await openConfig({ schema, sources: [file(path, { optional: true })], settleMs: 5 });
   config = opened;
   return (port) =>
     new Promise((resolve) => {
-      const look = (): void => {
+      const check = (): void => {
         if (opened.value.port === port) resolve();
       };
-      opened.subscribe(look);
-      look();
+      opened.subscribe(check);
+      check();
     });
 }
 
 describe('watching a config file', () => {
   it('detects that the file is rewritten, deleted and recreated', async () => {
     write(at('a.json'), 1);
-    const until = await follow(at('a.json'));
+    const until = await watchConfig(at('a.json'));
     write(at('a.json'), 2);
     await until(2);
     unlinkSync(at('a.json'));
@@ -62,7 +62,7 @@ describe('watching a config file', () => {
 
   it('detects repeated atomic saves, which rename a temporary file over the file', async () => {
     write(at('a.json'), 1);
-    const until = await follow(at('a.json'));
+    const until = await watchConfig(at('a.json'));
     for (const port of [2, 3]) {
       write(at('a.json~'), port);
       renameSync(at('a.json~'), at('a.json'));
@@ -79,7 +79,7 @@ describe('watching a config file', () => {
     };
     publish('..1', 1);
     symlinkSync(join('..data', 'a.json'), at('a.json'));
-    const until = await follow(at('a.json'));
+    const until = await watchConfig(at('a.json'));
     publish('..2', 2);
     await until(2);
     rmSync(at('..1'), { recursive: true });
@@ -93,7 +93,7 @@ describe('watching a config file', () => {
       write(at(`release-${port}`, 'etc', 'a.json'), port);
     }
     symlinkSync('release-1', at('current'));
-    const until = await follow(at('current', 'etc', 'a.json'));
+    const until = await watchConfig(at('current', 'etc', 'a.json'));
     symlinkSync('release-2', at('next'));
     renameSync(at('next'), at('current'));
     await until(2);
@@ -107,7 +107,7 @@ describe('watching a config file', () => {
       write(at(`etc-${port}`, 'a.json'), port);
     }
     renameSync(at('etc-1'), at('etc'));
-    const until = await follow(at('etc', 'a.json'));
+    const until = await watchConfig(at('etc', 'a.json'));
     renameSync(at('etc'), at('old'));
     renameSync(at('etc-2'), at('etc'));
     await until(2);
@@ -116,7 +116,7 @@ describe('watching a config file', () => {
   });
 
   it('detects that the parent directory is deleted and immediately recreated', async () => {
-    const until = await follow(at('etc', 'a.json'));
+    const until = await watchConfig(at('etc', 'a.json'));
     for (const port of [1, 2, 3, 4, 5]) {
       rmSync(at('etc'), { recursive: true, force: true });
       mkdirSync(at('etc'));
@@ -126,7 +126,7 @@ describe('watching a config file', () => {
   });
 
   it('detects a parent directory that is created later and then replaced', async () => {
-    const until = await follow(at('x', 'y', 'a.json'));
+    const until = await watchConfig(at('x', 'y', 'a.json'));
     for (const port of [1, 2]) {
       mkdirSync(at('x', 'y'), { recursive: true });
       write(at('x', 'y', 'a.json'), port);
@@ -140,12 +140,12 @@ describe('watching a config file', () => {
 
 describe('a config file watcher', () => {
   it('emits no changes after it is closed', async () => {
-    const heard: string[] = [];
+    const notified: string[] = [];
     const watches: FileWatcher[] = [];
-    const told = new Promise<void>((resolve) => {
+    const secondNotified = new Promise<void>((resolve) => {
       for (const name of ['first', 'second']) {
         const changed = (): void => {
-          heard.push(name);
+          notified.push(name);
           if (name === 'second') resolve();
         };
         watches.push(new FileWatcher(at('a.json'), { changed, failed: () => {} }));
@@ -154,20 +154,20 @@ describe('a config file watcher', () => {
     for (const watch of watches) await watch.renew();
     watches[0]!.close();
     write(at('a.json'), 1);
-    await told;
+    await secondNotified;
     watches[1]!.close();
-    expect(heard).not.toContain('first');
+    expect(notified).not.toContain('first');
   });
 
   it('does not keep the process alive', async () => {
     write(at('a.json'), 1);
-    await follow(at('a.json'));
+    await watchConfig(at('a.json'));
     expect(process.getActiveResourcesInfo()).not.toContain('FSEventWrap');
   });
 
   it('ignores changes to other files in the directory', async () => {
     write(at('a.json'), 1);
-    const until = await follow(at('a.json'));
+    const until = await watchConfig(at('a.json'));
     const first = config!.value;
     for (let i = 0; i < 100; i++) write(at('b.json'), i);
     write(at('a.json'), 2);

@@ -61,7 +61,7 @@ async function read(source: ConfigSource): Promise<unknown> {
 }
 
 /** Returns the message with which a file is rejected, with the file's path shortened to its base name. */
-async function refusal(name: string, content: string | Uint8Array, options?: FileOptions): Promise<string> {
+async function rejectionMessage(name: string, content: string | Uint8Array, options?: FileOptions): Promise<string> {
   const path = write(name, content);
   const reason: unknown = await read(file(path, options)).catch((error: unknown) => error);
   return reason instanceof Error ? reason.message.replaceAll(path, basename(path)) : 'it was not refused';
@@ -91,18 +91,20 @@ describe.each(names)('%s', (name) => {
   });
 
   it('reports the file, line and field of a value that fails validation', async () => {
-    expect(await refusal(name, text.replace('8080', '"many"'))).toMatch(
+    expect(await rejectionMessage(name, text.replace('8080', '"many"'))).toMatch(
       new RegExp(`port \\(${name}:${name.endsWith('json') ? 2 : 1}\\): .*expected number`),
     );
     const line = text.split('\n').findIndex((each) => /max_?size/i.test(each)) + 1;
-    expect(await refusal(name, text.replace(/5\n/, '"many"\n'))).toContain(`database.maxSize (${name}:${line}): `);
+    expect(await rejectionMessage(name, text.replace(/5\n/, '"many"\n'))).toContain(
+      `database.maxSize (${name}:${line}): `,
+    );
   });
 
   it('reports the line of an invalid UTF-8 byte', async () => {
     const bytes = Buffer.from(text);
     bytes[bytes.indexOf('ö')] = 0xff;
     const line = text.split('\n').findIndex((each) => each.includes('ö')) + 1;
-    expect(await refusal(name, bytes)).toContain(`${name}: line ${line} of the text is not UTF-8`);
+    expect(await rejectionMessage(name, bytes)).toContain(`${name}: line ${line} of the text is not UTF-8`);
   });
 });
 
@@ -151,7 +153,7 @@ describe('syntax errors', () => {
     ['a.toml', 'a = 12345678901234567890', 'a.toml:1: integer value cannot be represented losslessly'],
     ['.env', 'A=1\nhunter2', '.env:2: a line is not of the form NAME=value'],
   ])('rejects %s containing %j, naming the line without quoting it', async (name, content, message) => {
-    const reason = await refusal(name, content);
+    const reason = await rejectionMessage(name, content);
     expect(reason).toContain(`the settings are refused: ${message}`);
     expect(reason).not.toContain('hunter2');
   });
@@ -176,8 +178,8 @@ describe('the file source', () => {
 
   it('rejects a file larger than 1 MiB', async () => {
     const large = `{"port": 1}${' '.repeat(1_048_566)}`;
-    expect(await refusal('large.json', large)).toContain('large.json: the file has more than 1048576 bytes');
-    expect(await refusal('large.json', large.slice(0, -1))).toContain('debug');
+    expect(await rejectionMessage('large.json', large)).toContain('large.json: the file has more than 1048576 bytes');
+    expect(await rejectionMessage('large.json', large.slice(0, -1))).toContain('debug');
   });
 
   it('supports empty YAML sections and merge keys, and keeps `no` as a string', async () => {
@@ -199,7 +201,7 @@ describe('the file source', () => {
 
   it('rejects YAML aliases that expand exponentially', async () => {
     const levels = Array.from({ length: 30 }, (_, i) => `a${i + 1}: &a${i + 1} [*a${i}, *a${i}]`);
-    expect(await refusal('a.yaml', ['a0: &a0 [x, x]', ...levels].join('\n'))).toContain(
+    expect(await rejectionMessage('a.yaml', ['a0: &a0 [x, x]', ...levels].join('\n'))).toContain(
       'aliases (*) expand to too much data',
     );
   });

@@ -16,11 +16,11 @@ const loads = (map: ShardMap): Map<string, number> => {
 };
 
 /** Yields every combination of `count` items. */
-function* choices<T>(items: readonly T[], count: number): Generator<T[]> {
+function* combinations<T>(items: readonly T[], count: number): Generator<T[]> {
   if (count === 0) yield [];
   else
     for (const [i, item] of items.entries())
-      for (const rest of choices(items.slice(i + 1), count - 1)) yield [item, ...rest];
+      for (const rest of combinations(items.slice(i + 1), count - 1)) yield [item, ...rest];
 }
 
 /** Finds by brute force the fewest replica copies needed to reach an allowed, fair assignment. */
@@ -31,7 +31,7 @@ function fewestCopies(
   fair: (loads: ReadonlyMap<string, number>) => boolean,
   replicas: number,
 ): number {
-  const candidates = [...choices(nodes, replicas)].filter(allowed);
+  const candidates = [...combinations(nodes, replicas)].filter(allowed);
   const counts = new Map(nodes.map((node) => [node, 0]));
   let fewest = Infinity;
   const assign = (shard: number, copied: number): void => {
@@ -203,10 +203,10 @@ describe('rebalance', () => {
     );
   });
 
-  const failure: RebalanceOptions = { replicas: 2, zoneOf: (node) => node[0]! };
+  const twoZoneOptions: RebalanceOptions = { replicas: 2, zoneOf: (node) => node[0]! };
   it('puts a replica of every shard in a small zone, even if that unbalances the load', () => {
     const map = ShardMap.byHash(10);
-    const counts = loads(map.move(...rebalance(map, ['a1', 'b1', 'b2', 'b3', 'b4', 'b5'], failure)));
+    const counts = loads(map.move(...rebalance(map, ['a1', 'b1', 'b2', 'b3', 'b4', 'b5'], twoZoneOptions)));
     expect([counts.get('a1'), counts.get('b1'), counts.get('b5')]).toEqual([10, 2, 2]);
   });
 });

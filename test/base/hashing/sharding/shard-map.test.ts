@@ -298,7 +298,7 @@ describe('shard map JSON', () => {
           text.slice(0, from % text.length) + by + text.slice((from % text.length) + (length % 5)),
       );
     fc.assert(
-      fc.property(fc.oneof(fc.jsonValue(), fc.anything(), damaged.map(parsed)), (value) => {
+      fc.property(fc.oneof(fc.jsonValue(), fc.anything(), damaged.map(tryParse)), (value) => {
         try {
           ShardMap.from(value).locate('key');
         } catch (error) {
@@ -310,7 +310,7 @@ describe('shard map JSON', () => {
   });
 });
 
-function parsed(text: string): unknown {
+function tryParse(text: string): unknown {
   try {
     return JSON.parse(text) as unknown;
   } catch {

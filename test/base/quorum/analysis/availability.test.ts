@@ -13,7 +13,7 @@ import {
   type QuorumSystem,
 } from '../../../../src/entries/quorum.js';
 import { failureProbability, resilience } from '../../../../src/entries/quorum/analysis.js';
-import { anySystem, holds, subsets } from '../naive.js';
+import { anySystem, naiveIsQuorum, subsets } from '../naive.js';
 import { budget } from '../../../support/budget.js';
 
 const letters = (count: number): string[] => Array.from({ length: count }, (_, i) => `n${i}`);
@@ -24,14 +24,14 @@ const square = (size: number): string[][] =>
 function naiveResilience(system: QuorumSystem): number {
   const without = (failed: ReadonlySet<string>): Set<string> =>
     new Set(system.members.filter((member) => !failed.has(member)));
-  const fatal = [...subsets(system.members)].filter((failed) => !holds(system, without(failed)));
+  const fatal = [...subsets(system.members)].filter((failed) => !naiveIsQuorum(system, without(failed)));
   return Math.min(...fatal.map(({ size }) => size)) - 1;
 }
 
 function naiveFailure(system: QuorumSystem, probability: Readonly<Record<string, number>>): number {
   let sum = 0;
   for (const up of subsets(system.members)) {
-    if (holds(system, up)) continue;
+    if (naiveIsQuorum(system, up)) continue;
     sum += system.members.reduce((p, id) => p * (up.has(id) ? 1 - probability[id]! : probability[id]!), 1);
   }
   return sum;

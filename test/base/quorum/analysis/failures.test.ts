@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { fatalFailures } from '../../../../src/base/quorum/analysis/failures.js';
 import { choose, weighted, type Part, type QuorumSystem } from '../../../../src/entries/quorum.js';
-import { holds, subsets } from '../naive.js';
+import { naiveIsQuorum, subsets } from '../naive.js';
 import { budget } from '../../../support/budget.js';
 
 /** Generates weighted systems of weighted groups, in which each member appears once. */
@@ -28,7 +28,7 @@ it('fatalFailures matches a brute-force search for the smallest fatal set of fai
       const { members } = system;
       const present = members.filter((_, i) => isThere[i]);
       const fatal = [...subsets(present)]
-        .filter((failed) => !holds(system, new Set(present.filter((id) => !failed.has(id)))))
+        .filter((failed) => !naiveIsQuorum(system, new Set(present.filter((id) => !failed.has(id)))))
         .map(({ size }) => size);
       const values = members.map((id) => (present.includes(id) ? 1 : 0));
       expect(fatalFailures(system, values, 9)).toBe(Math.min(...fatal));

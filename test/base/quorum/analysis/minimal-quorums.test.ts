@@ -7,7 +7,7 @@ import { anySystem, minimalQuorums as naiveMinimal } from '../naive.js';
 import { minimal, resilientQuorums } from './naive.js';
 
 const letters = (count: number): string[] => Array.from({ length: count }, (_, i) => `n${i}`);
-const texts = (sets: Iterable<Iterable<string>>): string[] =>
+const sortedKeys = (sets: Iterable<Iterable<string>>): string[] =>
   Array.from(sets, (set) => [...set].sort().join('')).sort();
 
 describe('minimalQuorums', () => {
@@ -19,7 +19,7 @@ describe('minimalQuorums', () => {
     fc.assert(
       fc.property(anySystem(7), (system) => {
         const found = minimalQuorums(system);
-        expect(texts(found)).toEqual(texts(naiveMinimal(system)));
+        expect(sortedKeys(found)).toEqual(sortedKeys(naiveMinimal(system)));
         const position = (id: string): number => system.members.indexOf(id);
         const keys = found.map((set) => set.map((id) => String.fromCharCode(65 + position(id))).join(''));
         expect(keys).toEqual([...keys].sort());
@@ -33,7 +33,7 @@ describe('minimalQuorums', () => {
       fc.property(anySystem(6), (system) => {
         fc.pre(resilience <= system.members.length);
         const naive = minimal(resilientQuorums(system, resilience));
-        expect(texts(minimalQuorums(system, { resilience }))).toEqual(texts(naive));
+        expect(sortedKeys(minimalQuorums(system, { resilience }))).toEqual(sortedKeys(naive));
       }),
       { numRuns: budget(15, 300) },
     );

@@ -1,12 +1,12 @@
 import type { NodeId } from '../../../../src/entries/core.js';
 import type { QuorumSystem } from '../../../../src/entries/quorum.js';
-import { holds, subsets } from '../naive.js';
+import { naiveIsQuorum, subsets } from '../naive.js';
 
 /** Checks by brute force that a set remains a quorum after any `failures` of its members fail. */
 function isResilient(system: QuorumSystem, set: ReadonlySet<NodeId>, failures: number): boolean {
   for (const failed of subsets([...set])) {
     if (failed.size > failures) continue;
-    if (!holds(system, new Set([...set].filter((id) => !failed.has(id))))) return false;
+    if (!naiveIsQuorum(system, new Set([...set].filter((id) => !failed.has(id))))) return false;
   }
   return true;
 }
@@ -27,11 +27,11 @@ export function latencyMs(
   set: Iterable<NodeId>,
   latencies: Readonly<Record<NodeId, number>>,
 ): number {
-  if (holds(system, new Set())) return 0;
+  if (naiveIsQuorum(system, new Set())) return 0;
   const answered = new Set<NodeId>();
   for (const id of [...set].sort((a, b) => latencies[a]! - latencies[b]!)) {
     answered.add(id);
-    if (holds(system, answered)) return latencies[id]!;
+    if (naiveIsQuorum(system, answered)) return latencies[id]!;
   }
   return Infinity;
 }

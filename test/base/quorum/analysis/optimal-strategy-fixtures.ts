@@ -8,7 +8,8 @@ import { anySystem, minimalQuorums as naiveMinimal } from '../naive.js';
 
 export const letters = (count: number): string[] => Array.from({ length: count }, (_, i) => `n${i}`);
 
-export const near = (found: number, expected: number): void => expect(Math.abs(found - expected)).toBeLessThan(1e-6);
+export const expectNear = (found: number, expected: number): void =>
+  expect(Math.abs(found - expected)).toBeLessThan(1e-6);
 
 /** Generates a read/write system, with a capacity and latency for each member. */
 export function anyPair(
@@ -28,7 +29,7 @@ export function anyPair(
   }));
 }
 
-interface Bounded {
+interface BoundInput {
   readonly system: ReadWriteSystem;
   readonly members: MembersFigures;
   readonly fraction: number;
@@ -40,7 +41,7 @@ interface Bounded {
  * (summing to 1) and each message by z; no quorum costs less than the cheapest quorum. The result is a valid bound for
  * any y and z; the linear program only chooses values that make the bound tight.
  */
-export function lowerBound({ system, members, fraction, network }: Bounded): number {
+export function lowerBound({ system, members, fraction, network }: BoundInput): number {
   const ids = [...new Set([...system.read.members, ...system.write.members])];
   const kinds = (['read', 'write'] as const).map((kind) => {
     const share = kind === 'read' ? fraction : 1 - fraction;

@@ -4,18 +4,18 @@ import { majority } from '../../../../src/entries/quorum.js';
 import { load, minimalQuorums, optimalStrategy } from '../../../../src/entries/quorum/analysis.js';
 import { anySystem } from '../naive.js';
 import { budget } from '../../../support/budget.js';
-import { anyPair, letters, lowerBound, near } from './optimal-strategy-fixtures.js';
+import { anyPair, letters, lowerBound, expectNear } from './optimal-strategy-fixtures.js';
 
 describe('optimalStrategy of any system', () => {
   it('achieves an independently computed lower bound on the load', async () => {
     await fc.assert(
       fc.asyncProperty(anyPair(6), fc.constantFrom(0, 0.25, 0.5, 0.9, 1), async (pair, fraction) => {
         const strategy = await optimalStrategy({ ...pair, readFraction: fraction });
-        near(strategy.load(fraction), lowerBound({ ...pair, fraction, network: 12 }));
+        expectNear(strategy.load(fraction), lowerBound({ ...pair, fraction, network: 12 }));
         const sum = (picked: typeof strategy.reads): number =>
           picked.reduce((p, { probability }) => p + probability, 0);
-        near(sum(strategy.reads), 1);
-        near(sum(strategy.writes), 1);
+        expectNear(sum(strategy.reads), 1);
+        expectNear(sum(strategy.writes), 1);
       }),
       { numRuns: budget(20, 300) },
     );
@@ -31,6 +31,7 @@ describe('optimalStrategy of any system', () => {
       }),
       { numRuns: budget(15, 200) },
     );
-    for (const n of [1, 4, 7, 11]) near(await load({ system: majority(letters(n)) }), (Math.floor(n / 2) + 1) / n);
+    for (const n of [1, 4, 7, 11])
+      expectNear(await load({ system: majority(letters(n)) }), (Math.floor(n / 2) + 1) / n);
   });
 });

@@ -21,13 +21,13 @@ import {
 } from '../../../../src/entries/quorum/analysis.js';
 import { budget } from '../../../support/budget.js';
 import { latencyMs, resilientQuorums } from './naive.js';
-import { anyPair, letters, lowerBound, near } from './optimal-strategy-fixtures.js';
+import { anyPair, letters, lowerBound, expectNear } from './optimal-strategy-fixtures.js';
 
-const nearly = (found: number, expected: number): void => near(found / expected, 1);
+const expectNearRatio = (found: number, expected: number): void => expectNear(found / expected, 1);
 const rows = readWrite({ read: or(and('a', 'b', 'c'), and('d', 'e', 'f')) });
 
 /** Members a, c and e have twice the capacity of b, d and f. Latencies range from 1 to 6 s. */
-function six(read: number, write: number): MembersFigures {
+function sixMembers(read: number, write: number): MembersFigures {
   const figures = (i: number): MembersFigures[string] => {
     const factor = i % 2 === 0 ? 1 : 0.5;
     return { capacity: { read: read * factor, write: write * factor }, latencyMs: 1000 * (i + 1) };
@@ -37,12 +37,12 @@ function six(read: number, write: number): MembersFigures {
 
 describe('published results for the grid with rows abc and def', () => {
   it('the load is 3/8 and the capacity 8/3 at a read fraction of 1/4', async () => {
-    near(await load({ system: rows, readFraction: 0.25 }), 3 / 8);
-    near(await capacity({ system: rows, readFraction: 0.25 }), 8 / 3);
+    expectNear(await load({ system: rows, readFraction: 0.25 }), 3 / 8);
+    expectNear(await capacity({ system: rows, readFraction: 0.25 }), 8 / 3);
     const strategy = await optimalStrategy({ system: rows, readFraction: 0.25 });
-    near(strategy.load(0), 1 / 3);
-    near(strategy.load(0.5), 5 / 12);
-    near(strategy.load(1), 1 / 2);
+    expectNear(strategy.load(0), 1 / 3);
+    expectNear(strategy.load(0.5), 5 / 12);
+    expectNear(strategy.load(1), 1 / 2);
   });
 
   it('the load is 97/240 when read fractions of 0.1 and 0.75 are equally likely', async () => {
@@ -50,16 +50,16 @@ describe('published results for the grid with rows abc and def', () => {
       [0.1, 1],
       [0.75, 1],
     ] as const;
-    near(await load({ system: rows, readFraction }), 97 / 240);
+    expectNear(await load({ system: rows, readFraction }), 97 / 240);
   });
 
   it('the load is 0.00075 and the capacity 1333.33 with member capacities of 1000 and 500', async () => {
-    const options = { system: rows, readFraction: 0.75, members: six(1000, 1000) };
-    nearly(await load(options), 0.00075);
-    nearly(await capacity(options), 4000 / 3);
+    const options = { system: rows, readFraction: 0.75, members: sixMembers(1000, 1000) };
+    expectNearRatio(await load(options), 0.00075);
+    expectNearRatio(await capacity(options), 4000 / 3);
   });
 
-  const members = six(10_000, 1000);
+  const members = sixMembers(10_000, 1000);
 
   it.each([
     [1, 10_000],
@@ -68,7 +68,7 @@ describe('published results for the grid with rows abc and def', () => {
   ])(
     'with reads ten times as fast as writes, the capacity at read fraction %d is %d',
     async (readFraction, expected) => {
-      nearly(await capacity({ system: rows, readFraction, members }), expected);
+      expectNearRatio(await capacity({ system: rows, readFraction, members }), expected);
     },
   );
 
@@ -78,7 +78,7 @@ describe('published results for the grid with rows abc and def', () => {
     ['write 2 of 5', 0, 2000, readWrite({ write: choose(2, ...'abcde') })],
     ['write 2 of 5', 1, 4000 / 3, readWrite({ write: choose(2, ...'abcde') })],
   ])('%s, writes only: with resilience %i the capacity is %d', async (_name, resilience, expected, system) => {
-    nearly(await capacity({ system, readFraction: 0, resilience, members }), expected);
+    expectNearRatio(await capacity({ system, readFraction: 0, resilience, members }), expected);
   });
 
   it.each([
@@ -87,7 +87,7 @@ describe('published results for the grid with rows abc and def', () => {
     [0.5, 3500],
   ])('the lowest latency at read fraction %d is %d ms', async (readFraction, expected) => {
     const strategy = await optimalStrategy({ system: rows, readFraction, members, optimize: 'latencyMs' });
-    nearly(strategy.latencyMs(readFraction), expected);
+    expectNearRatio(strategy.latencyMs(readFraction), expected);
   });
 
   it('the lowest latency with a capacity of 1500 is 3666.67 ms', async () => {
@@ -99,22 +99,22 @@ describe('published results for the grid with rows abc and def', () => {
       optimize: 'latencyMs',
       limits,
     });
-    nearly(strategy.latencyMs(0.5), 11_000 / 3);
-    nearly(strategy.capacity(0.5), 1500);
+    expectNearRatio(strategy.latencyMs(0.5), 11_000 / 3);
+    expectNearRatio(strategy.capacity(0.5), 1500);
   });
 
   it('the highest capacity within 4000 ms is 3856.2092', async () => {
     const strategy = await optimalStrategy({ system: rows, readFraction: 0.5, members, limits: { latencyMs: 4000 } });
-    nearly(strategy.capacity(0.5), 3856.2092);
-    nearly(strategy.load(0.5), 0.000259322);
+    expectNearRatio(strategy.capacity(0.5), 3856.2092);
+    expectNearRatio(strategy.load(0.5), 0.000259322);
     expect(strategy.latencyMs(0.5)).toBeLessThan(4000.001);
   });
 
   it('the lowest network load is 2.5, even with load limited to 1/2000 and latency to 4000 ms', async () => {
     const network = { system: rows, readFraction: 0.5, members, optimize: 'network' } as const;
-    near((await optimalStrategy(network)).networkLoad(0.5), 2.5);
+    expectNear((await optimalStrategy(network)).networkLoad(0.5), 2.5);
     const strategy = await optimalStrategy({ ...network, limits: { load: 1 / 2000, latencyMs: 4000 } });
-    near(strategy.networkLoad(0.5), 2.5);
+    expectNear(strategy.networkLoad(0.5), 2.5);
     expect(strategy.load(0.5)).toBeLessThan(1.000001 / 2000);
   });
 });
@@ -137,8 +137,8 @@ describe('published results for ab + cd, with read capacity 2 and write capacity
   ])(
     'with limits %j, read fraction %d and resilience %i, the optimal load is %d',
     async (limits, readFraction, resilience, expected) => {
-      near(await load({ ...options, limits, readFraction, resilience }), expected);
-      near(await capacity({ ...options, limits, readFraction, resilience }), 1 / expected);
+      expectNear(await load({ ...options, limits, readFraction, resilience }), expected);
+      expectNear(await capacity({ ...options, limits, readFraction, resilience }), 1 / expected);
     },
   );
 
@@ -155,7 +155,7 @@ describe('published results for ab + cd, with read capacity 2 and write capacity
     'with limits %j, read fraction %d and resilience %i, the optimal network load is %d',
     async (limits, readFraction, resilience, expected) => {
       const strategy = await optimalStrategy({ ...options, limits, readFraction, resilience, optimize: 'network' });
-      near(strategy.networkLoad(readFraction), expected);
+      expectNear(strategy.networkLoad(readFraction), expected);
     },
   );
 
@@ -172,7 +172,7 @@ describe('published results for ab + cd, with read capacity 2 and write capacity
     'with limits %j, read fraction %d and resilience %i, the optimal latency is %d',
     async (limits, readFraction, resilience, expected) => {
       const strategy = await optimalStrategy({ ...options, limits, readFraction, resilience, optimize: 'latencyMs' });
-      nearly(strategy.latencyMs(readFraction), expected);
+      expectNearRatio(strategy.latencyMs(readFraction), expected);
     },
   );
 
@@ -210,21 +210,21 @@ describe('results published in the paper', () => {
       [0.5, 200],
       [0, 100],
     ] as const)
-      nearly(await capacity({ ...options, readFraction }), expected);
+      expectNearRatio(await capacity({ ...options, readFraction }), expected);
   });
 
   it('with resilience 1, the capacity is 100 for the grid and 200 for 2 of 4', async () => {
-    nearly(await capacity({ ...options, readFraction: 1, resilience: 1 }), 100);
+    expectNearRatio(await capacity({ ...options, readFraction: 1, resilience: 1 }), 100);
     const two = { ...options, system: readWrite({ read: choose(2, ...'abcd') }), readFraction: 1 };
-    nearly(await capacity(two), 300);
-    nearly(await capacity({ ...two, resilience: 1 }), 200);
+    expectNearRatio(await capacity(two), 300);
+    expectNearRatio(await capacity({ ...two, resilience: 1 }), 200);
   });
 
   it('the fastest strategy with a capacity of 150 reads from ab a third of the time', async () => {
     const limits = { load: 1 / 150, network: 2 };
     const { reads } = await optimalStrategy({ ...options, readFraction: 1, optimize: 'latencyMs', limits });
     expect(reads.map(({ quorum }) => quorum.join(''))).toEqual(['ab', 'cd']);
-    near(reads[0]!.probability, 1 / 3);
+    expectNear(reads[0]!.probability, 1 / 3);
   });
 });
 
@@ -236,8 +236,8 @@ it.each<[string, number, QuorumSystem]>([
   ['a grid of 3 by 3', 5 / 9, grid(nine)],
   ['3 groups of 3', 4 / 9, hierarchical(nine)],
 ])('the load of %s matches the published value %d', async (_name, expected, system) => {
-  near(await load({ system }), expected);
-  near(await capacity({ system }), 1 / expected);
+  expectNear(await load({ system }), expected);
+  expectNear(await capacity({ system }), 1 / expected);
 });
 
 describe('optimalStrategy of any system', () => {
@@ -253,13 +253,13 @@ describe('optimalStrategy of any system', () => {
 
   it('minimizes the load within a network load limit', async () => {
     await fc.assert(
-      fc.asyncProperty(anyPair(6), fc.double({ min: 0, max: 1, noNaN: true }), async (pair, place) => {
+      fc.asyncProperty(anyPair(6), fc.double({ min: 0, max: 1, noNaN: true }), async (pair, position) => {
         const least = (await optimalStrategy({ ...pair, readFraction: 0.5, optimize: 'network' })).networkLoad(0.5);
         const free = (await optimalStrategy({ ...pair, readFraction: 0.5 })).networkLoad(0.5);
-        const network = least + place * Math.max(0, free - least) + 1e-7;
+        const network = least + position * Math.max(0, free - least) + 1e-7;
         const strategy = await optimalStrategy({ ...pair, readFraction: 0.5, limits: { network } });
         expect(strategy.networkLoad(0.5)).toBeLessThan(network + 1e-6);
-        near(strategy.load(0.5), lowerBound({ ...pair, fraction: 0.5, network }));
+        expectNear(strategy.load(0.5), lowerBound({ ...pair, fraction: 0.5, network }));
       }),
       { numRuns: budget(12, 200) },
     );
@@ -272,14 +272,14 @@ describe('optimalStrategy of any system', () => {
         const all = resilientQuorums(read, resilience).map((set) => latencyMs(read, set, latencies));
         const options = { system: read, members, resilience, optimize: 'latencyMs' } as const;
         if (all.length === 0) await expect(optimalStrategy(options)).rejects.toThrow(NoStrategyError);
-        else near((await optimalStrategy(options)).latencyMs(), Math.min(...all));
+        else expectNear((await optimalStrategy(options)).latencyMs(), Math.min(...all));
       }),
       { numRuns: budget(15, 150) },
     );
   });
 
   it('is deterministic', async () => {
-    const options = { system: rows, readFraction: 0.5, members: six(10_000, 1000), limits: { latencyMs: 4000 } };
+    const options = { system: rows, readFraction: 0.5, members: sixMembers(10_000, 1000), limits: { latencyMs: 4000 } };
     const [one, other] = [await optimalStrategy(options), await optimalStrategy(options)];
     expect([one.reads, one.writes]).toEqual([other.reads, other.writes]);
   });

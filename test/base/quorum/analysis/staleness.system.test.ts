@@ -12,7 +12,7 @@ import {
   type Distribution,
 } from '../../../../src/entries/quorum/analysis.js';
 import { budget } from '../../../support/budget.js';
-import { one } from './staleness-fixtures.js';
+import { oneOfThree } from './staleness-fixtures.js';
 
 describe('staleProbability', () => {
   it.each([
@@ -37,19 +37,19 @@ describe('staleProbability', () => {
 
 describe('distributions', () => {
   /** The fraction of a large sample that is at most `limit`. */
-  function share(distribution: Distribution, limit: number): number {
+  function empiricalCdf(distribution: Distribution, limit: number): number {
     const random = seededRandom(1);
     return Array.from({ length: 100_000 }, () => distribution(random)).filter((ms) => ms <= limit).length / 100_000;
   }
 
   it('samples match the cumulative distribution functions', () => {
-    for (const ms of [1, 5, 20]) expect(share(exponential(0.2), ms)).toBeCloseTo(1 - Math.exp(-0.2 * ms), 2);
-    for (const ms of [2, 3, 10]) expect(share(pareto(2, 1.5), ms)).toBeCloseTo(1 - (2 / ms) ** 1.5, 2);
+    for (const ms of [1, 5, 20]) expect(empiricalCdf(exponential(0.2), ms)).toBeCloseTo(1 - Math.exp(-0.2 * ms), 2);
+    for (const ms of [2, 3, 10]) expect(empiricalCdf(pareto(2, 1.5), ms)).toBeCloseTo(1 - (2 / ms) ** 1.5, 2);
     const mixed = mixture([
       [3, () => 1],
       [1, () => 2],
     ]);
-    expect(share(mixed, 1)).toBeCloseTo(0.75, 2);
+    expect(empiricalCdf(mixed, 1)).toBeCloseTo(0.75, 2);
   });
 });
 
@@ -65,7 +65,7 @@ describe('sampleStaleness', () => {
   it.each(published.slice(0, budget(1, 5)))(
     'matches the published visibility for %s, %d ms after a write (N = 3, R = W = 1)',
     (_name, afterMs, percent, delays) => {
-      const staleness = sampleStaleness({ ...one, delays, random: seededRandom(1) });
+      const staleness = sampleStaleness({ ...oneOfThree, delays, random: seededRandom(1) });
       expect(Math.abs(100 * staleness.visibleProbability(afterMs) - percent)).toBeLessThan(0.7);
     },
   );

@@ -10,7 +10,7 @@ import {
   staleProbability,
   yammer,
 } from '../../../../src/entries/quorum/analysis.js';
-import { one } from './staleness-fixtures.js';
+import { oneOfThree } from './staleness-fixtures.js';
 
 describe('staleProbability', () => {
   it('matches a brute-force count over all quorums', () => {
@@ -47,7 +47,7 @@ describe('distributions', () => {
 
 describe('sampleStaleness', () => {
   /** Replays fixed delays in the order in which they are drawn: write, acknowledge, read and respond, per replica. */
-  function listed(of: readonly (readonly number[])[]): {
+  function fixedDelays(of: readonly (readonly number[])[]): {
     random: () => number;
     delays: Parameters<typeof sampleStaleness>[0]['delays'];
   } {
@@ -72,7 +72,7 @@ describe('sampleStaleness', () => {
     [2, 2, 30 - 2 - 31],
     [1, 3, 50 - 1 - 51],
   ])('with R = %i and W = %i, uses the R-th response and the W-th acknowledgement', (read, write, from) => {
-    const staleness = sampleStaleness({ members: 3, read, write, trials: 1, ...listed(replicas) });
+    const staleness = sampleStaleness({ members: 3, read, write, trials: 1, ...fixedDelays(replicas) });
     expect(staleness.visibleProbability(from)).toBe(1);
     expect(staleness.visibleProbability(from - 0.001)).toBe(0);
     expect(staleness.visibleAfterMs(1)).toBe(Math.max(0, from));
@@ -92,7 +92,12 @@ describe('sampleStaleness', () => {
   });
 
   it('`visibleAfterMs` returns the shortest wait that reaches a given probability', () => {
-    const staleness = sampleStaleness({ ...one, trials: 20_000, delays: linkedInDisk(), random: seededRandom(2) });
+    const staleness = sampleStaleness({
+      ...oneOfThree,
+      trials: 20_000,
+      delays: linkedInDisk(),
+      random: seededRandom(2),
+    });
     for (const probability of [0.5, 0.9, 0.99]) {
       const ms = staleness.visibleAfterMs(probability);
       expect(staleness.visibleProbability(ms)).toBeGreaterThanOrEqual(probability);
@@ -104,7 +109,7 @@ describe('sampleStaleness', () => {
 
   it('is deterministic for a given seed', () => {
     const sample = (): number =>
-      sampleStaleness({ ...one, trials: 1000, delays: yammer(), random: seededRandom(5) }).visibleAfterMs(0.95);
+      sampleStaleness({ ...oneOfThree, trials: 1000, delays: yammer(), random: seededRandom(5) }).visibleAfterMs(0.95);
     expect(sample()).toBe(sample());
   });
 });

@@ -1,5 +1,5 @@
 import type { ConformanceCase } from 'quorate/testing';
-import { WebSocketBench } from './bench.js';
+import { WebSocketFixture } from './fixture.js';
 import { connectionCases } from './connection-cases.js';
 import { messageCases } from './message-cases.js';
 import { refusalCases } from './refusal-cases.js';
@@ -7,7 +7,7 @@ import { requestCases } from './request-cases.js';
 import type { Dialer, WebSocketSettings } from './settings.js';
 
 /** Test cases by name. Each gets a fresh fixture. */
-export type WebSocketCases = Readonly<Record<string, (bench: WebSocketBench) => Promise<void>>>;
+export type WebSocketCases = Readonly<Record<string, (fixture: WebSocketFixture) => Promise<void>>>;
 
 /**
  * Cases for a dial-only client whose node runs in another process. The transport conformance kit cannot cover this,
@@ -18,11 +18,11 @@ export function webSocketCases(settings: WebSocketSettings, dialer: Dialer): rea
   return Object.entries(cases).map(([name, run]) => ({
     name,
     async run() {
-      const bench = new WebSocketBench(settings, dialer);
+      const fixture = new WebSocketFixture(settings, dialer);
       try {
-        await run(bench);
+        await run(fixture);
       } finally {
-        await bench.end();
+        await fixture.close();
       }
     },
   }));

@@ -1,15 +1,15 @@
 import { assert, same } from '../../../../src/tools/testing/conformance/case.js';
 import type { ChannelRecorder } from '../../../../src/tools/testing/conformance/channel-recorder.js';
-import type { WebSocketBench } from './bench.js';
+import type { WebSocketFixture } from './fixture.js';
 import type { WebSocketCases } from './cases.js';
-import { PATIENCE_MS } from './control.js';
+import { TIMEOUT_MS } from './control.js';
 import { NODE } from './settings.js';
 import type { PlatformWebSocket, WebSocketConstructor } from 'quorate/transport/websocket';
 
 /** The `readyState` of a WebSocket that is closed. */
 const CLOSED = 3;
 
-const MANY = 1000;
+const MESSAGE_COUNT = 1000;
 
 /** Cases for connecting, reconnecting and closing. */
 export const connectionCases: WebSocketCases = {
@@ -18,29 +18,29 @@ export const connectionCases: WebSocketCases = {
   'is connected again after the node was started anew': afterRestart,
   'leaves nothing open when it closes, and nothing of what it took is lost': closes,
   'leaves nothing open when it closes while it dials': closesWhileDialing,
-  'tells of an address that the platform does not dial': forbidden,
+  'tells of an address that the platform does not dial': forbiddenPort,
 };
 
-async function connects(bench: WebSocketBench): Promise<void> {
-  const client = await bench.connect();
-  const watch = bench.watch(client, 'echo');
+async function connects(fixture: WebSocketFixture): Promise<void> {
+  const client = await fixture.connect();
+  const watch = fixture.watch(client, 'echo');
   await watch.untilNotice(`${NODE} up`);
   same('the address of a client', client.address, null);
   same('whether the node is connected', client.status().peers[0]?.connected, true);
-  await bench.control.until('the client to be connected', ({ connected }) => connected.includes(client.id));
+  await fixture.control.until('the client to be connected', ({ connected }) => connected.includes(client.id));
 }
 
-async function afterCut(bench: WebSocketBench): Promise<void> {
-  await returns(bench, () => bench.control.cut());
+async function afterCut(fixture: WebSocketFixture): Promise<void> {
+  await expectReconnect(fixture, () => fixture.control.cut());
 }
 
-async function afterRestart(bench: WebSocketBench): Promise<void> {
-  await returns(bench, () => bench.control.restart());
+async function afterRestart(fixture: WebSocketFixture): Promise<void> {
+  await expectReconnect(fixture, () => fixture.control.restart());
 }
 
-async function returns(bench: WebSocketBench, disturb: () => Promise<void>): Promise<void> {
-  const client = await bench.connect();
-  const watch = bench.watch(client, 'echo');
+async function expectReconnect(fixture: WebSocketFixture, disturb: () => Promise<void>): Promise<void> {
+  const client = await fixture.connect();
+  const watch = fixture.watch(client, 'echo');
   await exchange(watch, () => client.channel('echo').send(NODE, 'before'), 1);
   await disturb();
   await watch.until('to be connected again', () => watch.notices.length >= 3);
@@ -54,47 +54,49 @@ async function exchange(watch: ChannelRecorder, send: () => boolean, messages: n
   await watch.count(messages);
 }
 
-async function closes(bench: WebSocketBench): Promise<void> {
+async function closes(fixture: WebSocketFixture): Promise<void> {
   const sockets: PlatformWebSocket[] = [];
-  const client = await bench.connect({ WebSocket: remembered(bench, sockets), closeGraceMs: PATIENCE_MS });
-  const watch = bench.watch(client, 'echo');
+  const client = await fixture.connect({ WebSocket: trackingWebSocket(fixture, sockets), closeGraceMs: TIMEOUT_MS });
+  const watch = fixture.watch(client, 'echo');
   await watch.untilNotice(`${NODE} up`);
-  for (let i = 0; i < MANY; i++) assert(client.channel('echo').send(NODE, i), 'send to return true');
+  for (let i = 0; i < MESSAGE_COUNT; i++) assert(client.channel('echo').send(NODE, i), 'send to return true');
   await client.close();
   same('the states of its WebSockets', sockets.map(stateOf), [CLOSED]);
   same('the last notice', watch.notices.at(-1), `${NODE} down`);
   assert(!client.channel('echo').send(NODE, 'late'), 'send after close to return false');
-  await bench.control.until('all messages to be there', ({ echoed }) => echoed[client.id] === MANY);
-  await bench.control.until('the client to be gone', ({ connected }) => !connected.includes(client.id));
-  await bench.control.until('no socket to be open', (status) => status.sockets === 0);
+  await fixture.control.until('all messages to be there', ({ echoed }) => echoed[client.id] === MESSAGE_COUNT);
+  await fixture.control.until('the client to be gone', ({ connected }) => !connected.includes(client.id));
+  await fixture.control.until('no socket to be open', (status) => status.sockets === 0);
   same('how often it dialed', sockets.length, 1);
 }
 
-async function closesWhileDialing(bench: WebSocketBench): Promise<void> {
+async function closesWhileDialing(fixture: WebSocketFixture): Promise<void> {
   const sockets: PlatformWebSocket[] = [];
-  const addresses = { [NODE]: bench.settings.addressWithoutPages }; // this node refuses every origin
-  const told: unknown[] = [];
-  const client = await bench.open({
-    ...{ addresses, WebSocket: remembered(bench, sockets), reconnectMinMs: 1, reconnectMaxMs: 1 },
-    onRefused: (error) => told.push(error.code),
+  const addresses = { [NODE]: fixture.settings.addressWithoutPages }; // this node refuses every origin
+  const errorCodes: unknown[] = [];
+  const client = await fixture.open({
+    ...{ addresses, WebSocket: trackingWebSocket(fixture, sockets), reconnectMinMs: 1, reconnectMaxMs: 1 },
+    onRefused: (error) => errorCodes.push(error.code),
   });
-  await bench.control.until('it to dial', () => sockets.length >= 3);
+  await fixture.control.until('it to dial', () => sockets.length >= 3);
   await client.close();
   const { length } = sockets;
-  await bench.control.until('its WebSockets to be closed', () => sockets.every((socket) => stateOf(socket) === CLOSED));
-  for (let turn = 0; turn < 5; turn++) await bench.control.status(); // allow time for a redial, which must not happen
+  await fixture.control.until('its WebSockets to be closed', () =>
+    sockets.every((socket) => stateOf(socket) === CLOSED),
+  );
+  for (let turn = 0; turn < 5; turn++) await fixture.control.status(); // allow time for a redial, which must not happen
   same('how often it dialed after it was closed', sockets.length - length, 0);
-  same('what it was told', told, ['dial-failed']);
+  same('what it was told', errorCodes, ['dial-failed']);
 }
 
 /** Browsers refuse to dial ports reserved for other protocols, such as port 1. */
-async function forbidden(bench: WebSocketBench): Promise<void> {
-  const error = await bench.refusal({ addresses: { [NODE]: 'ws://127.0.0.1:1/' } });
+async function forbiddenPort(fixture: WebSocketFixture): Promise<void> {
+  const error = await fixture.refusal({ addresses: { [NODE]: 'ws://127.0.0.1:1/' } });
   same('the code', error.code, 'dial-failed');
 }
 
 /** Returns a WebSocket class that adds each of its instances to `sockets`. */
-function remembered({ dialer }: WebSocketBench, sockets: PlatformWebSocket[]): WebSocketConstructor {
+function trackingWebSocket({ dialer }: WebSocketFixture, sockets: PlatformWebSocket[]): WebSocketConstructor {
   const Base: WebSocketConstructor = dialer.WebSocket ?? WebSocket;
   return class extends Base {
     constructor(url: string) {

@@ -2,45 +2,45 @@ import { messagePackCodec } from 'quorate/codec';
 import type { Transport } from 'quorate/core';
 import { assert, same } from '../../../../src/tools/testing/conformance/case.js';
 import { messageValues } from '../../../../src/tools/testing/conformance/values.js';
-import type { WebSocketBench } from './bench.js';
+import type { WebSocketFixture } from './fixture.js';
 import type { WebSocketCases } from './cases.js';
 import { NODE } from './settings.js';
 
-const MANY = 5000;
+const MESSAGE_COUNT = 5000;
 
 /** Cases for message delivery. The node echoes each message. */
 export const messageCases: WebSocketCases = {
   'carries messages both ways, in order': bothWays,
   'carries every kind of value': everyValue,
-  'carries a message as large as it says, and drops and counts a larger one': largest,
-  'bounds its queue, counts what it drops, and loses nothing that it took': bounded,
+  'carries a message as large as it says, and drops and counts a larger one': largestMessage,
+  'bounds its queue, counts what it drops, and loses nothing that it took': boundedQueue,
 };
 
-async function bothWays(bench: WebSocketBench): Promise<void> {
-  const client = await bench.connect();
-  const watch = bench.watch(client, 'echo');
-  const numbers = Array.from({ length: MANY }, (_, i) => i);
+async function bothWays(fixture: WebSocketFixture): Promise<void> {
+  const client = await fixture.connect();
+  const watch = fixture.watch(client, 'echo');
+  const numbers = Array.from({ length: MESSAGE_COUNT }, (_, i) => i);
   for (const number of numbers) assert(client.channel('echo').send(NODE, number), 'send to return true');
-  await watch.count(MANY);
+  await watch.count(MESSAGE_COUNT);
   same('what came back', watch.contents, numbers);
   same('who sent it', new Set(watch.messages.map(({ from }) => from)).size, 1);
   same('the sender', watch.messages[0]!.from, NODE);
 }
 
-async function everyValue(bench: WebSocketBench): Promise<void> {
-  const client = await bench.connect();
+async function everyValue(fixture: WebSocketFixture): Promise<void> {
+  const client = await fixture.connect();
   const { maxBytes } = client.channel('echo').supports;
   const values = messageValues(maxBytes);
-  const watch = bench.watch(client, 'echo');
+  const watch = fixture.watch(client, 'echo');
   for (const value of values) client.channel('echo').send(NODE, value);
   await watch.count(values.length);
   same('what came back', watch.contents, values);
 }
 
-async function largest(bench: WebSocketBench): Promise<void> {
-  const client = await bench.connect();
+async function largestMessage(fixture: WebSocketFixture): Promise<void> {
+  const client = await fixture.connect();
   const channel = client.channel('echo');
-  const watch = bench.watch(client, 'echo');
+  const watch = fixture.watch(client, 'echo');
   const { maxBytes } = channel.supports;
   const bytes = Uint8Array.from({ length: maxBytes - 5 }, (_, i) => i & 0xff);
   same('the length of the message', messagePackCodec().encode(bytes).length, maxBytes);
@@ -54,19 +54,23 @@ async function largest(bench: WebSocketBench): Promise<void> {
   same('what came back next', watch.contents[1], 'small');
 }
 
-async function bounded(bench: WebSocketBench): Promise<void> {
-  const client = await bench.connect();
-  const watch = bench.watch(client, 'numbers');
+async function boundedQueue(fixture: WebSocketFixture): Promise<void> {
+  const client = await fixture.connect();
+  const watch = fixture.watch(client, 'numbers');
   const bytes = new Uint8Array(64 * 1024).fill(7);
-  const most = 300; // the queue holds 16 MiB
-  const taken: number[] = [];
-  for (let number = 0; number < most; number++) {
-    if (client.channel('numbers').send(NODE, { number, bytes })) taken.push(number);
+  const attempts = 300; // the queue holds 16 MiB
+  const accepted: number[] = [];
+  for (let number = 0; number < attempts; number++) {
+    if (client.channel('numbers').send(NODE, { number, bytes })) accepted.push(number);
   }
-  assert(taken.length > 0 && taken.length < most, 'some of the messages to be taken, and not all', taken.length);
-  same('the number of dropped messages', droppedBy(client), most - taken.length);
-  await watch.count(taken.length);
-  same('the messages that came', watch.contents, taken);
+  assert(
+    accepted.length > 0 && accepted.length < attempts,
+    'some of the messages to be taken, and not all',
+    accepted.length,
+  );
+  same('the number of dropped messages', droppedBy(client), attempts - accepted.length);
+  await watch.count(accepted.length);
+  same('the messages that came', watch.contents, accepted);
 }
 
 function droppedBy(client: Transport): number {

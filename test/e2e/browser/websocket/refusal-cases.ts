@@ -1,7 +1,7 @@
 import type { QuorateError } from 'quorate/core';
 import { ConnectionRefusedError } from 'quorate/transport/websocket';
 import { assert, same } from '../../../../src/tools/testing/conformance/case.js';
-import type { WebSocketBench } from './bench.js';
+import type { WebSocketFixture } from './fixture.js';
 import type { WebSocketCases } from './cases.js';
 import type { NodeStatus } from './settings.js';
 
@@ -14,32 +14,32 @@ export const refusalCases: WebSocketCases = {
   'is refused as a page from elsewhere, which only the node can tell': otherOrigin,
 };
 
-async function otherCluster(bench: WebSocketBench): Promise<void> {
-  expectRefusal(await bench.refusal({ cluster: 'another' }), 'refused-by-peer', 'the reason it gave is: cluster');
-  await counted(bench, 'cluster', ({ refused }) => refused);
+async function otherCluster(fixture: WebSocketFixture): Promise<void> {
+  expectRefusal(await fixture.refusal({ cluster: 'another' }), 'refused-by-peer', 'the reason it gave is: cluster');
+  await waitForRefusalCount(fixture, 'cluster', ({ refused }) => refused);
 }
 
-async function otherSecret(bench: WebSocketBench): Promise<void> {
-  const error = await bench.refusal({ secret: 'another secret of the same sort' });
+async function otherSecret(fixture: WebSocketFixture): Promise<void> {
+  const error = await fixture.refusal({ secret: 'another secret of the same sort' });
   expectRefusal(error, 'unauthenticated', 'its proof is wrong');
 }
 
-async function noSecret(bench: WebSocketBench): Promise<void> {
-  const error = await bench.refusal({ secret: undefined as never });
+async function noSecret(fixture: WebSocketFixture): Promise<void> {
+  const error = await fixture.refusal({ secret: undefined as never });
   expectRefusal(error, 'refused-by-peer', 'the reason it gave is: unauthenticated');
-  await counted(bench, 'unauthenticated', ({ refused }) => refused);
+  await waitForRefusalCount(fixture, 'unauthenticated', ({ refused }) => refused);
 }
 
-async function otherNode(bench: WebSocketBench): Promise<void> {
-  const error = await bench.refusal({ addresses: { other: bench.settings.address } });
+async function otherNode(fixture: WebSocketFixture): Promise<void> {
+  const error = await fixture.refusal({ addresses: { other: fixture.settings.address } });
   expectRefusal(error, 'refused-by-peer', 'the reason it gave is: unexpected-id');
 }
 
 /** The page sees only a failed dial, not the reason. */
-async function otherOrigin(bench: WebSocketBench): Promise<void> {
-  const error = await bench.refusal({ addresses: { node: bench.settings.addressWithoutPages } });
+async function otherOrigin(fixture: WebSocketFixture): Promise<void> {
+  const error = await fixture.refusal({ addresses: { node: fixture.settings.addressWithoutPages } });
   same('the code', error.code, 'dial-failed');
-  await counted(bench, 'origin', ({ refusedWithoutPages }) => refusedWithoutPages);
+  await waitForRefusalCount(fixture, 'origin', ({ refusedWithoutPages }) => refusedWithoutPages);
 }
 
 function expectRefusal(error: QuorateError, reason: string, detail: string): void {
@@ -49,8 +49,8 @@ function expectRefusal(error: QuorateError, reason: string, detail: string): voi
 }
 
 /** Waits until the node has counted a refusal. */
-async function counted(
-  { control }: WebSocketBench,
+async function waitForRefusalCount(
+  { control }: WebSocketFixture,
   reason: string,
   counters: (status: NodeStatus) => Readonly<Record<string, number>>,
 ): Promise<void> {

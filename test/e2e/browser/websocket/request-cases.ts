@@ -1,7 +1,7 @@
 import { isQuorateError, systemClock } from 'quorate/core';
 import { openRequests, RequestError, type Requests } from 'quorate/host';
 import { assert, same } from '../../../../src/tools/testing/conformance/case.js';
-import type { WebSocketBench } from './bench.js';
+import type { WebSocketFixture } from './fixture.js';
 import type { WebSocketCases } from './cases.js';
 import { NODE } from './settings.js';
 
@@ -9,18 +9,18 @@ import { NODE } from './settings.js';
 export const requestCases: WebSocketCases = {
   'asks, and each request gets its own answer': manyAnswers,
   'answers what the node asks': answersBack,
-  'learns the code and the details of a request that was refused': refused,
-  'does not know what became of a request when the connection is lost': lost,
+  'learns the code and the details of a request that was refused': requestRefused,
+  'does not know what became of a request when the connection is lost': connectionLost,
 };
 
-async function connect(bench: WebSocketBench): Promise<Requests> {
-  const client = await bench.connect();
+async function connect(fixture: WebSocketFixture): Promise<Requests> {
+  const client = await fixture.connect();
   const handler = (body: unknown): unknown => [body, 'said the client'];
   return openRequests(client.channel('requests'), { clock: systemClock, handler });
 }
 
-async function manyAnswers(bench: WebSocketBench): Promise<void> {
-  const requests = await connect(bench);
+async function manyAnswers(fixture: WebSocketFixture): Promise<void> {
+  const requests = await connect(fixture);
   const numbers = Array.from({ length: 100 }, (_, i) => i);
   const answers = await Promise.all(numbers.map((value) => requests.request(NODE, { type: 'double', value })));
   same(
@@ -31,23 +31,23 @@ async function manyAnswers(bench: WebSocketBench): Promise<void> {
   same('the requests that wait', requests.status().pending, 0);
 }
 
-async function answersBack(bench: WebSocketBench): Promise<void> {
-  const requests = await connect(bench);
+async function answersBack(fixture: WebSocketFixture): Promise<void> {
+  const requests = await connect(fixture);
   same('the answer', await requests.request(NODE, { type: 'ask back', value: 'x' }), ['x', 'said the client']);
 }
 
-async function refused(bench: WebSocketBench): Promise<void> {
-  const requests = await connect(bench);
+async function requestRefused(fixture: WebSocketFixture): Promise<void> {
+  const requests = await connect(fixture);
   const error = await failure(requests.request(NODE, { type: 'refuse', value: [1, 'two'] }));
   assert(error instanceof RequestError, 'a RequestError', error);
   same('code, outcome and details', [error.code, error.outcome, error.details], ['not-now', 'failed', [1, 'two']]);
 }
 
-async function lost(bench: WebSocketBench): Promise<void> {
-  const requests = await connect(bench);
+async function connectionLost(fixture: WebSocketFixture): Promise<void> {
+  const requests = await connect(fixture);
   const pending = failure(requests.request(NODE, { type: 'wait', value: null }));
   await requests.request(NODE, { type: 'double', value: 1 }); // proves that the first request has arrived
-  await bench.control.cut();
+  await fixture.control.cut();
   const error = await pending;
   assert(isQuorateError(error, 'connection-lost'), 'an error with code connection-lost', error);
   same('the outcome', error.outcome, 'unknown');

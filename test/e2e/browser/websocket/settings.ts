@@ -30,7 +30,7 @@ export interface NodeStatus {
 }
 
 /** A command for the server side. */
-export type Order = 'status' | 'cut' | 'restart';
+export type ControlCommand = 'status' | 'cut' | 'restart';
 
 export const NODE = 'node';
 export const CLUSTER = 'browsers';

@@ -1,7 +1,7 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { NodeSide } from './node-side.js';
-import type { NodeStatus, Order, WebSocketSettings } from './settings.js';
+import type { NodeStatus, ControlCommand, WebSocketSettings } from './settings.js';
 
 const PAGE = '<!doctype html><title>quorate</title>';
 
@@ -40,16 +40,16 @@ export class Site {
       return;
     }
     try {
-      const status = await this.#carryOut(url!.slice(1) as Order);
+      const status = await this.#execute(url!.slice(1) as ControlCommand);
       response.writeHead(200, { 'content-type': 'application/json' }).end(JSON.stringify(status));
     } catch (error) {
       response.writeHead(500).end(String(error));
     }
   }
 
-  async #carryOut(order: Order): Promise<NodeStatus> {
-    if (order === 'cut') this.#nodes.cut();
-    if (order === 'restart') await this.#nodes.restart();
+  async #execute(command: ControlCommand): Promise<NodeStatus> {
+    if (command === 'cut') this.#nodes.cut();
+    if (command === 'restart') await this.#nodes.restart();
     return this.#nodes.status();
   }
 }

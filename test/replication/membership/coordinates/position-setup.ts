@@ -6,12 +6,12 @@ import { NetworkPosition } from '../../../../src/replication/membership/coordina
 function syntheticNetwork(size: number, seed: number) {
   const random = seededRandom(seed);
   const regions = Array.from({ length: 6 }, () => [random() * 160, random() * 80]);
-  const places = Array.from({ length: size }, (_, i) => {
+  const locations = Array.from({ length: size }, (_, i) => {
     const [x, y] = regions[i % regions.length]!;
     return { x: x! + random() * 6, y: y! + random() * 6, line: 0.5 + random() * 4 };
   });
   const real = (a: number, b: number): number => {
-    const [from, to] = [places[a]!, places[b]!];
+    const [from, to] = [locations[a]!, locations[b]!];
     return Math.sqrt((from.x - to.x) ** 2 + (from.y - to.y) ** 2) + from.line + to.line;
   };
   const noise = (): number => (random() < 0.02 ? 5 : 1) * (1 + 0.1 * random()); // now and then an answer is late

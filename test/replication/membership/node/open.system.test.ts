@@ -19,10 +19,10 @@ async function openMember(name: string, options: Partial<OpenMembershipOptions> 
 }
 
 /** Intervals short enough to detect a crash, and for a displaced member to retry, within a second. */
-const HASTY = { probeIntervalMs: 40, probeTimeoutMs: 20, healIntervalMs: 50 };
+const FAST_INTERVALS = { probeIntervalMs: 40, probeTimeoutMs: 20, healIntervalMs: 50 };
 
 /** Adds a member with a later start time than this process, so that it wins name conflicts. */
-async function joinLater(name: string, seed: GroupMember): Promise<{ address: string; crash(): Promise<void> }> {
+async function joinAsNewer(name: string, seed: GroupMember): Promise<{ address: string; crash(): Promise<void> }> {
   const transport = await openGossipTransport({ id: name, cluster: 'quorate', listen: LOOPBACK });
   const gpid = { ip: '127.0.0.1', port: portOf(transport.address), startTimeUs: 2 ** 52, pid: 1 };
   const member = new Membership({ transport, gpid });
@@ -137,7 +137,7 @@ describe('openMembership', () => {
 
   it("includes the holder's address and a remedy in a name conflict error", async () => {
     const a = await openMember('a');
-    const { address } = await joinLater('b', a);
+    const { address } = await joinAsNewer('b', a);
     const b = await openMember('b', { seeds: [a.transport.address] });
     await expect(b.ready()).rejects.toMatchObject({
       code: 'same-id',
@@ -147,7 +147,7 @@ describe('openMembership', () => {
 
   it('does not take a name from a newer, live member', async () => {
     const a = await openMember('a');
-    const { address } = await joinLater('b', a);
+    const { address } = await joinAsNewer('b', a);
     await once(await openMember('b', { seeds: [a.transport.address] }), 'conflict');
     expect(a.member('b')?.address).toBe(address);
     expect(a.transport.status().peers).toMatchObject([{ id: 'b', address }]);
@@ -155,25 +155,25 @@ describe('openMembership', () => {
 
   it('rejects `join()` with `same-id` while its name is taken', async () => {
     const a = await openMember('a');
-    await joinLater('b', a);
+    await joinAsNewer('b', a);
     const b = await openMember('b', { seeds: [a.transport.address] });
     await once(b, 'conflict');
     await expect(b.join(['a'], { timeoutMs: 1 })).rejects.toMatchObject({ code: 'same-id' });
   });
 
   it('joins automatically once the member that held its name fails', async () => {
-    const a = await openMember('a', HASTY);
-    const holder = await joinLater('b', a);
-    const b = await openMember('b', { ...HASTY, seeds: [a.transport.address] });
+    const a = await openMember('a', FAST_INTERVALS);
+    const holder = await joinAsNewer('b', a);
+    const b = await openMember('b', { ...FAST_INTERVALS, seeds: [a.transport.address] });
     await once(b, 'conflict');
     await Promise.all([seenAt(a, b.transport.address), holder.crash()]);
   });
 
   it('rejoins once the process that took its name fails', async () => {
-    const a = await openMember('a', HASTY);
-    const b = await openMember('b', { ...HASTY, seeds: [a.transport.address] });
+    const a = await openMember('a', FAST_INTERVALS);
+    const b = await openMember('b', { ...FAST_INTERVALS, seeds: [a.transport.address] });
     await b.ready();
-    const [holder] = await Promise.all([joinLater('b', a), once(b, 'conflict')]);
+    const [holder] = await Promise.all([joinAsNewer('b', a), once(b, 'conflict')]);
     await Promise.all([seenAt(a, b.transport.address), holder.crash()]);
   });
 

@@ -7,7 +7,7 @@ import { Seeds } from '../../../../src/replication/membership/node/seeds.js';
 import { VirtualTime } from '../../../support/virtual-time.js';
 
 /** Members on a virtual clock. `web` has one seed, and always draws the longest backoff. */
-export class Scene extends VirtualTime {
+export class SeedScenario extends VirtualTime {
   readonly network = new MemoryNetwork({ clock: this.clock, latencyMs: 1 });
   /** The member that responds at the seed address. */
   holder: string | null = null;

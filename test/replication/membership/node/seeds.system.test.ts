@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { Scene } from './seeds-setup.js';
+import { SeedScenario } from './seeds-setup.js';
 
 describe('a member whose seed is gone', () => {
   it.each([
@@ -7,7 +7,7 @@ describe('a member whose seed is gone', () => {
     ['another', 500],
     ['seed', 600_000],
   ])('finds %s at the seed address within 3 s if alone, after a downtime of %d ms', async (name, downMs) => {
-    const scene = new Scene();
+    const scene = new SeedScenario();
     const seed = scene.startSeed();
     const web = await scene.startWeb();
     await scene.settled(seed.membership.leave());
@@ -19,7 +19,7 @@ describe('a member whose seed is gone', () => {
   });
 
   it('polls the seed promptly once its last peer leaves', async () => {
-    const scene = new Scene();
+    const scene = new SeedScenario();
     const seed = scene.startSeed();
     const web = await scene.startWeb();
     const other = scene.start('other');
@@ -36,7 +36,7 @@ describe('a member whose seed is gone', () => {
   });
 
   it('polls the seed rarely while it has other peers', async () => {
-    const scene = new Scene();
+    const scene = new SeedScenario();
     const seed = scene.startSeed();
     await scene.startWeb();
     await scene.settled(scene.start('other').membership.join(['seed']));

@@ -3,11 +3,11 @@ import { pauseInBackground } from '../../../../src/base/waiting/index.js';
 import { QuorateError } from '../../../../src/entries/core.js';
 import { checkSeeds, Seeds } from '../../../../src/replication/membership/node/seeds.js';
 import { catchWarnings } from '../../../support/warnings.js';
-import { Scene } from './seeds-setup.js';
+import { SeedScenario } from './seeds-setup.js';
 
 describe('a member whose seed is gone', () => {
   it('does not rejoin after leaving, even if the seed returns', async () => {
-    const scene = new Scene();
+    const scene = new SeedScenario();
     const seed = scene.startSeed();
     const web = await scene.startWeb();
     await scene.settled(seed.membership.leave());
@@ -23,7 +23,7 @@ it.each([
   [false, [{ code: 'no-seed' }]],
   [true, []],
 ])('reports `no-seed` once, unless `ready()` was called (called: %s)', async (asks, expected) => {
-  const [scene, warnings] = [new Scene(), catchWarnings()];
+  const [scene, warnings] = [new SeedScenario(), catchWarnings()];
   const { membership, crash } = scene.start('web');
   onTestFinished(crash);
   const platform = { clock: scene.clock, random: () => 0.5 };
@@ -34,7 +34,7 @@ it.each([
 });
 
 it('a member resets its backoff when a seed returns after a long outage', async () => {
-  const scene = new Scene();
+  const scene = new SeedScenario();
   const first = scene.startSeed();
   await scene.startWeb();
   await scene.settled(first.membership.leave());
@@ -53,7 +53,7 @@ it('a member resets its backoff when a seed returns after a long outage', async 
 describe('a member with several seeds', () => {
   /** Each address is also its member's name. `silent` never responds, and `twin` has this member's name. */
   function start(addresses: readonly string[]) {
-    const scene = new Scene();
+    const scene = new SeedScenario();
     const warnings = catchWarnings();
     const { membership, crash } = scene.start('web');
     onTestFinished(crash);
@@ -113,7 +113,7 @@ describe('a member with several seeds', () => {
 });
 
 it("joins members that appear later under a seed's DNS name", async () => {
-  const scene = new Scene();
+  const scene = new SeedScenario();
   const members = ['web', 'a', 'b'].map((name) => scene.start(name));
   for (const { crash } of members) onTestFinished(crash);
   const [{ membership }, records] = [members[0]!, ['web']];

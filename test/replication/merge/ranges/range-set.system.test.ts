@@ -5,13 +5,13 @@ import { RangeSet } from 'quorate/merge/ranges';
 import { budget } from '../../../support/budget.js';
 
 /** Reference implementation: recomputes the sum of a range from scratch. Also checks the keys that `set` lists. */
-function twinOf(set: RangeSet, versions: ReadonlyMap<string, string>, from: string, to: string | null): unknown {
-  const lone = new RangeSet();
+function naiveSum(set: RangeSet, versions: ReadonlyMap<string, string>, from: string, to: string | null): unknown {
+  const fresh = new RangeSet();
   const keys = [...versions.keys()].filter((key) => key >= from && (to === null || key < to)).sort();
-  for (const key of keys) lone.set(key, versions.get(key)!);
+  for (const key of keys) fresh.set(key, versions.get(key)!);
   expect(Array.from(set.entries(from, to), ({ key }) => key)).toEqual(keys);
   let [high, low] = [0, 0];
-  for (const entry of lone.entries('', null)) [high, low] = [(high + entry.high) >>> 0, (low + entry.low) >>> 0];
+  for (const entry of fresh.entries('', null)) [high, low] = [(high + entry.high) >>> 0, (low + entry.low) >>> 0];
   return { count: keys.length, high, low };
 }
 
@@ -31,7 +31,7 @@ describe('RangeSet', () => {
       }
       if (i % 400 !== 0) continue;
       const [from, to] = [draw(), draw()].sort() as [string, string];
-      for (const end of [to, null]) expect(set.sum(from, end)).toEqual(twinOf(set, versions, from, end));
+      for (const end of [to, null]) expect(set.sum(from, end)).toEqual(naiveSum(set, versions, from, end));
       expect(set.size).toBe(versions.size);
     }
   });

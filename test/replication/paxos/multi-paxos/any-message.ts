@@ -6,7 +6,7 @@ import type { LogEntry, MultiPaxosRecord, Vote } from '../../../../src/replicati
 import type { MultiPaxosMessage } from '../../../../src/replication/paxos/multi-paxos/messages.js';
 
 const count = fc.oneof(fc.nat({ max: 20 }), fc.maxSafeNat());
-const place = fc.integer({ min: 1, max: Number.MAX_SAFE_INTEGER - 1 });
+const logIndex = fc.integer({ min: 1, max: Number.MAX_SAFE_INTEGER - 1 });
 const nodeId = fc.stringMatching(/^[\x21-\x7e]{1,8}$/).filter(isNodeId);
 const identity = fc.string({ minLength: 1, maxLength: 64 });
 /** Biased towards a few values, so that equal ballots occur. */
@@ -22,9 +22,9 @@ const membership: fc.Arbitrary<Membership> = fc
   .uniqueArray(learnerOrVoter, { selector: ({ id }) => id, minLength: 1, maxLength: 5 })
   .map(([first, ...rest]) => {
     const all = [{ ...first!, votes: true }, ...rest].sort((a, b) => (a.id < b.id ? -1 : 1));
-    const those = (votes: boolean): Member[] =>
+    const membersWhere = (votes: boolean): Member[] =>
       all.filter((member) => member.votes === votes).map(({ id, address }) => ({ id, address }));
-    return { voters: those(true), learners: those(false) };
+    return { voters: membersWhere(true), learners: membersWhere(false) };
   });
 
 /** An entry's type and data, without its index and ballot. */
@@ -40,7 +40,7 @@ function highest(...ballots: readonly Ballot[]): Ballot {
 }
 
 const vote: fc.Arbitrary<Vote> = fc
-  .record({ content, index: place, proposedIn: ballot, acceptedIn: ballot })
+  .record({ content, index: logIndex, proposedIn: ballot, acceptedIn: ballot })
   .map(({ content, index, proposedIn, acceptedIn }) => {
     const entry: LogEntry = { ...content, index, ballot: proposedIn };
     return { ballot: highest(proposedIn, acceptedIn), entry };
@@ -54,20 +54,20 @@ const accept = fc
     chosenIndex: count,
     round: count,
   })
-  .map(({ first, contents, chosenIndex, round, ...own }): MultiPaxosMessage => {
+  .map(({ first, contents, chosenIndex, round, ...rest }): MultiPaxosMessage => {
     const entries = contents.map(({ content, ballot }, i): LogEntry => ({ ...content, index: first + i, ballot }));
-    const ballot = highest(own.ballot, ...entries.map((entry) => entry.ballot));
+    const ballot = highest(rest.ballot, ...entries.map((entry) => entry.ballot));
     return { type: 'accept', ballot, entries, chosenIndex, round };
   });
 
 const promised = fc
   .record({ ballot, from: fc.integer({ min: 1, max: 1e9 }), votes: fc.array(vote, { maxLength: 4 }), gap: fc.nat(3) })
-  .map(({ from, votes: unplaced, gap, ...own }): MultiPaxosMessage => {
-    const votes = unplaced.map(({ ballot, entry }, i) => ({
+  .map(({ from, votes: unindexed, gap, ...rest }): MultiPaxosMessage => {
+    const votes = unindexed.map(({ ballot, entry }, i) => ({
       ballot,
       entry: { ...entry, index: from + i * (gap + 1) + gap },
     }));
-    const ballot = highest(own.ballot, ...votes.map((vote) => vote.ballot));
+    const ballot = highest(rest.ballot, ...votes.map((vote) => vote.ballot));
     const next = votes.length === 0 || gap === 0 ? null : votes.at(-1)!.entry.index + gap;
     return { type: 'promised', ballot, from, votes, next };
   });
@@ -78,7 +78,7 @@ const type = <T extends string>(name: T): fc.Arbitrary<T> => fc.constant(name);
 export const message: fc.Arbitrary<MultiPaxosMessage> = fc.oneof(
   accept,
   fc.record({ type: type('accepted'), ballot, acceptedIndex: count, round: count }),
-  fc.record({ type: type('prepare'), ballot, from: place }),
+  fc.record({ type: type('prepare'), ballot, from: logIndex }),
   promised,
   fc
     .tuple(ballot, ballot)
@@ -87,9 +87,9 @@ export const message: fc.Arbitrary<MultiPaxosMessage> = fc.oneof(
       const promised = highest(a, b);
       return { type: 'refused', ballot: promised === a ? b : a, promised };
     }),
-  fc.record({ type: type('truncated'), ballot, snapshotIndex: place }),
-  fc.record({ type: type('readIndex'), ask: place, incarnation: count }),
-  fc.record({ type: type('readIndexReply'), ask: place, incarnation: count, index: count }),
+  fc.record({ type: type('truncated'), ballot, snapshotIndex: logIndex }),
+  fc.record({ type: type('readIndex'), ask: logIndex, incarnation: count }),
+  fc.record({ type: type('readIndexReply'), ask: logIndex, incarnation: count, index: count }),
   fc.record({ type: type('introduction'), identity }),
   fc.record({ type: type('introductionReply'), identity, known: identity }),
 );
@@ -97,7 +97,7 @@ export const message: fc.Arbitrary<MultiPaxosMessage> = fc.oneof(
 /** Any record that a node may write. */
 export const record: fc.Arbitrary<MultiPaxosRecord> = fc.oneof(
   fc
-    .record({ vote, number: place, chosenIndex: count })
+    .record({ vote, number: logIndex, chosenIndex: count })
     .map(({ vote, number, chosenIndex }): MultiPaxosRecord => ({ type: 'vote', number, chosenIndex, ...vote })),
   fc.record({ type: type('ballots'), promised: fc.option(ballot), begun: fc.option(ballot), chosenIndex: count }),
   fc.record({ type: type('founding'), membership, identity, admitted: fc.boolean() }),

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Ballot, LogEntry, MultiPaxosMessage } from '../../../../src/entries/paxos/core.js';
-import { founding, Member } from './script.js';
+import { bootstrapRecords, Member } from './script.js';
 
 const ballot = (round: number, proposer: string): Ballot => ({ round, proposer });
 const entry = (index: number, proposedIn: Ballot, value = index): LogEntry => {
@@ -17,7 +17,7 @@ const first = ballot(1, 'a');
 
 /** Returns a member that leads in the very first ballot. */
 function leader(options: ConstructorParameters<typeof Member>[1] = {}): Member {
-  return new Member(founding(), options).campaign().stores().hears('b', promised(first)).stores();
+  return new Member(bootstrapRecords(), options).campaign().flush().receive('b', promised(first)).flush();
 }
 
 describe('Multi-Paxos proposer', () => {
@@ -29,21 +29,21 @@ describe('Multi-Paxos proposer', () => {
   });
 
   it('does not count a promise that was made to an earlier ballot', () => {
-    const member = new Member().campaign().stores().campaign().stores();
-    member.hears('b', promised(first));
+    const member = new Member().campaign().flush().campaign().flush();
+    member.receive('b', promised(first));
     expect(member.state.role).toBe('candidate');
-    member.hears('b', promised(ballot(2, 'a')));
+    member.receive('b', promised(ballot(2, 'a')));
     expect(member.state.role).toBe('leader');
   });
 
   it('does not count acceptances of an earlier ballot towards choosing an entry', () => {
-    const member = leader().does({ type: 'propose', id: 1, payloads: [Uint8Array.of(1)] });
-    member.stores().hears('b', { type: 'refused', ballot: first, promised: ballot(1, 'b') });
+    const member = leader().command({ type: 'propose', id: 1, payloads: [Uint8Array.of(1)] });
+    member.flush().receive('b', { type: 'refused', ballot: first, promised: ballot(1, 'b') });
     const second = ballot(2, 'a');
-    member.stores().hears('b', promised(second)).stores();
+    member.flush().receive('b', promised(second)).flush();
     expect(member.state).toMatchObject({ role: 'leader', ballot: second });
-    expect(member.hears('c', accepted(first, 1)).state.chosenIndex).toBe(0);
-    expect(member.hears('c', accepted(second, 1)).state.chosenIndex).toBe(1);
+    expect(member.receive('c', accepted(first, 1)).state.chosenIndex).toBe(0);
+    expect(member.receive('c', accepted(second, 1)).state.chosenIndex).toBe(1);
   });
 
   it('counts its lease from when it sent the heartbeat, not from the answer', () => {
@@ -52,8 +52,8 @@ describe('Multi-Paxos proposer', () => {
     member
       .at(sentAt)
       .at(sentAt + 400)
-      .hears('b', accepted(first, 0, member.state.round));
-    const read = (at: number): unknown => member.at(at).does({ type: 'read', id: at }).outputs[0]?.output.type;
+      .receive('b', accepted(first, 0, member.state.round));
+    const read = (at: number): unknown => member.at(at).command({ type: 'read', id: at }).outputs[0]?.output.type;
     expect(read(sentAt + 499)).toBe('readable');
     expect(read(sentAt + 1001)).toBeUndefined();
   });
@@ -67,14 +67,14 @@ describe('first command of a Multi-Paxos log', () => {
   /** Returns the payloads that a new leader proposes after `b` reports these votes. */
   const proposedAfter = (...found: LogEntry[]): unknown[] => {
     const votes = found.map((vote) => ({ ballot: vote.ballot, entry: vote }));
-    const member = new Member().does({ type: 'firstCommand', data: begin }).campaign().stores();
-    member.hears('b', { type: 'promised', ballot: first, from: 1, votes, next: null });
+    const member = new Member().command({ type: 'firstCommand', data: begin }).campaign().flush();
+    member.receive('b', { type: 'promised', ballot: first, from: 1, votes, next: null });
     return payloads(member);
   };
 
   it('precedes a command proposed immediately after the election', () => {
-    const member = new Member().does({ type: 'firstCommand', data: begin }).campaign().stores();
-    member.hears('b', promised(first)).does({ type: 'propose', id: 1, payloads: [Uint8Array.of(1)] });
+    const member = new Member().command({ type: 'firstCommand', data: begin }).campaign().flush();
+    member.receive('b', promised(first)).command({ type: 'propose', id: 1, payloads: [Uint8Array.of(1)] });
     expect(payloads(member)).toEqual([100, 1]);
   });
 
@@ -89,43 +89,43 @@ describe('first command of a Multi-Paxos log', () => {
 
 describe('Multi-Paxos acceptor', () => {
   it('accepts entries in a ballot higher than its promised ballot', () => {
-    const member = new Member().hears('b', { type: 'prepare', ballot: ballot(1, 'b'), from: 1 }).stores();
-    member.hears('c', accept(2, 'c', entry(1, ballot(2, 'c'))));
+    const member = new Member().receive('b', { type: 'prepare', ballot: ballot(1, 'b'), from: 1 }).flush();
+    member.receive('c', accept(2, 'c', entry(1, ballot(2, 'c'))));
     expect(member.messages.map(({ message }) => message)).toEqual([accepted(ballot(2, 'c'), 1)]);
   });
 
   it('treats accepting in a ballot as promising that ballot', () => {
-    const member = new Member().hears('c', accept(2, 'c', entry(1, ballot(2, 'c')))).stores();
-    member.hears('b', accept(1, 'b', entry(1, ballot(1, 'b'))));
+    const member = new Member().receive('c', accept(2, 'c', entry(1, ballot(2, 'c')))).flush();
+    member.receive('b', accept(1, 'b', entry(1, ballot(1, 'b'))));
     expect(member.messages[0]!.message).toEqual({ type: 'refused', ballot: ballot(1, 'b'), promised: ballot(2, 'c') });
   });
 
   it('replies only once its promise or votes are durable', () => {
-    const member = new Member().hears('b', { type: 'prepare', ballot: ballot(1, 'b'), from: 1 });
+    const member = new Member().receive('b', { type: 'prepare', ballot: ballot(1, 'b'), from: 1 });
     expect(member.messages.map(({ after }) => after)).toEqual([1]);
-    member.stores().hears('b', accept(1, 'b', entry(1, ballot(1, 'b')), entry(2, ballot(1, 'b'))));
+    member.flush().receive('b', accept(1, 'b', entry(1, ballot(1, 'b')), entry(2, ballot(1, 'b'))));
     expect(member.messages.map(({ after }) => after)).toEqual([3]);
   });
 
   it.each(['while it runs', 'after a restart'])(
     'reports the ballot in which it accepted an entry, not the proposing ballot, %s',
     (when) => {
-      const member = new Member().hears('b', accept(2, 'b', entry(1, ballot(1, 'c')))).stores();
+      const member = new Member().receive('b', accept(2, 'b', entry(1, ballot(1, 'c')))).flush();
       const told = when === 'while it runs' ? member.at(5000) : new Member(member.records);
-      told.hears('c', { type: 'prepare', ballot: ballot(3, 'c'), from: 1 });
+      told.receive('c', { type: 'prepare', ballot: ballot(3, 'c'), from: 1 });
       const votes = [{ ballot: ballot(2, 'b'), entry: entry(1, ballot(1, 'c')) }];
       expect(told.messages.at(-1)!.message).toMatchObject({ type: 'promised', votes });
     },
   );
 
   it('does not vote with a new journal until all peers confirm they know no earlier journal', () => {
-    const member = new Member(founding(false));
+    const member = new Member(bootstrapRecords(false));
     const prepare: MultiPaxosMessage = { type: 'prepare', ballot: ballot(1, 'b'), from: 1 };
-    expect(member.hears('b', prepare).messages).toEqual([]);
-    member.hears('b', { type: 'introductionReply', identity: 'mine', known: 'mine' });
-    expect(member.hears('b', prepare).messages).toEqual([]);
-    member.hears('c', { type: 'introductionReply', identity: 'mine', known: 'lost' });
+    expect(member.receive('b', prepare).messages).toEqual([]);
+    member.receive('b', { type: 'introductionReply', identity: 'mine', known: 'mine' });
+    expect(member.receive('b', prepare).messages).toEqual([]);
+    member.receive('c', { type: 'introductionReply', identity: 'mine', known: 'lost' });
     expect(member.outputs.map(({ output }) => output)).toContainEqual({ type: 'denied', by: 'c' });
-    expect(member.hears('b', prepare).messages).toEqual([]);
+    expect(member.receive('b', prepare).messages).toEqual([]);
   });
 });

@@ -5,7 +5,7 @@ import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
 import { CheckpointTransfers } from '../../../../src/replication/paxos/multi-paxos/checkpoints.js';
 import { resolveNodeOptions } from '../../../../src/replication/paxos/multi-paxos/node-options.js';
 import { snapshotHeader } from '../../../../src/replication/paxos/multi-paxos/record-codec.js';
-import { forgetful, partsOf } from '../../log/house-scenes.js';
+import { noopStateMachine, memoryNodeOptions } from '../../log/house-scenes.js';
 
 describe("fetching a peer's checkpoint", () => {
   const membership = { voters: [{ id: 'a', address: null }], learners: [] };
@@ -18,8 +18,8 @@ describe("fetching a peer's checkpoint", () => {
     ['is malformed', 'text', 'other than a piece'],
   ])('stores nothing when the checkpoint %s', async (_, piece, message) => {
     const network = new MemoryNetwork();
-    const parts = partsOf('a', ['a'], network);
-    const transfers = new CheckpointTransfers(resolveNodeOptions({ ...parts, stateMachine: forgetful }));
+    const parts = memoryNodeOptions('a', ['a'], network);
+    const transfers = new CheckpointTransfers(resolveNodeOptions({ ...parts, stateMachine: noopStateMachine }));
     await using other = openRequests(network.transport('b').channel('multi-paxos/checkpoints'), {
       handler: () => piece,
     });
@@ -34,7 +34,11 @@ describe("fetching a peer's checkpoint", () => {
 it('isSending() stays true for one election timeout after a checkpoint chunk is requested', async () => {
   const network = new MemoryNetwork();
   const clock = new VirtualClock();
-  const options = resolveNodeOptions({ ...partsOf('a', ['a'], network), clock, stateMachine: forgetful });
+  const options = resolveNodeOptions({
+    ...memoryNodeOptions('a', ['a'], network),
+    clock,
+    stateMachine: noopStateMachine,
+  });
   const transfers = new CheckpointTransfers(options);
   await using other = openRequests(network.transport('b').channel('multi-paxos/checkpoints'));
   await other.request('a', 0);

@@ -47,7 +47,7 @@ export interface Setup {
 }
 
 /** Counts events to show that the runs exercised the protocol: an idle cluster violates no invariant. */
-export class Seen {
+export class MultiPaxosStats {
   elections = 0;
   chosen = 0;
   noops = 0;
@@ -79,7 +79,7 @@ export class MultiPaxosCluster implements Scenario<
 > {
   readonly #paxos: PaxosModule;
   readonly #setup: Setup;
-  readonly #seen: Seen;
+  readonly #stats: MultiPaxosStats;
   readonly #log: LogEntry[] = [];
   /** The last applied index of each node. */
   readonly #applied = new Map<NodeId, number>();
@@ -88,37 +88,37 @@ export class MultiPaxosCluster implements Scenario<
   readonly #storing = new Set<NodeId>();
   readonly #proposed = new Set<number>([readNumber(FIRST_COMMAND)]);
   readonly #reads = new Map<number, number>();
-  readonly #foundings = new Map<NodeId, number>();
+  readonly #bootstrapCounts = new Map<NodeId, number>();
   #leader: Host | null = null;
   #next = 0;
   #starts = 0;
 
-  constructor(paxos: PaxosModule, setup: Setup, seen: Seen) {
+  constructor(paxos: PaxosModule, setup: Setup, stats: MultiPaxosStats) {
     this.#paxos = paxos;
     this.#setup = setup;
-    this.#seen = seen;
+    this.#stats = stats;
   }
 
   start(id: NodeId, disk: Disk): MultiPaxosMachine {
     const paxos = this.#paxos;
     const { founders, options } = this.#setup;
-    const own = { ...options, id, incarnation: ++this.#starts };
-    const state = paxos.initialMultiPaxosState(own);
+    const nodeOptions = { ...options, id, incarnation: ++this.#starts };
+    const state = paxos.initialMultiPaxosState(nodeOptions);
     state.firstCommand = FIRST_COMMAND;
     const blank = disk.records.length === 0 && disk.checkpoint === null;
-    if (blank && founders.includes(id)) disk.records.push(...this.#found(id));
+    if (blank && founders.includes(id)) disk.records.push(...this.#bootstrapRecords(id));
     if (disk.checkpoint !== null) paxos.replayMultiPaxosSnapshot(state, disk.checkpoint);
     for (const record of disk.records) paxos.replayMultiPaxos(state, record);
     this.#applied.set(id, disk.checkpoint?.index ?? 0);
     this.#disks.set(id, disk);
     this.#storing.delete(id);
-    const machine = paxos.createMultiPaxos(own, state);
-    if (this.#setup.small) this.#dropWhatIsTooLarge(id, machine, this.#setup.small);
+    const machine = paxos.createMultiPaxos(nodeOptions, state);
+    if (this.#setup.small) this.#dropOversized(id, machine, this.#setup.small);
     return machine;
   }
 
   /** Simulates a transport size limit: drops oversized messages and reports the limit to the machine. */
-  #dropWhatIsTooLarge(id: NodeId, machine: MultiPaxosMachine, small: NonNullable<Setup['small']>): void {
+  #dropOversized(id: NodeId, machine: MultiPaxosMachine, small: NonNullable<Setup['small']>): void {
     const [step, take] = [machine.step.bind(machine), machine.take.bind(machine)];
     const others = id === small.node ? [...this.#setup.founders, ...this.#setup.spares] : [small.node];
     let now = 0;
@@ -144,10 +144,10 @@ export class MultiPaxosCluster implements Scenario<
   }
 
   /** Returns the bootstrap records for a member's new or wiped disk. */
-  #found(id: NodeId): MultiPaxosRecord[] {
+  #bootstrapRecords(id: NodeId): MultiPaxosRecord[] {
     const { founders, founded } = this.#setup;
-    const count = (this.#foundings.get(id) ?? 0) + 1;
-    this.#foundings.set(id, count);
+    const count = (this.#bootstrapCounts.get(id) ?? 0) + 1;
+    this.#bootstrapCounts.set(id, count);
     const voters = founders.map((voter) => ({ id: voter, address: null }));
     const membership: Membership = { voters, learners: [] };
     const admitted = founded && count === 1;
@@ -159,9 +159,9 @@ export class MultiPaxosCluster implements Scenario<
   }
 
   /** Sends most commands to the leader, and the rest to any host. */
-  command(anybody: Host, random: Random): null {
+  command(anyHost: Host, random: Random): null {
     const leader = random() < 0.8 ? this.#leader : null;
-    const host = leader?.up === true ? leader : anybody;
+    const host = leader?.up === true ? leader : anyHost;
     host.command(this.#request(host, random));
     return null;
   }
@@ -206,7 +206,7 @@ export class MultiPaxosCluster implements Scenario<
       case 'apply':
         return this.#apply(host, output.entries);
       case 'snapshotNeeded':
-        this.#seen.needed++;
+        this.#stats.needed++;
         return host.command({ type: 'snapshot', index: this.#indexToCover(host) });
       case 'readLog':
         return this.#readLog(host, output);
@@ -217,12 +217,12 @@ export class MultiPaxosCluster implements Scenario<
       case 'fetchCheckpoint':
         return this.#fetchCheckpoint(host, output);
       case 'membersChanged':
-        this.#seen.changes++;
+        this.#stats.changes++;
         return;
       case 'role':
         if (output.role !== 'leader') return;
         this.#leader = host;
-        this.#seen.elections++;
+        this.#stats.elections++;
         return;
       default: // other outputs need no handling
     }
@@ -249,8 +249,8 @@ export class MultiPaxosCluster implements Scenario<
       if (entry.data !== FIRST_COMMAND) throw new InvariantViolation(`the log begins with ${nameOf(entry)}`);
     }
     this.#log.push(entry);
-    this.#seen.chosen++;
-    if (entry.type === 'noop') this.#seen.noops++;
+    this.#stats.chosen++;
+    if (entry.type === 'noop') this.#stats.noops++;
     if (entry.type === 'command' && !this.#proposed.has(readNumber(entry.data))) {
       throw new InvariantViolation(`nobody proposed ${nameOf(entry)}`);
     }
@@ -264,7 +264,7 @@ export class MultiPaxosCluster implements Scenario<
   }
 
   #readable({ id, index }: MultiPaxosOutput & { type: 'readable' }): void {
-    this.#seen.reads++;
+    this.#stats.reads++;
     const least = this.#reads.get(id)!;
     if (index < least) throw new InvariantViolation(`a read sees ${index} entries of ${least}`);
   }
@@ -273,7 +273,7 @@ export class MultiPaxosCluster implements Scenario<
     const { index, firstIndex } = header;
     if (this.#storing.has(host.id)) return;
     this.#replace(host, header, keepFrom, carry, () => {
-      this.#seen.snapshots++;
+      this.#stats.snapshots++;
       host.command({ type: 'compacted', index, firstIndex });
     });
   }
@@ -286,7 +286,7 @@ export class MultiPaxosCluster implements Scenario<
     const { index, membership } = theirs;
     const header = { index, firstIndex: index + 1, voteCount: keepFrom - 1, membership };
     this.#replace(host, header, keepFrom, carry, () => {
-      this.#seen.installed++;
+      this.#stats.installed++;
       if (this.#applied.get(host.id)! > index) throw new InvariantViolation(`${host.id} goes back to ${index}`);
       this.#applied.set(host.id, index);
       host.command({ type: 'installed', index, membership }, 2);
@@ -312,14 +312,14 @@ export class MultiPaxosCluster implements Scenario<
   }
 
   healed(hosts: readonly Host[]): void {
-    const living = hosts.filter((host) => host.state().admitted);
-    if (!this.#canRecover(living)) return;
-    this.#seen.recovered++;
-    const leaders = living.filter((host) => host.state().role === 'leader');
+    const survivors = hosts.filter((host) => host.state().admitted);
+    if (!this.#canRecover(survivors)) return;
+    this.#stats.recovered++;
+    const leaders = survivors.filter((host) => host.state().role === 'leader');
     if (leaders.length !== 1) throw new InvariantViolation(`${leaders.length} nodes lead after all is healed`);
     const { voters, learners } = leaders[0]!.state().memberships.at(-1)!.data;
     const members = idsOf(voters, learners);
-    for (const { id } of living) {
+    for (const { id } of survivors) {
       const applied = this.#applied.get(id)!;
       if (!members.includes(id) || applied === this.#log.length) continue;
       throw new InvariantViolation(`${id} has ${applied} of ${this.#log.length}`);
@@ -327,12 +327,12 @@ export class MultiPaxosCluster implements Scenario<
   }
 
   /** Whether the surviving hosts form a quorum in every membership that may apply: chosen, known or still in a log. */
-  #canRecover(living: readonly Host[]): boolean {
-    const ids = living.map(({ id }) => id);
+  #canRecover(survivors: readonly Host[]): boolean {
+    const ids = survivors.map(({ id }) => id);
     const { quorums = majorities } = this.#setup.options;
-    const voted = living.flatMap((host) => host.state().log.entries);
+    const voted = survivors.flatMap((host) => host.state().log.entries);
     const entries = [...this.#log, ...voted].filter((entry) => entry?.type === 'membership');
-    const known = living.map((host) => host.state().memberships.at(-1)!);
+    const known = survivors.map((host) => host.state().memberships.at(-1)!);
     const oldest = Math.min(...known.filter(({ index }) => index > 0).map(({ index }) => index));
     return [...known, ...entries.filter(({ index }) => index >= oldest)].every(({ data: { voters } }) => {
       if (voters.length === 0) return true;

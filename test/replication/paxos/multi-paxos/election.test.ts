@@ -6,7 +6,7 @@ import type {
   MultiPaxosRecord,
   Vote,
 } from '../../../../src/entries/paxos/core.js';
-import { founding, leaderOf, Member } from './script.js';
+import { bootstrapRecords, leaderOf, Member } from './script.js';
 
 const first: Ballot = { round: 1, proposer: 'a' };
 const old: Ballot = { round: 1, proposer: 'Z' };
@@ -21,40 +21,40 @@ const types = ({ messages }: Member): string[] => messages.map(({ message }) => 
 describe('Multi-Paxos candidacy', () => {
   it('a member does not campaign while its disk is stalled', () => {
     const entries: LogEntry[] = [vote(1).entry];
-    const member = new Member(founding(), { stalledWriteMs: 500 });
-    member.hears('b', { type: 'accept', ballot: { round: 1, proposer: 'b' }, entries, chosenIndex: 0, round: 0 });
+    const member = new Member(bootstrapRecords(), { stalledWriteMs: 500 });
+    member.receive('b', { type: 'accept', ballot: { round: 1, proposer: 'b' }, entries, chosenIndex: 0, round: 0 });
     expect(types(member.campaign())).toEqual([]);
   });
 
   it('a member does not campaign while it fetches a checkpoint', () => {
     const ballot: Ballot = { round: 1, proposer: 'b' };
-    const member = new Member().hears('b', { type: 'accept', ballot, entries: [], chosenIndex: 0, round: 1 });
-    member.hears('b', { type: 'truncated', ballot, snapshotIndex: 9 });
+    const member = new Member().receive('b', { type: 'accept', ballot, entries: [], chosenIndex: 0, round: 1 });
+    member.receive('b', { type: 'truncated', ballot, snapshotIndex: 9 });
     expect(types(member.campaign())).toEqual([]);
   });
 
   it('a member does not campaign before it is admitted', () => {
-    expect(types(new Member(founding(false)).campaign())).not.toContain('prepare');
+    expect(types(new Member(bootstrapRecords(false)).campaign())).not.toContain('prepare');
   });
 
   it('a candidate steps down if it is missing more entries than fit in memory', () => {
-    const member = new Member().campaign().stores();
-    expect(member.hears('b', promised(1, null, vote(2_000_000))).state.role).toBe('follower');
+    const member = new Member().campaign().flush();
+    expect(member.receive('b', promised(1, null, vote(2_000_000))).state.role).toBe('follower');
   });
 });
 
 describe('Multi-Paxos candidate receiving votes in chunks', () => {
   it('requests the next chunk immediately, and resets its election timer', () => {
-    const member = new Member().campaign().stores();
+    const member = new Member().campaign().flush();
     const { election } = member.state.timers;
-    member.at(election - 1).hears('b', promised(1, 2, vote(1)));
+    member.at(election - 1).receive('b', promised(1, 2, vote(1)));
     expect(member.messages).toMatchObject([{ to: 'b', message: { type: 'prepare', from: 2 } }]);
     expect(member.state.timers.election).toBeGreaterThan(election);
   });
 
   it('does not become leader while a chunk is missing', () => {
-    const member = new Member().campaign().stores();
-    member.hears('b', promised(1, 2, vote(1))).hears('b', promised(3, null, vote(3)));
+    const member = new Member().campaign().flush();
+    member.receive('b', promised(1, 2, vote(1))).receive('b', promised(3, null, vote(3)));
     expect(member.state.role).toBe('candidate');
   });
 });
@@ -63,17 +63,20 @@ describe('new Multi-Paxos leader', () => {
   it('re-proposes no entries after a recovered membership change', () => {
     const voters = ['a', 'b'].map((id) => ({ id, address: null }));
     const change: LogEntry = { type: 'membership', index: 1, ballot: old, data: { voters, learners: [] } };
-    const member = new Member().campaign().stores();
-    member.hears('b', promised(1, null, { ballot: old, entry: change }, vote(2)));
+    const member = new Member().campaign().flush();
+    member.receive('b', promised(1, null, { ballot: old, entry: change }, vote(2)));
     expect(member.state.log.entries.map((entry) => entry?.type)).toEqual(['membership']);
   });
 
   it('promises its own ballot, and refuses lower ballots', () => {
-    const member = new Member([...founding(), { type: 'ballots', promised: null, begun: first, chosenIndex: 0 }]);
+    const member = new Member([
+      ...bootstrapRecords(),
+      { type: 'ballots', promised: null, begun: first, chosenIndex: 0 },
+    ]);
     const ballot: Ballot = { round: 2, proposer: 'a' };
-    member.campaign().stores().hears('b', { type: 'promised', ballot, from: 1, votes: [], next: null });
+    member.campaign().flush().receive('b', { type: 'promised', ballot, from: 1, votes: [], next: null });
     const lower: Ballot = { round: 1, proposer: 'b' };
-    member.hears('b', { type: 'accept', ballot: lower, entries: [vote(1).entry], chosenIndex: 0, round: 0 });
+    member.receive('b', { type: 'accept', ballot: lower, entries: [vote(1).entry], chosenIndex: 0, round: 0 });
     expect(types(member)).toContain('refused');
     expect(member.state.role).toBe('leader');
   });
@@ -91,14 +94,14 @@ describe('new Multi-Paxos leader', () => {
     const member = leaderOf();
     member
       .at(member.state.timers.heartbeat)
-      .hears('b', { type: 'accepted', ballot: first, acceptedIndex: 0, round: 1 });
-    member.does({ type: 'changeMembers', id: 1, change: { type: 'remove', member: 'c' } });
-    member.does({ type: 'propose', id: 2, payloads: [Uint8Array.of(7)] }).stores();
-    member.hears('b', { type: 'accepted', ballot: first, acceptedIndex: 1, round: 0 });
+      .receive('b', { type: 'accepted', ballot: first, acceptedIndex: 0, round: 1 });
+    member.command({ type: 'changeMembers', id: 1, change: { type: 'remove', member: 'c' } });
+    member.command({ type: 'propose', id: 2, payloads: [Uint8Array.of(7)] }).flush();
+    member.receive('b', { type: 'accepted', ballot: first, acceptedIndex: 1, round: 0 });
     for (const round of [2, 3]) {
       const ballot: Ballot = { round, proposer: 'a' };
-      member.stores().hears('b', { type: 'promised', ballot, from: 2, votes: [], next: null });
-      member.hears('b', { type: 'refused', ballot, promised: { round, proposer: 'b' } });
+      member.flush().receive('b', { type: 'promised', ballot, from: 2, votes: [], next: null });
+      member.receive('b', { type: 'refused', ballot, promised: { round, proposer: 'b' } });
     }
     const { entries } = member.state.log;
     expect(entries.map((entry) => entry?.type)).toEqual(['membership', 'command']);
@@ -114,21 +117,21 @@ it.each([
     return { ballot, entry: { type: 'command', index: 1, ballot, data: Uint8Array.of(round) } };
   };
   const member = new Member([
-    ...founding(),
+    ...bootstrapRecords(),
     { type: 'vote', number: 1, chosenIndex: 0, ...voteIn(own) },
     { type: 'ballots', promised: voteIn(3).ballot, begun: null, chosenIndex: 0 },
   ])
     .campaign()
-    .stores();
-  member.hears('b', { type: 'promised', ballot: member.state.ballot!, from: 1, votes: [voteIn(other)], next: null });
+    .flush();
+  member.receive('b', { type: 'promised', ballot: member.state.ballot!, from: 1, votes: [voteIn(other)], next: null });
   expect(member.state).toMatchObject({ role: 'leader', log: { entries: [{ data: Uint8Array.of(kept) }] } });
 });
 
 it('a candidate ignores a promise from a non-member', () => {
   const member = new Member()
     .campaign()
-    .stores()
-    .hears('x', promised(1, null, vote(1)));
+    .flush()
+    .receive('x', promised(1, null, vote(1)));
   expect(member.state).toMatchObject({ role: 'candidate', reported: [] });
 });
 
@@ -143,7 +146,7 @@ it.each([
     { type: 'founding', membership, identity: 'mine', admitted: true },
     { type: 'ballots', promised: proposer === null ? null : { round: 1, proposer }, begun: null, chosenIndex: 0 },
   ];
-  expect(new Member(records, { leaseReads }).does({ type: 'leadIfAlone' }).state.role).toBe(role);
+  expect(new Member(records, { leaseReads }).command({ type: 'leadIfAlone' }).state.role).toBe(role);
 });
 
 it.each([
@@ -153,6 +156,6 @@ it.each([
   const ballot = { round: 1, proposer: 'b' };
   const voters = ['a', 'b', 'c'].map((id) => ({ id, address: null }));
   const entries: LogEntry[] = [{ type: 'membership', index: 1, ballot, data: { voters, learners: [] } }];
-  const member = new Member([]).hears('b', { type: 'accept', ballot, entries, chosenIndex: 5, round: 0 }).stores();
-  expect(types(member.hears('b', { type: 'prepare', ballot: { round: 2, proposer: 'b' }, from }))).toEqual(answers);
+  const member = new Member([]).receive('b', { type: 'accept', ballot, entries, chosenIndex: 5, round: 0 }).flush();
+  expect(types(member.receive('b', { type: 'prepare', ballot: { round: 2, proposer: 'b' }, from }))).toEqual(answers);
 });

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Ballot, MultiPaxosCommand, MultiPaxosMessage } from '../../../../src/entries/paxos/core.js';
-import { leaderOf, told, type Member } from './script.js';
+import { leaderOf, outputsOfType, type Member } from './script.js';
 
 const first: Ballot = { round: 1, proposer: 'a' };
 const accepted = (acceptedIndex: number, round = 0, ballot = first): MultiPaxosMessage => {
@@ -16,11 +16,11 @@ const remove = (id: number, member: string): MultiPaxosCommand => {
 /** Advances to the next heartbeat and delivers the reply from `b`. */
 const beat = (member: Member, acceptedIndex: number, ballot = first): Member => {
   member.at(member.state.timers.heartbeat);
-  return member.hears('b', accepted(acceptedIndex, member.state.round, ballot));
+  return member.receive('b', accepted(acceptedIndex, member.state.round, ballot));
 };
 /** Delivers a heartbeat from a leader with a higher ballot. */
 const depose = (member: Member): Member => {
-  return member.hears('b', {
+  return member.receive('b', {
     type: 'accept',
     ballot: { round: 9, proposer: 'b' },
     entries: [],
@@ -31,19 +31,19 @@ const depose = (member: Member): Member => {
 
 describe('deposed Multi-Paxos leader', () => {
   it('refuses pending reads and a membership change that has not started', () => {
-    const member = leaderOf().does({ type: 'read', id: 1 }).does(remove(2, 'c'));
-    expect(told(depose(member), 'refused').map(({ id }) => id)).toEqual([1, 2]);
+    const member = leaderOf().command({ type: 'read', id: 1 }).command(remove(2, 'c'));
+    expect(outputsOfType(depose(member), 'refused').map(({ id }) => id)).toEqual([1, 2]);
   });
 
   it('reports a proposed membership change as `lost`, and refuses proposals queued behind it', () => {
-    const member = beat(leaderOf(), 0).does(remove(1, 'c')).does(propose(2));
+    const member = beat(leaderOf(), 0).command(remove(1, 'c')).command(propose(2));
     depose(member);
-    expect(told(member, 'lost').map(({ id }) => id)).toEqual([1]);
-    expect(told(member, 'refused').map(({ id }) => id)).toEqual([2]);
+    expect(outputsOfType(member, 'lost').map(({ id }) => id)).toEqual([1]);
+    expect(outputsOfType(member, 'refused').map(({ id }) => id)).toEqual([2]);
   });
 
   it('drops its lease and resets `openBytes`', () => {
-    const member = beat(leaderOf({ leaseReads: true }), 0).does(propose(1));
+    const member = beat(leaderOf({ leaseReads: true }), 0).command(propose(1));
     expect(member.state.leaseUntil).toBeGreaterThan(0);
     member.at(member.state.timers.heartbeat);
     expect(depose(member).state).toMatchObject({ leaseUntil: -Infinity, rounds: [], openBytes: 0 });
@@ -52,49 +52,49 @@ describe('deposed Multi-Paxos leader', () => {
 
 describe('Multi-Paxos leader changing membership', () => {
   it('makes one change at a time', () => {
-    const member = leaderOf().does(remove(1, 'c')).does(remove(2, 'b'));
-    expect(told(member, 'refused')).toMatchObject([{ id: 2, reason: 'changing' }]);
+    const member = leaderOf().command(remove(1, 'c')).command(remove(2, 'b'));
+    expect(outputsOfType(member, 'refused')).toMatchObject([{ id: 2, reason: 'changing' }]);
   });
 
   it('reports a cancelled change as `lost`, because it may still take effect', () => {
-    const member = leaderOf().does(remove(1, 'c')).does({ type: 'cancelChange', id: 1 });
-    expect(told(member, 'lost')).toEqual([{ type: 'lost', id: 1 }]);
+    const member = leaderOf().command(remove(1, 'c')).command({ type: 'cancelChange', id: 1 });
+    expect(outputsOfType(member, 'lost')).toEqual([{ type: 'lost', id: 1 }]);
   });
 
   it('waits for a new member to catch up before promoting it to voter', () => {
     const member = beat(leaderOf(), 0);
     const change = { type: 'add', member: { id: 'd', address: null }, as: 'voter' } as const;
-    member.does({ type: 'changeMembers', id: 1, change }).stores().hears('b', accepted(1));
+    member.command({ type: 'changeMembers', id: 1, change }).flush().receive('b', accepted(1));
     const ballot: Ballot = { round: 2, proposer: 'a' };
-    member.stores().hears('b', { type: 'promised', ballot, from: 2, votes: [], next: null });
+    member.flush().receive('b', { type: 'promised', ballot, from: 2, votes: [], next: null });
     const steps = (): number => member.records.filter((one) => one.type === 'vote').length;
     beat(beat(member, 1, ballot), 1, ballot);
     expect(steps()).toBe(1);
-    member.hears('d', accepted(1, member.state.round, ballot));
+    member.receive('d', accepted(1, member.state.round, ballot));
     expect(steps()).toBe(2);
   });
 
   it('has no open bytes left once a change completes', () => {
-    const member = beat(leaderOf(), 0).does(remove(1, 'c')).stores().hears('b', accepted(1));
+    const member = beat(leaderOf(), 0).command(remove(1, 'c')).flush().receive('b', accepted(1));
     const ballot: Ballot = { round: 2, proposer: 'a' };
-    member.stores().hears('b', { type: 'promised', ballot, from: 2, votes: [], next: null }).stores();
+    member.flush().receive('b', { type: 'promised', ballot, from: 2, votes: [], next: null }).flush();
     expect(member.state).toMatchObject({ role: 'leader', openBytes: 0 });
   });
 });
 
 describe('`maxOpenBytes` on a Multi-Paxos leader', () => {
-  const refused = (member: Member): unknown[] => told(member, 'refused').map(({ reason }) => reason);
+  const refused = (member: Member): unknown[] => outputsOfType(member, 'refused').map(({ reason }) => reason);
 
   it('accepts proposals up to the limit, then refuses with `overloaded`', () => {
-    const member = leaderOf({ maxOpenBytes: 1000 }).does(propose(1, 500)).does(propose(2, 500));
+    const member = leaderOf({ maxOpenBytes: 1000 }).command(propose(1, 500)).command(propose(2, 500));
     expect(refused(member)).toEqual([]);
-    expect(refused(member.does(propose(3)))).toEqual(['overloaded']);
+    expect(refused(member.command(propose(3)))).toEqual(['overloaded']);
   });
 
   it('accepts a single proposal larger than the limit', () => {
-    const member = leaderOf({ maxOpenBytes: 1000 }).does(propose(1, 5000));
+    const member = leaderOf({ maxOpenBytes: 1000 }).command(propose(1, 5000));
     expect(refused(member)).toEqual([]);
-    expect(refused(member.does(propose(2)))).toEqual(['overloaded']);
+    expect(refused(member.command(propose(2)))).toEqual(['overloaded']);
   });
 });
 
@@ -102,20 +102,20 @@ describe('Multi-Paxos leader receiving `accepted`', () => {
   const peer = ({ state }: Member) => state.peers.find(({ id }) => id === 'b');
 
   it('does not advance the chosen index beyond its last proposal', () => {
-    const member = leaderOf().does(propose(1)).stores().hears('b', accepted(9)).hears('c', accepted(9));
+    const member = leaderOf().command(propose(1)).flush().receive('b', accepted(9)).receive('c', accepted(9));
     expect(member.state.chosenIndex).toBe(1);
   });
 
   it("does not roll back a peer's progress on a stale reply", () => {
-    const member = leaderOf().does(propose(1)).does(propose(2));
-    member.hears('b', accepted(2, 2)).hears('b', accepted(1, 1)).hears('b', accepted(1));
+    const member = leaderOf().command(propose(1)).command(propose(2));
+    member.receive('b', accepted(2, 2)).receive('b', accepted(1, 1)).receive('b', accepted(1));
     expect(peer(member)).toMatchObject({ acceptedIndex: 2, round: 2 });
   });
 
   it('sends a new chosen index to a member only once', () => {
-    const member = beat(leaderOf(), 0).does(propose(1)).stores().hears('b', accepted(1));
+    const member = beat(leaderOf(), 0).command(propose(1)).flush().receive('b', accepted(1));
     expect(member.messages).toMatchObject([{ to: 'b', message: { chosenIndex: 1 } }]);
-    expect(member.does({ type: 'applied', index: 1 }).messages).toEqual([]);
+    expect(member.command({ type: 'applied', index: 1 }).messages).toEqual([]);
   });
 });
 
@@ -123,13 +123,13 @@ describe('Multi-Paxos leader with no log entries in memory', () => {
   /** `c` lacks the only entry. */
   const behind = (): Member => {
     return beat(leaderOf({ logMemoryBytes: 0 }), 0)
-      .does(propose(1))
-      .stores()
-      .hears('b', accepted(1));
+      .command(propose(1))
+      .flush()
+      .receive('b', accepted(1));
   };
   /** Returns the log reads requested during the next two heartbeats. */
   const read = (member: Member): unknown[] => {
-    return [1, 2].flatMap(() => told(member.at(member.state.timers.heartbeat), 'readLog'));
+    return [1, 2].flatMap(() => outputsOfType(member.at(member.state.timers.heartbeat), 'readLog'));
   };
 
   it('runs one log read at a time for a lagging member', () => {
@@ -140,7 +140,7 @@ describe('Multi-Paxos leader with no log entries in memory', () => {
     const member = behind();
     read(member);
     const entry = { type: 'command', index: 1, ballot: first, data: new Uint8Array(36) } as const;
-    member.does({ type: 'logRead', reader: 'c', entries: [entry] });
+    member.command({ type: 'logRead', reader: 'c', entries: [entry] });
     expect(member.messages).toMatchObject([{ to: 'c', message: { entries: [{ index: 1 }] } }]);
     expect(read(member)).toMatchObject([{ reader: 'c', from: 1 }]);
   });
@@ -148,67 +148,70 @@ describe('Multi-Paxos leader with no log entries in memory', () => {
 
 it('a leader pipelines up to eight messages to a member that is far behind', () => {
   const member = beat(leaderOf({ maxAcceptBytes: 1 }), 0);
-  for (let index = 1; index <= 20; index++) member.does(propose(index)).stores().hears('b', accepted(index));
+  for (let index = 1; index <= 20; index++) member.command(propose(index)).flush().receive('b', accepted(index));
   const toC = (): unknown[] => {
     return member.messages.flatMap(({ to, message }) =>
       to === 'c' && message.type === 'accept' ? message.entries.map(({ index }) => index) : [],
     );
   };
-  member.hears('c', accepted(0, 1));
+  member.receive('c', accepted(0, 1));
   expect(toC()).toEqual([1, 2, 3, 4, 5, 6, 7, 8]);
-  member.hears('c', accepted(3));
+  member.receive('c', accepted(3));
   expect(toC()).toEqual([9, 10, 11]);
 });
 
 it('a leader promises nothing to a candidate', () => {
-  const member = leaderOf().hears('c', { type: 'prepare', ballot: { round: 9, proposer: 'c' }, from: 1 });
+  const member = leaderOf().receive('c', { type: 'prepare', ballot: { round: 9, proposer: 'c' }, from: 1 });
   expect(member.state).toMatchObject({ role: 'leader', promised: first });
 });
 
 it('a leader steps down once no quorum has answered for an election timeout', () => {
   const member = leaderOf();
-  member.at(member.state.timers.quorum - 1).hears('b', accepted(0, 1));
+  member.at(member.state.timers.quorum - 1).receive('b', accepted(0, 1));
   expect(member.at(member.state.timers.quorum).state.role).toBe('leader');
   expect(member.at(member.state.timers.quorum).state.role).toBe('follower');
 });
 
 it("a deposed leader refuses its own pending calls, but not a follower's read request", () => {
-  const member = beat(leaderOf(), 0).does(remove(1, 'c')).does({ type: 'read', id: 2 });
-  member.hears('b', { type: 'readIndex', ask: 7, incarnation: 1 });
-  member.does({ type: 'read', id: 3 }).does(propose(4)).does(propose(5));
-  expect(told(depose(member), 'refused').map(({ id }) => id)).toEqual([2, 3, 4, 5]);
+  const member = beat(leaderOf(), 0).command(remove(1, 'c')).command({ type: 'read', id: 2 });
+  member.receive('b', { type: 'readIndex', ask: 7, incarnation: 1 });
+  member.command({ type: 'read', id: 3 }).command(propose(4)).command(propose(5));
+  expect(outputsOfType(depose(member), 'refused').map(({ id }) => id)).toEqual([2, 3, 4, 5]);
 });
 
 it('a responsive new member is promoted to voter only once it has all chosen entries', () => {
   const change = { type: 'add', member: { id: 'd', address: null }, as: 'voter' } as const;
   const ballot = { round: 2, proposer: 'a' };
-  const member = beat(leaderOf(), 0).does({ type: 'changeMembers', id: 1, change }).stores().hears('b', accepted(1));
-  member.stores().hears('b', { type: 'promised', ballot, from: 2, votes: [], next: null });
+  const member = beat(leaderOf(), 0)
+    .command({ type: 'changeMembers', id: 1, change })
+    .flush()
+    .receive('b', accepted(1));
+  member.flush().receive('b', { type: 'promised', ballot, from: 2, votes: [], next: null });
   beat(member, 1, ballot);
-  expect(member.hears('d', accepted(0, 1, ballot)).state.acceptedIndex).toBe(1);
-  expect(member.hears('d', accepted(1, 1, ballot)).state.acceptedIndex).toBe(2);
+  expect(member.receive('d', accepted(0, 1, ballot)).state.acceptedIndex).toBe(1);
+  expect(member.receive('d', accepted(1, 1, ballot)).state.acceptedIndex).toBe(2);
 });
 
 it('entries read from the journal are not sent to a member that has since acknowledged them', () => {
   const member = beat(leaderOf({ logMemoryBytes: 0 }), 0)
-    .does(propose(1))
-    .stores()
-    .hears('b', accepted(1));
-  expect(told(member.hears('c', accepted(0, 1)), 'readLog')).toHaveLength(1);
+    .command(propose(1))
+    .flush()
+    .receive('b', accepted(1));
+  expect(outputsOfType(member.receive('c', accepted(0, 1)), 'readLog')).toHaveLength(1);
   const entries = [{ type: 'command', index: 1, ballot: first, data: new Uint8Array(36) }] as const;
-  expect(member.hears('c', accepted(1)).does({ type: 'logRead', reader: 'c', entries }).messages).toEqual([]);
+  expect(member.receive('c', accepted(1)).command({ type: 'logRead', reader: 'c', entries }).messages).toEqual([]);
 });
 
 describe('reads that are pending when a leader of Multi-Paxos starts a new ballot', () => {
   const read = (member: Member): Member => {
-    for (const id of [11, 12, 13]) member.does({ type: 'read', id });
+    for (const id of [11, 12, 13]) member.command({ type: 'read', id });
     return member;
   };
   const readableAt = (index: number): unknown[] => [11, 12, 13].map((id) => ({ type: 'readable', id, index }));
   const second: Ballot = { round: 2, proposer: 'a' };
   const withoutC = (member: Member): Member => {
-    member.does(remove(1, 'c')).stores().hears('b', accepted(1)).stores();
-    return member.hears('b', { type: 'promised', ballot: second, from: 2, votes: [], next: null }).stores();
+    member.command(remove(1, 'c')).flush().receive('b', accepted(1)).flush();
+    return member.receive('b', { type: 'promised', ballot: second, from: 2, votes: [], next: null }).flush();
   };
 
   it.each([false, true])('the reads see entries chosen earlier by another leader (leaseReads: %s)', (leaseReads) => {
@@ -216,25 +219,25 @@ describe('reads that are pending when a leader of Multi-Paxos starts a new ballo
     const ballot: Ballot = { round: 6, proposer: 'a' };
     const entry = { type: 'command', index: 1, ballot: other, data: Uint8Array.of(1) } as const;
     const member = read(leaderOf({ leaseReads }));
-    member.hears('b', { type: 'refused', ballot: first, promised: other }).stores();
-    member.hears('b', { type: 'promised', ballot, from: 1, votes: [{ ballot: other, entry }], next: null }).stores();
-    expect([1, 2, 3, 4, 5].flatMap(() => told(beat(member, 1, ballot), 'readable'))).toEqual(readableAt(1));
+    member.receive('b', { type: 'refused', ballot: first, promised: other }).flush();
+    member.receive('b', { type: 'promised', ballot, from: 1, votes: [{ ballot: other, entry }], next: null }).flush();
+    expect([1, 2, 3, 4, 5].flatMap(() => outputsOfType(beat(member, 1, ballot), 'readable'))).toEqual(readableAt(1));
   });
 
   it('the reads are confirmed within two heartbeats, however many the old ballot had', () => {
     const member = leaderOf();
     for (let count = 0; count < 20; count++) beat(member, 0);
     withoutC(read(member));
-    expect([1, 2].flatMap(() => told(beat(member, 1, second), 'readable'))).toEqual(readableAt(1));
+    expect([1, 2].flatMap(() => outputsOfType(beat(member, 1, second), 'readable'))).toEqual(readableAt(1));
   });
 
   it('the reads are confirmed even if no other member is left to reply', () => {
     const member = read(beat(withoutC(beat(leaderOf(), 0)), 1, second));
-    member.does(remove(2, 'b')).stores();
+    member.command(remove(2, 'b')).flush();
     expect([
-      ...told(member.hears('b', accepted(2, 0, second)), 'readable'),
-      ...told(member.stores(), 'readable'),
-      ...told(member.at(member.state.timers.heartbeat), 'readable'),
+      ...outputsOfType(member.receive('b', accepted(2, 0, second)), 'readable'),
+      ...outputsOfType(member.flush(), 'readable'),
+      ...outputsOfType(member.at(member.state.timers.heartbeat), 'readable'),
     ]).toEqual(readableAt(2));
   });
 });

@@ -7,7 +7,7 @@ import type {
   MultiPaxosRecord,
   Vote,
 } from '../../../../src/entries/paxos/core.js';
-import { founding, Member } from './script.js';
+import { bootstrapRecords, Member } from './script.js';
 
 const first: Ballot = { round: 1, proposer: 'a' };
 const promised = (ballot: Ballot, from = 1, ...votes: readonly Vote[]): MultiPaxosMessage => {
@@ -29,12 +29,12 @@ const outputsOf = (member: Member, type: string): unknown[] =>
 
 /** Returns a member that leads in the very first ballot. */
 function leader(): Member {
-  return new Member().campaign().stores().hears('b', promised(first)).stores();
+  return new Member().campaign().flush().receive('b', promised(first)).flush();
 }
 
 describe('Multi-Paxos member', () => {
   it('promises only after the promise is durable', () => {
-    const { messages } = new Member().hears('b', prepare('b'));
+    const { messages } = new Member().receive('b', prepare('b'));
     expect(messages).toMatchObject([{ to: 'b', message: { type: 'promised', votes: [] }, after: 1 }]);
   });
 
@@ -46,18 +46,18 @@ describe('Multi-Paxos member', () => {
       chosenIndex: 0,
       round: 1,
     } as const;
-    expect(new Member().hears('b', heartbeat).hears('c', prepare('c')).messages).toEqual([]);
-    const started = new Member(founding(), { leaseReads: true, electionTimeoutMs: 100 });
-    expect(started.hears('c', prepare('c')).messages).toEqual([]);
-    expect(started.at(100).hears('c', prepare('c')).messages).toMatchObject([{ message: { type: 'promised' } }]);
+    expect(new Member().receive('b', heartbeat).receive('c', prepare('c')).messages).toEqual([]);
+    const started = new Member(bootstrapRecords(), { leaseReads: true, electionTimeoutMs: 100 });
+    expect(started.receive('c', prepare('c')).messages).toEqual([]);
+    expect(started.at(100).receive('c', prepare('c')).messages).toMatchObject([{ message: { type: 'promised' } }]);
   });
 
   it('ignores a ballot whose proposer is not the sender', () => {
-    expect(new Member().hears('c', prepare('b')).messages).toEqual([]);
+    expect(new Member().receive('c', prepare('b')).messages).toEqual([]);
   });
 
   it('makes no promise without a known membership, since it may have lost its journal', () => {
-    expect(new Member([]).hears('b', prepare('b')).messages).toEqual([]);
+    expect(new Member([]).receive('b', prepare('b')).messages).toEqual([]);
   });
 
   it('stops accepting at `maxOpenBytes` of unflushed entries, and resumes after a flush', () => {
@@ -65,10 +65,10 @@ describe('Multi-Paxos member', () => {
     const accept = (index: number): MultiPaxosMessage => {
       return { type: 'accept', ballot, entries: [large(index, ballot)], chosenIndex: 0, round: 0 };
     };
-    const member = new Member(founding(), { maxOpenBytes: 1000 });
-    for (const index of [1, 2, 3, 4]) member.hears('b', accept(index));
+    const member = new Member(bootstrapRecords(), { maxOpenBytes: 1000 });
+    for (const index of [1, 2, 3, 4]) member.receive('b', accept(index));
     expect(member.state.acceptedIndex).toBe(2);
-    expect(member.stores().hears('b', accept(3)).state.acceptedIndex).toBe(3);
+    expect(member.flush().receive('b', accept(3)).state.acceptedIndex).toBe(3);
   });
 
   it('sends one `accepted` for a batch of messages, after all their votes are durable', () => {
@@ -76,8 +76,8 @@ describe('Multi-Paxos member', () => {
     const accept = (index: number): MultiPaxosMessage => {
       return { type: 'accept', ballot, entries: [large(index, ballot)], chosenIndex: 0, round: 0 };
     };
-    const member = new Member().hears('b', accept(1)).stores();
-    const { messages, state } = member.hears('b', accept(2), accept(3));
+    const member = new Member().receive('b', accept(1)).flush();
+    const { messages, state } = member.receive('b', accept(2), accept(3));
     expect(messages).toEqual([{ to: 'b', message: accepted(ballot, 3), after: state.writeCount }]);
   });
 
@@ -88,11 +88,11 @@ describe('Multi-Paxos member', () => {
     const from = (proposer: string, round: number, chosenIndex: number): MultiPaxosMessage => {
       return { type: 'accept', ballot: { round, proposer }, entries: [], chosenIndex, round: 1 };
     };
-    const member = new Member().hears('b', { type: 'accept', ballot, entries: [change], chosenIndex: 1, round: 1 });
-    expect(member.hears('c', from('c', 2, 0)).state.leader).toBe('b');
-    expect(member.hears('c', from('c', 3, 1)).state.leader).toBe('c'); // `c` knows of the change, so the new members elected it
-    member.hears('d', from('d', 4, 0)).at(9999);
-    expect(member.hears('c', from('c', 5, 0)).state.leader).toBe('c'); // no other leader is alive
+    const member = new Member().receive('b', { type: 'accept', ballot, entries: [change], chosenIndex: 1, round: 1 });
+    expect(member.receive('c', from('c', 2, 0)).state.leader).toBe('b');
+    expect(member.receive('c', from('c', 3, 1)).state.leader).toBe('c'); // `c` knows of the change, so the new members elected it
+    member.receive('d', from('d', 4, 0)).at(9999);
+    expect(member.receive('c', from('c', 5, 0)).state.leader).toBe('c'); // no other leader is alive
   });
 
   it('keeps its leader and pending reads when that leader starts a new ballot', () => {
@@ -103,31 +103,31 @@ describe('Multi-Paxos member', () => {
       chosenIndex: 0,
       round: 1,
     };
-    const member = new Member().hears('b', heartbeat).does({ type: 'read', id: 1 }).hears('b', prepare('b'));
+    const member = new Member().receive('b', heartbeat).command({ type: 'read', id: 1 }).receive('b', prepare('b'));
     expect(member.state.leader).toBe('b');
     expect(outputsOf(member, 'refused')).toEqual([]);
   });
 
   it('stores a snapshot only once all entries that it covers are durable locally', () => {
-    const member = leader().does(propose(1));
-    for (const from of ['b', 'c']) member.hears(from, accepted(first, 1)); // chosen by the other two members
+    const member = leader().command(propose(1));
+    for (const from of ['b', 'c']) member.receive(from, accepted(first, 1)); // chosen by the other two members
     expect(member.state.lastApplied).toBe(1);
-    expect(outputsOf(member.does({ type: 'snapshot', index: 1 }), 'checkpoint')).toEqual([]);
-    expect(outputsOf(member.stores(), 'checkpoint')).toMatchObject([{ header: { index: 1 } }]);
+    expect(outputsOf(member.command({ type: 'snapshot', index: 1 }), 'checkpoint')).toEqual([]);
+    expect(outputsOf(member.flush(), 'checkpoint')).toMatchObject([{ header: { index: 1 } }]);
   });
 });
 
 describe('Multi-Paxos leader', () => {
   it('holds proposals until a membership change is chosen and the new members have promised', () => {
     const member = leader();
-    member.at(member.state.timers.heartbeat).hears('b', accepted(first, 0, 1)); // confirms that a quorum knows the current membership
-    member.does({ type: 'changeMembers', id: 1, change: { type: 'remove', member: 'c' } });
-    expect(outputsOf(member.does(propose(2)), 'accepted')).toEqual([]);
-    member.stores();
-    expect(outputsOf(member.hears('b', accepted(first, 1)), 'accepted')).toEqual([]);
+    member.at(member.state.timers.heartbeat).receive('b', accepted(first, 0, 1)); // confirms that a quorum knows the current membership
+    member.command({ type: 'changeMembers', id: 1, change: { type: 'remove', member: 'c' } });
+    expect(outputsOf(member.command(propose(2)), 'accepted')).toEqual([]);
+    member.flush();
+    expect(outputsOf(member.receive('b', accepted(first, 1)), 'accepted')).toEqual([]);
     const second: Ballot = { round: 2, proposer: 'a' };
     expect(member.state.ballot).toEqual(second);
-    expect(outputsOf(member.hears('b', promised(second, 2)), 'accepted')).toEqual([
+    expect(outputsOf(member.receive('b', promised(second, 2)), 'accepted')).toEqual([
       { type: 'accepted', id: 2, index: 2, ballot: second },
     ]);
   });
@@ -139,8 +139,8 @@ describe('Multi-Paxos leader', () => {
     };
     const member = new Member()
       .campaign()
-      .stores()
-      .hears('b', promised(first, 1, old(1), old(3)));
+      .flush()
+      .receive('b', promised(first, 1, old(1), old(3)));
     expect(member.state.log.entries).toMatchObject([
       { type: 'command', data: Uint8Array.of(1) },
       { type: 'noop', ballot: first },
@@ -151,22 +151,22 @@ describe('Multi-Paxos leader', () => {
   it('counts re-proposed entries towards `maxOpenBytes` until they are chosen and durable', () => {
     const ballot = { round: 1, proposer: 'Z' };
     const votes = [1, 2].map((index): Vote => ({ ballot, entry: large(index, ballot) }));
-    const member = new Member(founding(), { maxOpenBytes: 1000 }).campaign().stores();
-    member.hears('b', promised(first, 1, ...votes));
-    expect(outputsOf(member.does(propose(1)), 'refused')).toMatchObject([{ reason: 'overloaded' }]);
-    member.stores().hears('b', accepted(first, 2));
+    const member = new Member(bootstrapRecords(), { maxOpenBytes: 1000 }).campaign().flush();
+    member.receive('b', promised(first, 1, ...votes));
+    expect(outputsOf(member.command(propose(1)), 'refused')).toMatchObject([{ reason: 'overloaded' }]);
+    member.flush().receive('b', accepted(first, 2));
     expect(member.state.openBytes).toBe(0);
-    expect(outputsOf(member.does(propose(2)), 'accepted')).toMatchObject([{ index: 3 }]);
+    expect(outputsOf(member.command(propose(2)), 'accepted')).toMatchObject([{ index: 3 }]);
   });
 });
 
 describe('Multi-Paxos leader with a restarted follower', () => {
   it('resends the entries that the follower has lost', () => {
-    const member = leader().does(propose(1)).does(propose(2));
+    const member = leader().command(propose(1)).command(propose(2));
     /** Returns the indexes sent to `b` at the next heartbeat. `b` replies with `acceptedIndex`. */
     const beat = (acceptedIndex: number): number[] => {
       const { messages } = member.at(member.state.timers.heartbeat);
-      member.hears('b', accepted(first, acceptedIndex, member.state.round));
+      member.receive('b', accepted(first, acceptedIndex, member.state.round));
       const forB = messages.filter(({ to }) => to === 'b').map(({ message }) => message);
       return forB.flatMap((message) => (message.type === 'accept' ? message.entries : [])).map(({ index }) => index);
     };
@@ -180,12 +180,12 @@ describe('Multi-Paxos leader serving `readIndex` requests', () => {
   it("merges a member's repeated requests until the recovered entries are chosen", () => {
     const ballot: Ballot = { round: 1, proposer: 'Z' };
     const found: Vote = { ballot, entry: large(1, ballot) };
-    const member = new Member(founding(), { maxPendingReads: 2 })
+    const member = new Member(bootstrapRecords(), { maxPendingReads: 2 })
       .campaign()
-      .stores()
-      .hears('b', promised(first, 1, found));
-    for (let ask = 1; ask <= 20; ask++) member.hears('b', { type: 'readIndex', ask, incarnation: 5 });
-    for (let ask = 1; ask <= 20; ask++) member.hears('b', { type: 'readIndex', ask, incarnation: 6 }); // after a restart
+      .flush()
+      .receive('b', promised(first, 1, found));
+    for (let ask = 1; ask <= 20; ask++) member.receive('b', { type: 'readIndex', ask, incarnation: 5 });
+    for (let ask = 1; ask <= 20; ask++) member.receive('b', { type: 'readIndex', ask, incarnation: 6 }); // after a restart
     expect(member.state.reads).toMatchObject([
       { from: 'b', id: 20, incarnation: 5 },
       { from: 'b', id: 20, incarnation: 6 },
@@ -206,24 +206,24 @@ describe('Multi-Paxos leader when a partitioned minority rejoins', () => {
       { type: 'founding', membership: { voters, learners: [] }, identity: 'mine', admitted: true },
       { type: 'introduced' },
     ];
-    const member = new Member(records).campaign().stores();
-    return member.hears('b', promised(first)).hears('c', promised(first)).stores();
+    const member = new Member(records).campaign().flush();
+    return member.receive('b', promised(first)).receive('c', promised(first)).flush();
   }
 
   it("moves above the minority's highest promised ballot, even if that is reported last", () => {
     const member = leaderOfFive()
-      .hears('d', refused(first, 4))
-      .hears('d', refused(first, 8))
-      .hears('d', refused(fifth, 8));
+      .receive('d', refused(first, 4))
+      .receive('d', refused(first, 8))
+      .receive('d', refused(fifth, 8));
     expect(member.state).toMatchObject({ leader: 'a', ballot: { round: 9 } });
-    for (const from of ['b', 'c']) member.hears(from, promised({ round: 9, proposer: 'a' }));
+    for (const from of ['b', 'c']) member.receive(from, promised({ round: 9, proposer: 'a' }));
     expect(member.state.role).toBe('leader');
   });
 
   it('steps down after an election timeout without a quorum of promises, despite new refusals', () => {
-    const member = leaderOfFive().hears('d', refused(first, 4));
+    const member = leaderOfFive().receive('d', refused(first, 4));
     const { election } = member.state.timers;
-    member.at(election - 1).hears('d', refused(fifth, 8));
+    member.at(election - 1).receive('d', refused(fifth, 8));
     expect(member.state.leader).toBe('a');
     expect(member.at(election).state.leader).toBeNull();
   });
@@ -237,11 +237,11 @@ describe('Multi-Paxos leader with a slow disk', () => {
   function leads(seconds: number, writing: number): boolean {
     const member = leader();
     const written = member.state.writeCount;
-    for (let id = 1; id <= 10; id++) member.does(propose(id));
+    for (let id = 1; id <= 10; id++) member.command(propose(id));
     const begin = member.state.timers.quorum - 1000;
     for (let second = 1; second <= seconds; second++) {
-      member.at(begin + second * 1000 - 1).hears('b', accepted(first, 0, second));
-      if (second <= writing) member.stores(written + second);
+      member.at(begin + second * 1000 - 1).receive('b', accepted(first, 0, second));
+      if (second <= writing) member.flush(written + second);
       member.at(begin + second * 1000);
     }
     return member.state.role === 'leader';
@@ -257,7 +257,7 @@ describe('Multi-Paxos leader with a slow disk', () => {
       { type: 'founding', membership: { voters, learners: [] }, identity: 'mine', admitted: true },
       { type: 'introduced' },
     ];
-    const member = new Member(alone).campaign().does(propose(1));
+    const member = new Member(alone).campaign().command(propose(1));
     for (let i = 0; i < 9; i++) member.at(member.state.timers.quorum);
     expect(member.state.role).toBe('leader');
   });

@@ -3,7 +3,7 @@ import { choose } from '../../../../src/entries/quorum.js';
 import { canReach } from '../../../../src/replication/paxos/multi-paxos/membership.js';
 import { machineStatus, diagnosticsOf } from '../../../../src/replication/paxos/multi-paxos/node-status.js';
 import { resolveOptions } from '../../../../src/replication/paxos/multi-paxos/options.js';
-import { leaderOf, Member, told } from './script.js';
+import { leaderOf, Member, outputsOfType } from './script.js';
 
 const votersOf = (ids: string) => ({ voters: [...ids].map((id) => ({ id, address: null })), learners: [] });
 
@@ -28,19 +28,21 @@ it.each([
 });
 
 it('the status shows a membership change in progress', () => {
-  const { state } = leaderOf().does({ type: 'changeMembers', id: 1, change: { type: 'remove', member: 'c' } });
+  const { state } = leaderOf().command({ type: 'changeMembers', id: 1, change: { type: 'remove', member: 'c' } });
   expect(machineStatus('a', state, 0).changing).toBe(true);
 });
 
 describe('Multi-Paxos member', () => {
   it('refuses a membership change when it is not the leader', () => {
-    const member = new Member().does({ type: 'changeMembers', id: 1, change: { type: 'remove', member: 'c' } });
-    expect(told(member, 'refused')).toMatchObject([{ id: 1, reason: 'notLeader' }]);
+    const member = new Member().command({ type: 'changeMembers', id: 1, change: { type: 'remove', member: 'c' } });
+    expect(outputsOfType(member, 'refused')).toMatchObject([{ id: 1, reason: 'notLeader' }]);
   });
 
   it('keeps a membership change running when `cancelChange` names a different id', () => {
     const change = { type: 'add', member: { id: 'd', address: null }, as: 'voter' } as const;
-    const leader = leaderOf().does({ type: 'changeMembers', id: 2, change }).does({ type: 'cancelChange', id: 1 });
-    expect([told(leader, 'lost'), leader.state.change?.id]).toEqual([[], 2]);
+    const leader = leaderOf()
+      .command({ type: 'changeMembers', id: 2, change })
+      .command({ type: 'cancelChange', id: 1 });
+    expect([outputsOfType(leader, 'lost'), leader.state.change?.id]).toEqual([[], 2]);
   });
 });

@@ -3,7 +3,7 @@ import type { NodeId, Transport } from '../../../../src/entries/core.js';
 import { openRequests } from '../../../../src/entries/host.js';
 import { choose, flexible } from '../../../../src/entries/quorum.js';
 import { snapshotHeader } from '../../../../src/replication/paxos/multi-paxos/record-codec.js';
-import { line, many, write } from '../../log/log-cluster.js';
+import { line, numberedLines, write } from '../../log/log-cluster.js';
 import { startCluster } from './node-setup.js';
 
 const member = (id: string, address: string | null = null) => ({ id, address });
@@ -38,7 +38,7 @@ describe('MultiPaxosNode', () => {
       disk = disk.then(write).then(() => void (waiting -= bytes));
       return disk;
     };
-    const proposals = many(300).map(async (text, i) => {
+    const proposals = numberedLines(300).map(async (text, i) => {
       await new Promise<void>((resolve) => void cluster.clock.after(i, resolve));
       return leader.node.propose(line(text.padEnd(1000)));
     });
@@ -53,7 +53,7 @@ describe('MultiPaxosNode snapshots', () => {
   it('takes a snapshot after `snapshotEveryEntries`, and compacts the journal', async () => {
     const cluster = await startCluster({ snapshotEveryEntries: 10, trailingEntries: 2 });
     const leader = await cluster.leader();
-    await write(cluster, leader, ...many(25));
+    await write(cluster, leader, ...numberedLines(25));
     await cluster.run(50);
     for (const id of ['a', 'b', 'c']) {
       expect(cluster.get(id).node.status().snapshotIndex).toBeGreaterThanOrEqual(20);
@@ -64,7 +64,7 @@ describe('MultiPaxosNode snapshots', () => {
   it('retains only about `snapshotEveryBytes` of commands behind a snapshot', async () => {
     const cluster = await startCluster({ snapshotEveryBytes: 1000 });
     const leader = await cluster.leader();
-    for (const text of many(50)) await write(cluster, leader, text.padEnd(100));
+    for (const text of numberedLines(50)) await write(cluster, leader, text.padEnd(100));
     const { snapshotIndex, lastIndex } = leader.node.status();
     expect(lastIndex - snapshotIndex).toBeLessThan(10);
     const kept = cluster.store(leader.id).records.filter(({ index }) => index > 0).length - (lastIndex - snapshotIndex);
@@ -85,11 +85,11 @@ describe('MultiPaxosNode snapshots', () => {
     leader.notebook.snapshot = () => {
       throw broken;
     };
-    await write(cluster, leader, ...many(15));
+    await write(cluster, leader, ...numberedLines(15));
     expect(heard).toEqual([broken]);
     expect(leader.node.status()).toMatchObject({ failed: null, snapshotFailure: { error: broken } });
     leader.notebook.snapshot = good;
-    await write(cluster, leader, ...many(10));
+    await write(cluster, leader, ...numberedLines(10));
     expect(leader.node.status().snapshotIndex).toBeGreaterThan(0);
     expect(leader.node.status().snapshotFailure).toBeNull();
   });
@@ -100,13 +100,13 @@ describe('MultiPaxosNode snapshots', () => {
     const away = cluster.others(leader.id)[0]!;
     await cluster.stop(away);
     await cluster.run(100);
-    await write(cluster, leader, ...many(40));
+    await write(cluster, leader, ...numberedLines(40));
     const back = await cluster.start(away);
     await cluster.until('it has all', () => back.notebook.lines.length === 40);
     expect(back.notebook.restored).toBeGreaterThan(0);
     await write(cluster, leader, 'after');
     await cluster.run(20);
-    expect(back.notebook.lines).toEqual([...many(40), 'after']);
+    expect(back.notebook.lines).toEqual([...numberedLines(40), 'after']);
   });
 
   it("keeps a promise made while a peer's snapshot is being fetched", async () => {
@@ -150,7 +150,7 @@ describe('MultiPaxosNode snapshots', () => {
   it('restores from its snapshot on restart', async () => {
     const cluster = await startCluster();
     const leader = await cluster.leader();
-    await write(cluster, leader, ...many(5));
+    await write(cluster, leader, ...numberedLines(5));
     expect(await cluster.settled(leader.node.snapshot())).toBe(leader.node.status().appliedIndex);
     await write(cluster, leader, 'after');
     await cluster.stop(leader.id);
@@ -166,10 +166,10 @@ describe('MultiPaxosNode snapshots', () => {
     const away = cluster.others(leader.id)[0]!;
     await cluster.stop(away);
     await cluster.run(100);
-    await write(cluster, leader, ...many(40).map((line) => line.padEnd(150_000)));
+    await write(cluster, leader, ...numberedLines(40).map((line) => line.padEnd(150_000)));
     const { notebook } = await cluster.start(away);
     const hasCaughtUp = (): boolean => leader.notebook.lines.length - notebook.lines.length < 10;
-    for (let count = 0; count < 50 && !hasCaughtUp(); count++) await write(cluster, leader, ...many(10));
+    for (let count = 0; count < 50 && !hasCaughtUp(); count++) await write(cluster, leader, ...numberedLines(10));
     expect(notebook.restored).toBe(1);
     expect(hasCaughtUp()).toBe(true);
   });
@@ -179,12 +179,12 @@ describe('MultiPaxosNode.changeMembers', () => {
   it('adds a blank node as a voter and replicates the whole log to it', async () => {
     const cluster = await startCluster();
     const leader = await cluster.leader();
-    await write(cluster, leader, ...many(20));
+    await write(cluster, leader, ...numberedLines(20));
     const joining = await cluster.start('d', JOINING);
     await cluster.settled(leader.node.changeMembers({ type: 'add', member: member('d'), as: 'voter' }));
     expect(leader.node.status()).toMatchObject({ members: ['a', 'b', 'c', 'd'], learners: [], changing: false });
     await cluster.run(20);
-    expect(joining.notebook.lines).toEqual(many(20));
+    expect(joining.notebook.lines).toEqual(numberedLines(20));
   });
 
   it("shows every member's address in the status, including learners", async () => {
@@ -217,7 +217,7 @@ describe('MultiPaxosNode.changeMembers', () => {
     const leader = await cluster.leader();
     const change = leader.node.changeMembers({ type: 'remove', member: cluster.others(leader.id)[0]! });
     const proposals = Promise.all(
-      many(50).map(async (text, i) => {
+      numberedLines(50).map(async (text, i) => {
         await new Promise<void>((resolve) => void cluster.clock.after(i, resolve));
         return leader.node.propose(line(text));
       }),
@@ -230,11 +230,11 @@ describe('MultiPaxosNode.changeMembers', () => {
     const cluster = await startCluster();
     const { node } = await cluster.leader();
     const change = { type: 'add', member: member('d'), as: 'voter' } as const; // `d` is not running
-    const patience = new AbortController();
-    const waiting = node.changeMembers(change, { signal: patience.signal });
+    const controller = new AbortController();
+    const waiting = node.changeMembers(change, { signal: controller.signal });
     await cluster.run(100);
     expect(await cluster.failure(node.changeMembers(change))).toMatchObject({ code: 'change-in-progress' });
-    patience.abort(new Error('enough'));
+    controller.abort(new Error('enough'));
     expect(await cluster.failure(waiting)).toEqual(new Error('enough'));
     await cluster.run(20);
     await cluster.settled(node.changeMembers({ type: 'remove', member: 'd' }));

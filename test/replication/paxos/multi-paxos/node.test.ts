@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { choose, flexible } from '../../../../src/entries/quorum.js';
-import { line, many, write } from '../../log/log-cluster.js';
+import { line, numberedLines, write } from '../../log/log-cluster.js';
 import { startCluster } from './node-setup.js';
 
 describe('MultiPaxosNode', () => {
@@ -50,22 +50,22 @@ describe('MultiPaxosNode', () => {
 
   it('keeps its log when the whole cluster restarts', async () => {
     const cluster = await startCluster();
-    await write(cluster, await cluster.leader(), ...many(5));
+    await write(cluster, await cluster.leader(), ...numberedLines(5));
     for (const id of ['a', 'b', 'c']) await cluster.stop(id);
     for (const id of ['a', 'b', 'c']) await cluster.start(id);
     const leader = await cluster.leader();
     await write(cluster, leader, 'after');
-    expect(leader.notebook.lines).toEqual([...many(5), 'after']);
+    expect(leader.notebook.lines).toEqual([...numberedLines(5), 'after']);
   });
 
   it('loses no acknowledged write when the leader stops', async () => {
     const cluster = await startCluster();
     const leader = await cluster.leader();
-    await write(cluster, leader, ...many(5));
+    await write(cluster, leader, ...numberedLines(5));
     await cluster.stop(leader.id);
     const next = await cluster.leader();
     await write(cluster, next, 'after');
-    expect(next.notebook.lines).toEqual([...many(5), 'after']);
+    expect(next.notebook.lines).toEqual([...numberedLines(5), 'after']);
   });
 
   it("rejects a partitioned leader's proposal with `replaced` after it rejoins", async () => {

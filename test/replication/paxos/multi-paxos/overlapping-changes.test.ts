@@ -6,7 +6,7 @@ import type {
   MultiPaxosRecord,
   Vote,
 } from '../../../../src/entries/paxos/core.js';
-import { founding, Member } from './script.js';
+import { bootstrapRecords, Member } from './script.js';
 
 const first: Ballot = { round: 1, proposer: 'a' };
 const members = (...ids: string[]) => ids.map((id) => ({ id, address: null }));
@@ -26,11 +26,11 @@ describe('Multi-Paxos', () => {
     };
     const member = new Member()
       .campaign()
-      .stores()
-      .hears('b', promised(first, 1, { ballot: old, entry: change }));
-    member.stores().at(member.state.timers.heartbeat);
-    member.does({ type: 'changeMembers', id: 1, change: { type: 'add', member: members('d')[0]!, as: 'learner' } });
-    member.hears('b', { type: 'accepted', ballot: first, acceptedIndex: 1, round: 1 });
+      .flush()
+      .receive('b', promised(first, 1, { ballot: old, entry: change }));
+    member.flush().at(member.state.timers.heartbeat);
+    member.command({ type: 'changeMembers', id: 1, change: { type: 'add', member: members('d')[0]!, as: 'learner' } });
+    member.receive('b', { type: 'accepted', ballot: first, acceptedIndex: 1, round: 1 });
     expect(member.state).toMatchObject({ chosenIndex: 1, ballot: { round: 2 } });
     // A voter for slot 2 may already have accepted another leader's entry in that slot.
     expect(member.records.filter((record) => record.type === 'vote' && record.entry.index === 2)).toEqual([]);
@@ -40,8 +40,8 @@ describe('Multi-Paxos', () => {
     const ballot: Ballot = { round: 1, proposer: 'b' };
     const data = { voters: members('a', 'b'), learners: [] };
     const entries: LogEntry[] = [{ type: 'membership', index: 1, ballot, data }];
-    const before = new Member().hears('b', { type: 'accept', ballot, entries, chosenIndex: 0, round: 0 });
-    before.hears('b', { type: 'accept', ballot, entries: [], chosenIndex: 1, round: 1 });
+    const before = new Member().receive('b', { type: 'accept', ballot, entries, chosenIndex: 0, round: 0 });
+    before.receive('b', { type: 'accept', ballot, entries: [], chosenIndex: 1, round: 1 });
     expect(new Member(before.records).state.memberships.at(-1)).toEqual({ index: 1, data });
   });
 
@@ -53,22 +53,25 @@ describe('Multi-Paxos', () => {
       entry: { type: 'command', index: number, ballot: { round: 1, proposer: 'b' }, data: new Uint8Array(1) },
       chosenIndex: number - 1,
     });
-    const member = new Member([...founding(), vote(1), vote(2), vote(3)], { logMemoryBytes: 0, maxApplyBytes: 1 });
+    const member = new Member([...bootstrapRecords(), vote(1), vote(2), vote(3)], {
+      logMemoryBytes: 0,
+      maxApplyBytes: 1,
+    });
     expect(member.outputs).toMatchObject([{ output: { type: 'readLog', reader: 'a', from: 1 } }]);
     const ballot: Ballot = { round: 2, proposer: 'b' };
-    member.hears('b', { type: 'accept', ballot, entries: [], chosenIndex: 2, round: 1 });
-    member.hears('b', { type: 'truncated', ballot, snapshotIndex: 9 });
+    member.receive('b', { type: 'accept', ballot, entries: [], chosenIndex: 2, round: 1 });
+    member.receive('b', { type: 'truncated', ballot, snapshotIndex: 9 });
     expect(member.outputs).toMatchObject([{ output: { type: 'fetchCheckpoint', from: 'b', index: 9 } }]);
     const { entry } = vote(1) as MultiPaxosRecord & { type: 'vote' };
-    expect(member.does({ type: 'logRead', reader: 'a', entries: [entry] }).outputs).toEqual([]);
+    expect(member.command({ type: 'logRead', reader: 'a', entries: [entry] }).outputs).toEqual([]);
   });
 
   it('carries a promise made in the same batch as a checkpoint fetch into that checkpoint', () => {
     const accept = (round: number): MultiPaxosMessage => {
       return { type: 'accept', ballot: { round, proposer: 'b' }, entries: [], chosenIndex: 0, round: 1 };
     };
-    const member = new Member().hears('b', accept(2));
-    member.hears('b', { type: 'truncated', ballot: { round: 2, proposer: 'b' }, snapshotIndex: 9 }, accept(3));
+    const member = new Member().receive('b', accept(2));
+    member.receive('b', { type: 'truncated', ballot: { round: 2, proposer: 'b' }, snapshotIndex: 9 }, accept(3));
     const ballots = { type: 'ballots', promised: { round: 3, proposer: 'b' } };
     expect(member.records.at(-1)).toMatchObject(ballots);
     const carry = expect.arrayContaining([expect.objectContaining(ballots)]);
@@ -83,11 +86,12 @@ describe('Multi-Paxos', () => {
     ];
     const member = new Member(records, { electionTimeoutMs: 100 }).at(999); // it waits ten times as long as a voter
     expect(member.state.role).toBe('follower');
-    member.campaign().stores().hears('b', promised(first, 1));
+    member.campaign().flush().receive('b', promised(first, 1));
     expect(member.state.role).toBe('candidate'); // its own promise does not count
-    member.hears('c', promised(first, 1)).stores().at(member.state.timers.heartbeat);
+    member.receive('c', promised(first, 1)).flush().at(member.state.timers.heartbeat);
     expect(member.state.role).toBe('leader');
-    for (const from of ['b', 'c']) member.hears(from, { type: 'accepted', ballot: first, acceptedIndex: 0, round: 1 });
+    for (const from of ['b', 'c'])
+      member.receive(from, { type: 'accepted', ballot: first, acceptedIndex: 0, round: 1 });
     expect(member.state.role).toBe('follower'); // the voters now know the membership
   });
 });

@@ -45,15 +45,15 @@ const examples: readonly MultiPaxosMessage[] = [
   { type: 'introductionReply', identity: 'journal', known: 'other' },
 ];
 
-const texts = ['identity', 'known'];
-const places = ['from', 'ask', 'snapshotIndex', 'next'];
+const stringFields = ['identity', 'known'];
+const indexFields = ['from', 'ask', 'snapshotIndex', 'next'];
 const fields = examples.flatMap((example) => Object.keys(example).map((field) => ({ example, field })));
 
 /** Values that are invalid for `field`, regardless of the other fields. */
-function wrongFor(field: string): readonly unknown[] {
+function invalidValuesFor(field: string): readonly unknown[] {
   const never = [undefined, -1, 1.5, NaN, Infinity, Number.MAX_SAFE_INTEGER + 1, 'x'.repeat(65), '', 1n, {}, [1], true];
-  if (texts.includes(field)) return [...never, null, 0, 5];
-  if (places.includes(field)) return [...never, 0, Number.MAX_SAFE_INTEGER, '1', []];
+  if (stringFields.includes(field)) return [...never, null, 0, 5];
+  if (indexFields.includes(field)) return [...never, 0, Number.MAX_SAFE_INTEGER, '1', []];
   return [...never, null, '1', new Uint8Array(1)];
 }
 
@@ -74,17 +74,20 @@ describe('parseMultiPaxosMessage', () => {
   });
 
   it('strips unknown fields of ballots, entries, votes and members too', () => {
-    const strange = (value: unknown): unknown => {
-      if (Array.isArray(value)) return value.map(strange);
+    const withExtraFields = (value: unknown): unknown => {
+      if (Array.isArray(value)) return value.map(withExtraFields);
       if (typeof value !== 'object' || value === null || value instanceof Uint8Array) return value;
-      return { ...Object.fromEntries(Object.entries(value).map(([key, part]) => [key, strange(part)])), extra: 1 };
+      return {
+        ...Object.fromEntries(Object.entries(value).map(([key, part]) => [key, withExtraFields(part)])),
+        extra: 1,
+      };
     };
-    expect(parseMultiPaxosMessage(strange(accept))).toStrictEqual(accept);
-    expect(parseMultiPaxosMessage(strange(promised))).toStrictEqual(promised);
+    expect(parseMultiPaxosMessage(withExtraFields(accept))).toStrictEqual(accept);
+    expect(parseMultiPaxosMessage(withExtraFields(promised))).toStrictEqual(promised);
   });
 
   it.each(fields)('drops $example.type whose $field has the wrong type or is out of range', ({ example, field }) => {
-    for (const value of wrongFor(field)) {
+    for (const value of invalidValuesFor(field)) {
       const parsed = parseMultiPaxosMessage({ ...example, [field]: value });
       expect({ value, parsed }).toEqual({ value, parsed: undefined });
     }
@@ -157,8 +160,8 @@ describe('parseMultiPaxosMessage with an invalid promise', () => {
     ['that goes on without having told anything', { votes: [] }],
   ];
 
-  it.each(cases)('drops a promise %s', (_, spoiled) => {
-    expect(parseMultiPaxosMessage({ ...promised, ...spoiled })).toBeUndefined();
+  it.each(cases)('drops a promise %s', (_, overrides) => {
+    expect(parseMultiPaxosMessage({ ...promised, ...overrides })).toBeUndefined();
   });
 });
 

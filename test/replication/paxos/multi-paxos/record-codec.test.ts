@@ -19,7 +19,7 @@ const vote: VoteRecord = { type: 'vote', number: 7, ballot, entry, chosenIndex: 
 const bytesOf = (written: VoteRecord): Uint8Array => encodeRecords('g', [written])[0]!.data;
 
 /** A record as a journal returns it: a view into a larger buffer. */
-function within({ data, ...rest }: JournalRecord): JournalRecord {
+function asBufferView({ data, ...rest }: JournalRecord): JournalRecord {
   const larger = new Uint8Array(data.length + 7).fill(0xff);
   larger.set(data, 3);
   return { ...rest, data: larger.subarray(3, 3 + data.length) };
@@ -29,7 +29,7 @@ describe('Multi-Paxos record codec', () => {
   it('round-trips each record independently', () => {
     fc.assert(
       fc.property(fc.array(record, { maxLength: 5 }), (written) => {
-        expect(encodeRecords('group', written).map((one) => decodeRecord(within(one)))).toEqual(written);
+        expect(encodeRecords('group', written).map((one) => decodeRecord(asBufferView(one)))).toEqual(written);
       }),
       { numRuns: budget(60, 1000) },
     );

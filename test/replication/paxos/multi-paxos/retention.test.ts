@@ -6,7 +6,7 @@ import {
   replayMultiPaxosSnapshot,
   type Ballot,
 } from '../../../../src/entries/paxos/core.js';
-import { founding, Member } from './script.js';
+import { bootstrapRecords, Member } from './script.js';
 
 const first: Ballot = { round: 1, proposer: 'a' };
 const ENTRIES = 100;
@@ -15,10 +15,10 @@ const LIMITS = { trailingEntries: 10, maxTrailingEntries: 40, electionTimeoutMs:
 
 /** A leader with 100 entries, all chosen and applied. `b` has all of them, and `c` has `acceptedByC`. */
 function leader(acceptedByC: number): Member {
-  const member = new Member(founding(), LIMITS).campaign().stores();
-  member.hears('b', { type: 'promised', ballot: first, from: 1, votes: [], next: null }).stores();
+  const member = new Member(bootstrapRecords(), LIMITS).campaign().flush();
+  member.receive('b', { type: 'promised', ballot: first, from: 1, votes: [], next: null }).flush();
   const payloads = Array.from({ length: ENTRIES }, (_, i) => Uint8Array.of(i));
-  member.does({ type: 'propose', id: 1, payloads }).stores();
+  member.command({ type: 'propose', id: 1, payloads }).flush();
   accepts(member, 'b', ENTRIES);
   accepts(member, 'c', acceptedByC);
   expect(member.state.lastApplied).toBe(ENTRIES);
@@ -26,12 +26,12 @@ function leader(acceptedByC: number): Member {
 }
 
 function accepts(member: Member, from: string, acceptedIndex: number): void {
-  member.hears(from, { type: 'accepted', ballot: first, acceptedIndex, round: 0 });
+  member.receive(from, { type: 'accepted', ballot: first, acceptedIndex, round: 0 });
 }
 
 /** Snapshots the whole log and returns the first retained index. */
 function keptFrom(member: Member): number | undefined {
-  const { outputs } = member.does({ type: 'snapshot', index: ENTRIES });
+  const { outputs } = member.command({ type: 'snapshot', index: ENTRIES });
   return outputs.flatMap(({ output }) => (output.type === 'checkpoint' ? [output.header.firstIndex] : []))[0];
 }
 
@@ -58,14 +58,14 @@ describe('log retention after a snapshot', () => {
 
   it('keeps the entries after a checkpoint being fetched, even once a newer checkpoint exists', () => {
     const member = leader(20);
-    member.does({ type: 'compacted', index: 75, firstIndex: 70 });
-    member.does({ type: 'compacted', index: 85, firstIndex: 70 });
+    member.command({ type: 'compacted', index: 75, firstIndex: 70 });
+    member.command({ type: 'compacted', index: 85, firstIndex: 70 });
     expect(keptFrom(member)).toBe(70);
   });
 
   it('keeps the entries needed by a member slightly behind the last snapshot', () => {
     const member = leader(72);
-    member.does({ type: 'compacted', index: 75, firstIndex: 70 });
+    member.command({ type: 'compacted', index: 75, firstIndex: 70 });
     expect(keptFrom(member)).toBe(73);
   });
 });
@@ -73,8 +73,8 @@ describe('log retention after a snapshot', () => {
 describe('two overlapping checkpoints', () => {
   /** Completes two checkpoints: the first retains only 10 entries, and the second tries to retain more for `c`. */
   const store = (member: Member): Member => {
-    member.does({ type: 'compacted', index: 90, firstIndex: 81 });
-    return member.does({ type: 'compacted', index: 95, firstIndex: 71 });
+    member.command({ type: 'compacted', index: 90, firstIndex: 81 });
+    return member.command({ type: 'compacted', index: 95, firstIndex: 71 });
   };
 
   it('the second checkpoint cannot restore entries that the first discarded', () => {
@@ -82,7 +82,7 @@ describe('two overlapping checkpoints', () => {
   });
 
   it('a later checkpoint at the same index may retain fewer entries', () => {
-    const member = store(leader(70)).does({ type: 'compacted', index: 95, firstIndex: 86 });
+    const member = store(leader(70)).command({ type: 'compacted', index: 95, firstIndex: 86 });
     expect(member.state.log).toMatchObject({ snapshotIndex: 95, firstIndex: 86 });
   });
 

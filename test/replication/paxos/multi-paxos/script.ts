@@ -14,10 +14,10 @@ import {
 const MEMBERS: readonly NodeId[] = ['a', 'b', 'c'];
 
 /** Bootstrap records for a cluster of three members, which by default know each other's journals. */
-export function founding(admitted = true): MultiPaxosRecord[] {
+export function bootstrapRecords(admitted = true): MultiPaxosRecord[] {
   const voters = MEMBERS.map((id) => ({ id, address: null }));
-  const own = { type: 'founding', membership: { voters, learners: [] }, identity: 'mine', admitted } as const;
-  return admitted ? [own, { type: 'introduced' }] : [own];
+  const record = { type: 'founding', membership: { voters, learners: [] }, identity: 'mine', admitted } as const;
+  return admitted ? [record, { type: 'introduced' }] : [record];
 }
 
 /**
@@ -34,12 +34,12 @@ export class Member {
   messages: readonly Outgoing<MultiPaxosMessage>[] = [];
   outputs: readonly Decision<MultiPaxosOutput>[] = [];
 
-  constructor(records: readonly MultiPaxosRecord[] = founding(), options: Partial<MultiPaxosOptions> = {}) {
-    const own = { id: 'a', ...options };
-    const state = initialMultiPaxosState(own);
+  constructor(records: readonly MultiPaxosRecord[] = bootstrapRecords(), options: Partial<MultiPaxosOptions> = {}) {
+    const nodeOptions = { id: 'a', ...options };
+    const state = initialMultiPaxosState(nodeOptions);
     for (const record of records) replayMultiPaxos(state, record);
     this.records = [...records];
-    this.#machine = createMultiPaxos(own, state);
+    this.#machine = createMultiPaxos(nodeOptions, state);
     this.#step({ type: 'wake' });
   }
 
@@ -60,16 +60,16 @@ export class Member {
   }
 
   /** Delivers the messages in a single turn. */
-  hears(from: NodeId, ...messages: readonly MultiPaxosMessage[]): this {
+  receive(from: NodeId, ...messages: readonly MultiPaxosMessage[]): this {
     return this.#step(...messages.map((message) => ({ type: 'message', from, message }) as const));
   }
 
-  does(command: MultiPaxosCommand): this {
+  command(command: MultiPaxosCommand): this {
     return this.#step({ type: 'command', command });
   }
 
   /** Marks the writes up to `upTo` as durable; by default all of them. */
-  stores(upTo = this.#written): this {
+  flush(upTo = this.#written): this {
     return this.#step({ type: 'stored', upTo });
   }
 
@@ -97,12 +97,12 @@ export class Member {
 /** Returns a member that leads in the very first ballot. */
 export function leaderOf(options: Partial<MultiPaxosOptions> = {}): Member {
   const ballot = { round: 1, proposer: 'a' };
-  const member = new Member(founding(), options).campaign().stores();
-  return member.hears('b', { type: 'promised', ballot, from: 1, votes: [], next: null }).stores();
+  const member = new Member(bootstrapRecords(), options).campaign().flush();
+  return member.receive('b', { type: 'promised', ballot, from: 1, votes: [], next: null }).flush();
 }
 
 /** The member's outputs of the given type from the last step. */
-export function told<Type extends MultiPaxosOutput['type']>(
+export function outputsOfType<Type extends MultiPaxosOutput['type']>(
   { outputs }: Member,
   type: Type,
 ): (MultiPaxosOutput & { readonly type: Type })[] {

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import * as paxos from '../../../../src/entries/paxos/core.js';
 import { seedsFor } from '../../../support/budget.js';
 import { hasDefaultSeeds } from '../../seeds.js';
-import { Seen } from './cluster.js';
+import { MultiPaxosStats } from './cluster.js';
 import { simulateMultiPaxos } from './simulation.js';
 
 // Skips the first two seeds, which `npm test` covers.
@@ -10,7 +10,7 @@ const seeds = seedsFor(9, 60).slice(2);
 
 describe('Multi-Paxos simulation', () => {
   it(`keeps every invariant, and recovers, for ${seeds.length} seeds`, () => {
-    const seen = new Seen();
+    const seen = new MultiPaxosStats();
     for (const seed of seeds) simulateMultiPaxos({ seed }, paxos, seen);
     if (!hasDefaultSeeds) return;
     expect(seen.elections).toBeGreaterThan(2.5 * seeds.length);

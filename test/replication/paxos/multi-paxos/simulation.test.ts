@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest';
 import * as paxos from '../../../../src/entries/paxos/core.js';
 import { seedsFor } from '../../../support/budget.js';
-import { Seen } from './cluster.js';
+import { MultiPaxosStats } from './cluster.js';
 import { simulateMultiPaxos } from './simulation.js';
 
 it.each(seedsFor(2, 2))('a cluster of Multi-Paxos keeps every invariant, and recovers: seed %i', (seed) => {
-  expect(() => simulateMultiPaxos({ seed }, paxos, new Seen())).not.toThrow();
+  expect(() => simulateMultiPaxos({ seed }, paxos, new MultiPaxosStats())).not.toThrow();
 });
 
 it('a follower gets a snapshot that the host reports before it reports the entries as applied', () => {

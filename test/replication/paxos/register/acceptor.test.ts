@@ -142,10 +142,10 @@ describe('register acceptor', () => {
     for (const key of ['k', 'l', 'm']) node.receive('b', 'prepare', { key, ballot: ballot(1, 'b') });
     expect(node.items('report').map(({ key }) => key)).toEqual(['k', 'l']);
     const id = node.change('m', 'add', 1);
-    expect(node.told()).toEqual([{ type: 'failed', id, reason: 'full', cause: null }]);
+    expect(node.takeOutputs()).toEqual([{ type: 'failed', id, reason: 'full', cause: null }]);
     node.change('l', 'add', 1);
     node.stored();
-    expect(node.told()).toEqual([]);
+    expect(node.takeOutputs()).toEqual([]);
     expect(node.items('prepare').map(({ key }) => key)).toEqual(['m', 'l']);
   });
 
@@ -158,7 +158,7 @@ describe('register acceptor', () => {
   it('sets `undecided` if the accepted value may include its own pending change', () => {
     const node = new ScriptedNode();
     node.change('k', 'add', 1);
-    node.promised();
+    node.completePrepare();
     node.receive('b', 'accept', proposal(4, 'b', 7));
     expect(node.items('accepted')).toMatchObject([{ undecided: true }]);
   });

@@ -3,27 +3,27 @@ import type { RegisterItems } from '../../../../src/entries/paxos/core.js';
 import { ballot, ScriptedNode } from './script.js';
 
 /** Deletes a register with the help of `b`; `c` has not answered yet. */
-function deleted(undecided = false): { node: ScriptedNode; proposal: RegisterItems['accept'] } {
+function startDeletion(undecided = false): { node: ScriptedNode; proposal: RegisterItems['accept'] } {
   const node = new ScriptedNode();
-  node.changed('k', 'add', 1);
-  node.told();
+  node.completeChange('k', 'add', 1);
+  node.takeOutputs();
   const id = node.delete('k');
   const proposal = node.items('accept')[0]!;
   node.stored();
   node.receive('b', 'accepted', { key: 'k', ballot: proposal.ballot, undecided });
-  expect(node.told()).toEqual([{ type: 'done', id, value: null }]);
+  expect(node.takeOutputs()).toEqual([{ type: 'done', id, value: null }]);
   return { node, proposal };
 }
 
-const forget = (node: ScriptedNode, { ballot }: RegisterItems['accept']): void =>
+const completeDeletion = (node: ScriptedNode, { ballot }: RegisterItems['accept']): void =>
   node.receive('c', 'accepted', { key: 'k', ballot, undecided: false });
 
 describe('a deleted register', () => {
   it('is garbage-collected only once all members have accepted the deletion', () => {
-    const { node, proposal } = deleted();
+    const { node, proposal } = startDeletion();
     expect(node.items('collect')).toEqual([]);
     expect(node.register('k')).toMatchObject({ value: null });
-    forget(node, proposal);
+    completeDeletion(node, proposal);
     expect(node.items('collect')).toEqual([{ key: 'k', ballot: proposal.ballot }]);
     expect(node.register('k')).toBeUndefined();
     expect(node.machine.state().fastPaths).toEqual({});
@@ -31,8 +31,8 @@ describe('a deleted register', () => {
   });
 
   it('is not resurrected by a delayed message', () => {
-    const { node, proposal } = deleted();
-    forget(node, proposal);
+    const { node, proposal } = startDeletion();
+    completeDeletion(node, proposal);
     const late = { key: 'k', ballot: ballot(proposal.ballot.round - 1, 'b') };
     node.receive('b', 'accept', { ...late, value: 1, applied: {}, next: null });
     node.receive('b', 'prepare', late);
@@ -42,7 +42,7 @@ describe('a deleted register', () => {
 
   it('leaves no state on a node that changed it before another node deleted it', () => {
     const node = new ScriptedNode();
-    node.changed('k', 'add', 1);
+    node.completeChange('k', 'add', 1);
     node.receive('b', 'accept', { key: 'k', ballot: ballot(9, 'b'), value: null, applied: {}, next: null });
     expect(Object.keys(node.machine.state().fastPaths)).toEqual(['k']);
     node.receive('b', 'collect', { key: 'k', ballot: ballot(9, 'b') });
@@ -51,20 +51,20 @@ describe('a deleted register', () => {
   });
 
   it('can be created again', () => {
-    const { node, proposal } = deleted();
-    forget(node, proposal);
-    node.changed('k', 'add', 5);
-    expect(node.told()).toMatchObject([{ type: 'done', value: 5 }]);
+    const { node, proposal } = startDeletion();
+    completeDeletion(node, proposal);
+    node.completeChange('k', 'add', 5);
+    expect(node.takeOutputs()).toMatchObject([{ type: 'done', value: 5 }]);
   });
 
   it("keeps its tombstone while a member's own earlier change is undecided", () => {
-    const { node, proposal } = deleted(true);
-    forget(node, proposal);
+    const { node, proposal } = startDeletion(true);
+    completeDeletion(node, proposal);
     expect(node.items('collect')).toEqual([]);
   });
 
   it('keeps its tombstone even if the undecided member is the last to accept the deletion', () => {
-    const { node, proposal } = deleted();
+    const { node, proposal } = startDeletion();
     node.receive('c', 'accepted', { key: 'k', ballot: proposal.ballot, undecided: true });
     expect(node.items('collect')).toEqual([]);
   });
@@ -72,12 +72,12 @@ describe('a deleted register', () => {
   it('is garbage-collected if a member was undecided only in an earlier round', () => {
     const node = new ScriptedNode();
     node.change('k', 'add', 1);
-    const { ballot: changed } = node.promised();
+    const { ballot: changed } = node.completePrepare();
     node.delete('k');
     node.stored();
     node.receive('b', 'accepted', { key: 'k', ballot: changed, undecided: true });
     const [proposal] = node.items('accept');
-    for (const from of ['b', 'c']) node.accepted(proposal!, from);
+    for (const from of ['b', 'c']) node.completeAccept(proposal!, from);
     expect(node.items('collect')).toHaveLength(1);
   });
 
@@ -108,9 +108,9 @@ describe('a deleted register', () => {
   });
 
   it('is re-proposed periodically, so that members that missed the deletion learn of it', () => {
-    const { node } = deleted();
+    const { node } = startDeletion();
     node.wake(20_000);
-    expect(node.promised({ value: null }).value).toBeNull();
+    expect(node.completePrepare({ value: null }).value).toBeNull();
   });
 
   it('is re-proposed even if deleted long after startup, while further deletions keep arriving', () => {
@@ -124,7 +124,7 @@ describe('a deleted register', () => {
   });
 
   it('is re-proposed after a restart', () => {
-    const { node } = deleted();
+    const { node } = startDeletion();
     const after = new ScriptedNode({ records: node.records });
     after.wake(20_000);
     expect(after.items('prepare')).toHaveLength(1);
@@ -133,8 +133,8 @@ describe('a deleted register', () => {
   it('leaves no state if the register never existed', () => {
     const node = new ScriptedNode();
     const id = node.delete('k');
-    node.promised();
-    expect(node.told()).toEqual([{ type: 'done', id, value: null }]);
+    node.completePrepare();
+    expect(node.takeOutputs()).toEqual([{ type: 'done', id, value: null }]);
     node.wake(20_000);
     expect(node.machine.state().registerCount).toBe(0);
   });
@@ -145,7 +145,7 @@ describe("a refusal that names the proposer's own ballot", () => {
     const node = new ScriptedNode();
     const acceptor = new ScriptedNode({ id: 'c' });
     node.change('k', 'add', 1);
-    const request = phase === 'accept' ? node.promised() : node.items('prepare')[0]!;
+    const request = phase === 'accept' ? node.completePrepare() : node.items('prepare')[0]!;
     const deletion = { key: 'gone', ballot: ballot(9, 'a') };
     acceptor.receive('a', 'accept', { ...deletion, value: null, applied: {}, next: null });
     acceptor.receive('a', 'collect', deletion);
@@ -158,7 +158,7 @@ describe("a refusal that names the proposer's own ballot", () => {
   it('is ignored if the accept of the same round overtook the prepare', () => {
     const node = new ScriptedNode();
     node.change('k', 'add', 1);
-    const proposal = node.promised();
+    const proposal = node.completePrepare();
     node.receive('c', 'refused', { key: 'k', ballot: proposal.ballot, promised: proposal.next! });
     node.wake();
     expect(node.items('prepare')).toEqual([]);

@@ -6,7 +6,7 @@ import { MemoryJournal } from '../../../../src/entries/storage/memory.js';
 import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
 import { checkpointOf, recoverRegisters } from '../../../../src/replication/paxos/register/journal.js';
 import { recordsOf } from '../../../../src/replication/paxos/register/state.js';
-import { openForTest, temporaryDirectory } from '../../../io/storage/temporary-place.js';
+import { openForTest, temporaryDirectory } from '../../../io/storage/temporary-journal.js';
 import { changes, newCluster } from './node-cluster.js';
 import { ballot } from './script.js';
 
@@ -24,7 +24,7 @@ async function sizeOf(journal: Journal): Promise<number> {
 
 describe('register checkpoint', () => {
   const accepted = { key: 'k', accepted: ballot(3, 'b'), value: 1, applied: { b: 3 } };
-  const kept: readonly { readonly what: string; readonly record: RegisterRecord }[] = [
+  const cases: readonly { readonly what: string; readonly record: RegisterRecord }[] = [
     { what: 'what was promised for registers that are not there', record: { type: 'fence', ballot: ballot(7, 'b') } },
     { what: 'what was promised for one register', record: { type: 'promised', key: 'k', ballot: ballot(7, 'b') } },
     {
@@ -35,7 +35,7 @@ describe('register checkpoint', () => {
     { what: 'that this node takes part', record: { type: 'admitted' } },
   ];
 
-  it.each(kept)('preserves $what', async ({ record }) => {
+  it.each(cases)('preserves $what', async ({ record }) => {
     const options = { id: 'a', members: ['a', 'b', 'c'], changes };
     const state = initialRegisterState(options);
     replayRegister(state, record);
@@ -50,13 +50,13 @@ describe('recovering registers from a journal', () => {
   const records: readonly RegisterRecord[] = [{ type: 'admitted' }, { type: 'reserved', ballot: ballot(7, 'a') }];
 
   /** A journal that replays its checkpoint in 3-byte chunks, without the last `missingBytes`. */
-  async function inPieces(cut: number): Promise<Journal> {
+  async function chunkedJournal(missingBytes: number): Promise<Journal> {
     const state = initialRegisterState(options);
     for (const record of records) replayRegister(state, record);
     const bytes: number[] = [];
     for await (const chunk of checkpointOf(state)) bytes.push(...chunk);
     const chunks = async function* (): AsyncGenerator<Uint8Array> {
-      for (let at = 0; at < bytes.length - cut; at += 3) yield Uint8Array.from(bytes.slice(at, at + 3));
+      for (let at = 0; at < bytes.length - missingBytes; at += 3) yield Uint8Array.from(bytes.slice(at, at + 3));
     };
     const journal = new MemoryJournal();
     journal.replay = async function* () {
@@ -66,12 +66,12 @@ describe('recovering registers from a journal', () => {
   }
 
   it('reads a checkpoint that arrives in small chunks', async () => {
-    const state = await recoverRegisters(await inPieces(0), 'registers', options);
+    const state = await recoverRegisters(await chunkedJournal(0), 'registers', options);
     expect(state).toMatchObject({ admitted: true, reserved: ballot(7, 'a') });
   });
 
   it('rejects a truncated checkpoint', async () => {
-    const journal = await inPieces(3);
+    const journal = await chunkedJournal(3);
     await expect(recoverRegisters(journal, 'registers', options)).rejects.toMatchObject({ code: 'malformed' });
   });
 

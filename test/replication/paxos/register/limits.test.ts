@@ -9,9 +9,9 @@ it('a value must fit into a message to the member with the lowest limit', () => 
   node.command({ type: 'limit', peer: 'b', maxBytes: 5000 });
   node.command({ type: 'limit', peer: 'c', maxBytes: 1000 });
   node.change('k', 'set', 'x'.repeat(991));
-  node.promised();
-  node.changed('k', 'set', 'x'.repeat(990));
-  expect(node.told()).toMatchObject([{ type: 'failed', reason: 'too-large' }, { type: 'done' }]);
+  node.completePrepare();
+  node.completeChange('k', 'set', 'x'.repeat(990));
+  expect(node.takeOutputs()).toMatchObject([{ type: 'failed', reason: 'too-large' }, { type: 'done' }]);
 });
 
 it('each member gets messages within its own limit', () => {
@@ -29,7 +29,7 @@ it('every call in a batch fails when ballots are exhausted', () => {
   const node = new ScriptedNode();
   node.receive('b', 'prepare', { key: 'k', ballot: ballot(Number.MAX_SAFE_INTEGER, 'b') });
   node.input(...[1, 2, 3].map((id) => ({ type: 'command', command: { type: 'delete', id, key: 'k' } }) as const));
-  expect(node.told()).toMatchObject([1, 2, 3].map((id) => ({ type: 'failed', id, reason: 'exhausted' })));
+  expect(node.takeOutputs()).toMatchObject([1, 2, 3].map((id) => ({ type: 'failed', id, reason: 'exhausted' })));
 });
 
 it.each([

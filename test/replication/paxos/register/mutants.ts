@@ -4,10 +4,10 @@ const suite = (name: string): string => `test/replication/paxos/register/${name}
 const file = (name: string): string => `replication/paxos/register/${name}.ts`;
 
 /** The two guards against accepting a lower ballot: old records are ignored, and accepting raises the promise. */
-const NEVER_LOWER = `compareBallots(register.accepted, accepted) >= 0) return;
+const BALLOT_GUARDS = `compareBallots(register.accepted, accepted) >= 0) return;
   if (register === undefined) state.registerCount++;
   const promised = higher(next, higher(register?.promised ?? null, accepted!));`;
-const LOWER_AS_WELL = `register.promised === null) return;
+const NO_BALLOT_GUARDS = `register.promised === null) return;
   if (register === undefined) state.registerCount++;
   const promised = register?.promised ?? accepted!;`;
 const HIGHEST_FOUND = 'if (order > 0 || (order === 0 && report.replies !== undefined))';
@@ -39,15 +39,15 @@ export const registerMutants: readonly Mutant[] = [
     name: 'registers: accepting does not raise the promise',
     suite: suite('acceptor'),
     file: file('state'),
-    find: NEVER_LOWER,
-    replace: LOWER_AS_WELL,
+    find: BALLOT_GUARDS,
+    replace: NO_BALLOT_GUARDS,
   },
   {
     name: 'registers: accepting does not raise the promise (explored)',
     suite: suite('explorer.system'),
     file: file('state'),
-    find: NEVER_LOWER,
-    replace: LOWER_AS_WELL,
+    find: BALLOT_GUARDS,
+    replace: NO_BALLOT_GUARDS,
   },
   {
     name: 'registers: accepts only the exact ballot that it promised',

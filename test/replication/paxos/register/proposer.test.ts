@@ -52,7 +52,7 @@ describe('a register change', () => {
 
   it('never reuses a ballot after a restart', () => {
     const before = new ScriptedNode();
-    before.changed('k', 'add', 1);
+    before.completeChange('k', 'add', 1);
     const used = before.machine.state().highest!.round;
     const after = new ScriptedNode({ records: before.records });
     after.change('k', 'add', 1);
@@ -61,7 +61,7 @@ describe('a register change', () => {
 
   it('reserves more ballots when the reserved range runs out, and waits for that write', () => {
     const node = new ScriptedNode();
-    node.changed('k', 'add', 1);
+    node.completeChange('k', 'add', 1);
     const { round } = node.machine.state().reserved!;
     node.receive('c', 'prepare', { key: 'l', ballot: ballot(round, 'c') });
     node.sent();
@@ -95,11 +95,11 @@ describe('a register change', () => {
   it('completes on a quorum of acceptances, counting the local acceptance only once durable', () => {
     const node = new ScriptedNode();
     const id = node.change('k', 'add', 1);
-    const proposal = node.promised();
+    const proposal = node.completePrepare();
     node.receive('b', 'accepted', { key: 'k', ballot: proposal.ballot, undecided: false });
-    expect(node.told()).toEqual([]);
+    expect(node.takeOutputs()).toEqual([]);
     node.stored();
-    expect(node.told()).toEqual([{ type: 'done', id, value: 1 }]);
+    expect(node.takeOutputs()).toEqual([{ type: 'done', id, value: 1 }]);
   });
 
   it('does not combine acceptances from two ballots into a quorum', () => {
@@ -120,21 +120,21 @@ describe('a register change', () => {
     const [second] = node.items('accept');
     node.stored();
     node.receive('c', 'accepted', { key: 'k', ballot: second!.ballot, undecided: false });
-    expect(node.told()).toEqual([]);
+    expect(node.takeOutputs()).toEqual([]);
     node.receive('d', 'accepted', { key: 'k', ballot: second!.ballot, undecided: false });
-    expect(node.told()).toEqual([{ type: 'done', id, value: 1 }]);
+    expect(node.takeOutputs()).toEqual([{ type: 'done', id, value: 1 }]);
   });
 
   it('is reported as rejected only after a quorum accepts the unchanged value again', () => {
     const node = new ScriptedNode();
-    node.changed('k', 'set', 5);
-    node.told();
+    node.completeChange('k', 'set', 5);
+    node.takeOutputs();
     const id = node.change('k', 'swap', [4, 6]);
     const [proposal] = node.items('accept');
     expect(proposal).toMatchObject({ value: 5 });
-    expect(node.told()).toEqual([]);
-    node.accepted(proposal!);
-    expect(node.told()).toEqual([{ type: 'failed', id, reason: 'rejected', cause: 'it is 5' }]);
+    expect(node.takeOutputs()).toEqual([]);
+    node.completeAccept(proposal!);
+    expect(node.takeOutputs()).toEqual([{ type: 'failed', id, reason: 'rejected', cause: 'it is 5' }]);
   });
 
   it.each([
@@ -147,49 +147,49 @@ describe('a register change', () => {
   ])('fails as $reason: $name($argument)', ({ name, argument, reason, cause }) => {
     const node = new ScriptedNode({ maxValueBytes: 104 });
     const id = node.change('k', name, argument);
-    node.promised();
-    expect(node.told()).toEqual([{ type: 'failed', id, reason, cause }]);
+    node.completePrepare();
+    expect(node.takeOutputs()).toEqual([{ type: 'failed', id, reason, cause }]);
   });
 
   it('may set a value of exactly `maxValueBytes`', () => {
     const node = new ScriptedNode({ maxValueBytes: 104 });
     node.change('k', 'set', 'x'.repeat(99));
-    expect(node.promised().value).toHaveLength(99);
+    expect(node.completePrepare().value).toHaveLength(99);
   });
 });
 
 describe('the next change by the same node', () => {
   it('takes one round trip, because the promise was piggybacked on the previous `accept`', () => {
     const node = new ScriptedNode();
-    node.changed('k', 'add', 1);
+    node.completeChange('k', 'add', 1);
     node.sent();
     const id = node.change('k', 'add', 1);
     const [proposal] = node.items('accept');
     expect(node.sent()).toEqual([]);
-    node.accepted(proposal!);
-    expect(node.told()).toContainEqual({ type: 'done', id, value: 2 });
+    node.completeAccept(proposal!);
+    expect(node.takeOutputs()).toContainEqual({ type: 'done', id, value: 2 });
   });
 
   it("applies to the previous change's result, even if submitted while that was in flight", () => {
     const node = new ScriptedNode();
     node.change('k', 'add', 1);
-    const first = node.promised();
+    const first = node.completePrepare();
     const id = node.change('k', 'add', 1);
-    node.accepted(first);
-    node.told();
-    node.accepted(node.items('accept')[0]!);
-    expect(node.told()).toEqual([{ type: 'done', id, value: 2 }]);
+    node.completeAccept(first);
+    node.takeOutputs();
+    node.completeAccept(node.items('accept')[0]!);
+    expect(node.takeOutputs()).toEqual([{ type: 'done', id, value: 2 }]);
   });
 
   it('reuses the `maxPendingChanges` slot of the completed change', () => {
     const node = new ScriptedNode({ maxPendingChanges: 1 });
-    for (let i = 0; i < 3; i++) node.changed('k', 'add', 1);
-    expect(node.told().map(({ type }) => type)).toEqual(['done', 'done', 'done']);
+    for (let i = 0; i < 3; i++) node.completeChange('k', 'add', 1);
+    expect(node.takeOutputs().map(({ type }) => type)).toEqual(['done', 'done', 'done']);
   });
 
   it('repeats phase 1 if the node has since promised another proposer', () => {
     const node = new ScriptedNode();
-    node.changed('k', 'add', 1);
+    node.completeChange('k', 'add', 1);
     node.receive('c', 'prepare', { key: 'k', ballot: ballot(9, 'c') });
     node.sent();
     node.change('k', 'add', 1);
@@ -206,7 +206,7 @@ describe('the next change by the same node', () => {
       node.receive(from, 'report', { key: 'k', ballot: ballot(1, 'a'), accepted: null, value: null, applied: {} });
     }
     node.stored();
-    expect(node.told()).toHaveLength(1);
+    expect(node.takeOutputs()).toHaveLength(1);
     node.sent();
     node.change('k', 'add', 1);
     expect(node.items('prepare')).toHaveLength(1);
@@ -223,10 +223,10 @@ describe('batching of changes', () => {
   it('combines changes to one register into one proposal', () => {
     const node = new ScriptedNode();
     node.input(change(1, 'k'), change(2, 'k'), change(3, 'k'));
-    const proposal = node.promised();
+    const proposal = node.completePrepare();
     expect(proposal.value).toBe(3);
-    node.accepted(proposal);
-    expect(node.told()).toEqual([1, 2, 3].map((id) => ({ type: 'done', id, value: id })));
+    node.completeAccept(proposal);
+    expect(node.takeOutputs()).toEqual([1, 2, 3].map((id) => ({ type: 'done', id, value: id })));
   });
 
   it('sends changes to many registers in one message', () => {
@@ -272,26 +272,26 @@ describe('a refused proposer', () => {
     node.change('k', 'add', 1);
     node.stored();
     refuse(node);
-    node.promised();
+    node.completePrepare();
     expect(node.machine.state().timers).not.toHaveProperty('retry k');
   });
 
   it('cancels the retry if a quorum accepts anyway', () => {
     const node = new ScriptedNode();
     node.change('k', 'add', 1);
-    const proposal = node.promised();
+    const proposal = node.completePrepare();
     node.receive('c', 'refused', { key: 'k', ballot: proposal.ballot, promised: ballot(9, 'c') });
-    node.accepted(proposal);
+    node.completeAccept(proposal);
     expect(node.machine.state().timers).not.toHaveProperty('retry k');
   });
 
   it('resets its backoff for the next change', () => {
     const node = new ScriptedNode();
     node.change('k', 'add', 1);
-    const proposal = node.promised();
+    const proposal = node.completePrepare();
     node.change('k', 'add', 1);
     node.receive('c', 'refused', { key: 'k', ballot: proposal.ballot, promised: ballot(9, 'c') });
-    node.accepted(proposal);
+    node.completeAccept(proposal);
     expect(node.machine.state().rounds.k).toMatchObject({ refusals: 0 });
   });
 
@@ -328,14 +328,14 @@ describe('the resend timer', () => {
     const node = new ScriptedNode({ repeatMs: 50 });
     node.change('k', 'add', 1);
     node.wake(50);
-    node.promised();
+    node.completePrepare();
     node.wake(50);
     expect(node.items('accept')).toEqual([]);
   });
 
   it('stops while no request is pending', () => {
     const node = new ScriptedNode({ repeatMs: 50 });
-    node.changed('k', 'add', 1);
+    node.completeChange('k', 'add', 1);
     node.wake(50);
     expect(node.machine.state().timers.repeat).toBe(Infinity);
   });

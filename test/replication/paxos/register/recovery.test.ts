@@ -8,41 +8,41 @@ type Recover = RegisterMessage & { type: 'recover' };
 type Registers = RegisterMessage & { type: 'registers' };
 
 /** A node whose journal is empty, because it is new or was lost. */
-const blank = (): ScriptedNode => new ScriptedNode({ records: [] });
+const blankNode = (): ScriptedNode => new ScriptedNode({ records: [] });
 
 /** The last `recover` request that the node sent to a peer. */
-function question(node: ScriptedNode, to: NodeId): Recover {
+function recoverRequest(node: ScriptedNode, to: NodeId): Recover {
   const asked = node.sent().filter((one): one is Outgoing<Recover> => one.to === to && one.message.type === 'recover');
   return asked.at(-1)!.message;
 }
 
 /** Delivers a reply to a `recover` request. */
-function answer(node: ScriptedNode, from: NodeId, { ballot, after }: Recover, fields: Partial<Registers> = {}): void {
+function reply(node: ScriptedNode, from: NodeId, { ballot, after }: Recover, fields: Partial<Registers> = {}): void {
   const nothing = { refusedBy: null, admitted: true, registers: [], next: null };
   node.input({ type: 'message', from, message: { type: 'registers', ballot, after, ...nothing, ...fields } });
 }
 
 describe('a node that lost its journal', () => {
   it('does not vote until it has recovered from all other members', () => {
-    const node = blank();
-    const asked = question(node, 'b');
+    const node = blankNode();
+    const asked = recoverRequest(node, 'b');
     const prepare = { key: 'k', ballot: ballot(9_000_000, 'b') };
     node.receive('b', 'prepare', prepare);
-    answer(node, 'b', asked);
+    reply(node, 'b', asked);
     node.receive('b', 'prepare', prepare);
     expect(node.items('report')).toEqual([]);
-    answer(node, 'c', asked);
+    reply(node, 'c', asked);
     node.receive('b', 'prepare', prepare);
     expect(node.items('report')).toHaveLength(1);
-    expect(node.told()).toEqual([{ type: 'admitted' }]);
+    expect(node.takeOutputs()).toEqual([{ type: 'admitted' }]);
   });
 
   it('adopts the newest value that any peer has accepted for each register', () => {
-    const node = blank();
-    const asked = question(node, 'b');
+    const node = blankNode();
+    const asked = recoverRequest(node, 'b');
     const register = { key: 'k', accepted: ballot(3, 'b'), value: 3, applied: { b: 3 } };
-    answer(node, 'b', asked, { registers: [register] });
-    answer(node, 'c', asked, { registers: [{ ...register, accepted: ballot(2, 'c'), value: 2 }] });
+    reply(node, 'b', asked, { registers: [register] });
+    reply(node, 'c', asked, { registers: [{ ...register, accepted: ballot(2, 'c'), value: 2 }] });
     expect(node.register('k')).toEqual({
       promised: asked.ballot,
       accepted: ballot(3, 'b'),
@@ -53,74 +53,74 @@ describe('a node that lost its journal', () => {
   });
 
   it('queues changes during recovery and starts them afterwards', () => {
-    const node = blank();
-    const asked = question(node, 'b');
+    const node = blankNode();
+    const asked = recoverRequest(node, 'b');
     node.change('k', 'add', 1);
     expect(node.items('prepare')).toEqual([]);
-    for (const other of ['b', 'c']) answer(node, other, asked);
+    for (const other of ['b', 'c']) reply(node, other, asked);
     expect(node.items('prepare')).toHaveLength(1);
   });
 
   it('skips ballots that it may have used without any peer seeing them', () => {
-    const node = blank();
-    answer(node, 'b', question(node, 'b'), { refusedBy: ballot(5_000_000, 'c') });
-    expect(question(node, 'b').ballot.round).toBeGreaterThan(6_000_000);
+    const node = blankNode();
+    reply(node, 'b', recoverRequest(node, 'b'), { refusedBy: ballot(5_000_000, 'c') });
+    expect(recoverRequest(node, 'b').ballot.round).toBeGreaterThan(6_000_000);
   });
 
   it('requests the next page when the registers do not fit in one reply', () => {
-    const node = blank();
-    const asked = question(node, 'b');
-    answer(node, 'b', asked, { next: 'k' });
-    expect(question(node, 'b')).toEqual({ ...asked, after: 'k' });
-    answer(node, 'c', asked);
-    expect(node.told()).toEqual([]);
-    answer(node, 'b', { ...asked, after: 'k' });
-    expect(node.told()).toEqual([{ type: 'admitted' }]);
+    const node = blankNode();
+    const asked = recoverRequest(node, 'b');
+    reply(node, 'b', asked, { next: 'k' });
+    expect(recoverRequest(node, 'b')).toEqual({ ...asked, after: 'k' });
+    reply(node, 'c', asked);
+    expect(node.takeOutputs()).toEqual([]);
+    reply(node, 'b', { ...asked, after: 'k' });
+    expect(node.takeOutputs()).toEqual([{ type: 'admitted' }]);
   });
 
   it('drops a page while its disk is behind, and requests the page again', () => {
     const node = new ScriptedNode({ records: [], maxUnstoredBytes: 1000 });
-    const asked = question(node, 'b');
+    const asked = recoverRequest(node, 'b');
     const register = (key: string) => ({ key, accepted: ballot(3, 'b'), value: 'x'.repeat(1000), applied: {} });
-    answer(node, 'b', asked, { registers: [register('k')], next: 'k' });
-    const rest = question(node, 'b');
-    answer(node, 'b', rest, { registers: [register('l')] });
+    reply(node, 'b', asked, { registers: [register('k')], next: 'k' });
+    const rest = recoverRequest(node, 'b');
+    reply(node, 'b', rest, { registers: [register('l')] });
     expect(node.register('l')).toBeUndefined();
     node.stored();
     node.wake();
-    expect(question(node, 'b')).toEqual(rest);
-    answer(node, 'b', rest, { registers: [register('l')] });
+    expect(recoverRequest(node, 'b')).toEqual(rest);
+    reply(node, 'b', rest, { registers: [register('l')] });
     expect(node.register('l')).toMatchObject({ value: 'x'.repeat(1000) });
   });
 
   it('restarts recovery with all peers if one of them has also lost its journal', () => {
-    const node = blank();
-    const first = question(node, 'b');
-    answer(node, 'c', first);
-    answer(node, 'b', first, { admitted: false });
-    const second = question(node, 'c');
+    const node = blankNode();
+    const first = recoverRequest(node, 'b');
+    reply(node, 'c', first);
+    reply(node, 'b', first, { admitted: false });
+    const second = recoverRequest(node, 'c');
     expect(second.ballot.round).toBeGreaterThan(first.ballot.round);
-    answer(node, 'b', second, { admitted: false });
-    expect(node.told()).toEqual([]);
-    answer(node, 'c', second);
-    expect(node.told()).toEqual([{ type: 'admitted' }]);
+    reply(node, 'b', second, { admitted: false });
+    expect(node.takeOutputs()).toEqual([]);
+    reply(node, 'c', second);
+    expect(node.takeOutputs()).toEqual([{ type: 'admitted' }]);
   });
 
   it('recovers at most `maxRegisters` registers per cluster member', () => {
     const node = new ScriptedNode({ records: [], maxRegisters: 2 });
-    const asked = question(node, 'b');
+    const asked = recoverRequest(node, 'b');
     const registers = Array.from({ length: 7 }, (_, i) => {
       return { key: `k${i}`, accepted: ballot(3, 'b'), value: 3, applied: {} };
     });
-    answer(node, 'b', asked, { registers });
+    reply(node, 'b', asked, { registers });
     expect(node.machine.state().registerCount).toBe(0);
-    answer(node, 'b', asked, { registers: registers.slice(0, 6) });
+    reply(node, 'b', asked, { registers: registers.slice(0, 6) });
     expect(node.machine.state().registerCount).toBe(6);
   });
 
   it('resends `recover` to peers that have not replied', () => {
-    const node = blank();
-    answer(node, 'b', question(node, 'b'));
+    const node = blankNode();
+    reply(node, 'b', recoverRequest(node, 'b'));
     node.wake(200);
     expect(node.sent().map(({ to }) => to)).toEqual(['c']);
   });
@@ -134,7 +134,7 @@ describe('a member that receives `recover`', () => {
 
   it('first fences all older ballots, even for registers that do not exist', () => {
     const node = new ScriptedNode();
-    node.changed('k', 'set', 7);
+    node.completeChange('k', 'set', 7);
     node.sent();
     const { registers, next } = recover(node, 50);
     expect([registers, next]).toMatchObject([[{ key: 'k', value: 7 }], null]);
@@ -172,7 +172,7 @@ describe('a member that receives `recover`', () => {
 
   it('sends its registers in pages, in key order', () => {
     const node = new ScriptedNode({ maxMessageBytes: 1200 });
-    for (const key of ['m', 'k', 'l']) node.changed(key, 'set', 7);
+    for (const key of ['m', 'k', 'l']) node.completeChange(key, 'set', 7);
     const first = recover(node, 50);
     expect([first.registers.map(({ key }) => key), first.next]).toEqual([['k', 'l'], 'l']);
     const second = recover(node, 50, 'l');
@@ -180,7 +180,7 @@ describe('a member that receives `recover`', () => {
   });
 
   it('scans its registers once for paging, however many pages it sends', () => {
-    const { node, count } = watched(100);
+    const { node, count } = scanCountingNode(100);
     const { listed } = count;
     let parts = 0;
     for (let next: string | null = ''; next !== null; parts++) next = recover(node, 50, next).next;
@@ -188,12 +188,12 @@ describe('a member that receives `recover`', () => {
   });
 
   it('reflects registers created or deleted between pages', () => {
-    const { node } = watched(6);
+    const { node } = scanCountingNode(6);
     expect(recover(node, 50).next).toBe('k01');
-    for (const key of ['k00', 'k015', 'k02']) node.changed(key, 'set', 7);
+    for (const key of ['k00', 'k015', 'k02']) node.completeChange(key, 'set', 7);
     node.delete('k03');
-    const proposal = node.promised();
-    for (const from of ['b', 'c']) node.accepted(proposal, from); // so that the register is garbage-collected
+    const proposal = node.completePrepare();
+    for (const from of ['b', 'c']) node.completeAccept(proposal, from); // so that the register is garbage-collected
     const second = recover(node, 50, 'k01');
     expect(second.registers.map(({ key }) => key)).toEqual(['k015', 'k02']);
     expect(recover(node, 50, 'k02').registers.map(({ key }) => key)).toEqual(['k04', 'k05']);
@@ -202,7 +202,7 @@ describe('a member that receives `recover`', () => {
 
 describe('the sorted key index for recovery', () => {
   it('stops being updated when no page has been requested for a long time', () => {
-    const { node } = watched(6);
+    const { node } = scanCountingNode(6);
     node.input({ type: 'message', from: 'b', message: { type: 'recover', ballot: ballot(50, 'b'), after: '' } });
     const added = vi.spyOn(KeyOrder.prototype, 'add');
     node.wake(10_001);
@@ -213,7 +213,7 @@ describe('the sorted key index for recovery', () => {
 });
 
 /** A node whose registers fit two per page, with a counter of full scans of its registers. */
-function watched(size: number): { node: ScriptedNode; count: { listed: number } } {
+function scanCountingNode(size: number): { node: ScriptedNode; count: { listed: number } } {
   const records = Array.from({ length: size }, (_, i): RegisterRecord => {
     const key = `k${String(i).padStart(2, '0')}`;
     return { type: 'accepted', key, accepted: ballot(1, 'c'), value: 7, applied: {}, next: null };
@@ -231,13 +231,13 @@ function watched(size: number): { node: ScriptedNode; count: { listed: number } 
 }
 
 it('a duplicate page does not restart recovery from its sender', () => {
-  const node = blank();
-  const asked = question(node, 'b');
-  answer(node, 'b', asked, { next: 'k' });
-  answer(node, 'b', { ...asked, after: 'k' });
-  answer(node, 'b', asked, { next: 'k' });
-  answer(node, 'c', asked);
-  expect(node.told()).toEqual([{ type: 'admitted' }]);
+  const node = blankNode();
+  const asked = recoverRequest(node, 'b');
+  reply(node, 'b', asked, { next: 'k' });
+  reply(node, 'b', { ...asked, after: 'k' });
+  reply(node, 'b', asked, { next: 'k' });
+  reply(node, 'c', asked);
+  expect(node.takeOutputs()).toEqual([{ type: 'admitted' }]);
 });
 
 it.each([

@@ -23,7 +23,7 @@ import {
   type SimulatedProtocol,
 } from '../../../../src/entries/testing.js';
 import type { RunResult, SeededRun } from '../../../support/commands/simulations.js';
-import { textChanges, textModel, withHindsight, type TextInput, type TextOutput } from './text-model.js';
+import { textChanges, textModel, withInferredResults, type TextInput, type TextOutput } from './text-model.js';
 
 /** Identifies an incarnation of a node, so that replies to calls on earlier incarnations are dropped. */
 type Incarnation = Record<never, never>;
@@ -51,13 +51,13 @@ export interface RegisterRun extends RunResult {
 
 const FAULTY_MS = 3000;
 const CLIENTS = 5;
-const PATIENCE_MS = 700;
+const CLIENT_TIMEOUT_MS = 700;
 /**
  * Changes to this key are deduplicated across retries. Clients never delete it, which would drop the deduplication
  * state.
  */
 const ONCE_KEY = 'a';
-const MAX_ASKED = 3;
+const MAX_ATTEMPTS = 3;
 
 /**
  * Runs registers under all kinds of faults, including lost journals. Throws on a non-linearizable history, on two
@@ -112,15 +112,15 @@ class RegisterCluster implements SimulatedProtocol<
 
   run(): RegisterRun {
     const simulation = this.#simulation;
-    for (let client = 0; client < CLIENTS; client++) this.#think(client);
-    this.#checkpointNowAndThen();
+    for (let client = 0; client < CLIENTS; client++) this.#scheduleCall(client);
+    this.#scheduleCheckpoint();
     simulation.run(this.#faultyMs);
     simulation.heal();
-    simulation.run(2 * PATIENCE_MS);
+    simulation.run(2 * CLIENT_TIMEOUT_MS);
     this.#requireProgress();
     this.#requireNoTombstones();
     const history = this.#recorder.history();
-    const { verdict } = checkLinearizability(withHindsight(history), textModel);
+    const { verdict } = checkLinearizability(withInferredResults(history), textModel);
     if (verdict !== 'ok') throw new InvariantViolation(`seed ${this.#seed}: what clients saw: ${verdict}`);
     const recoveries = this.#admissions - this.#ids.length;
     return { steps: simulation.steps, simulatedMs: simulation.now, trace: simulation.trace, history, recoveries };
@@ -135,7 +135,7 @@ class RegisterCluster implements SimulatedProtocol<
       seed: this.#seed,
       repeatMs: 40,
       backOffMs: 30,
-      changeTimeoutMs: PATIENCE_MS / 2,
+      changeTimeoutMs: CLIENT_TIMEOUT_MS / 2,
       collectEveryMs: 200,
       maxMessageBytes: 1500,
     };
@@ -174,29 +174,29 @@ class RegisterCluster implements SimulatedProtocol<
       text: call.asked > 1 && rejected ? undefined : (text as string | null),
       rejected,
     });
-    this.#think(call.client);
+    this.#scheduleCall(call.client);
   }
 
   /** Retries the call if it is deduplicated. Otherwise records the outcome and schedules the client's next call. */
   #fail(call: Call, isUnknown: boolean): void {
     const hosts = this.#running();
     const { client, input, recorded, asked } = call;
-    if (isOnce(input) && asked < MAX_ASKED && hosts.length > 0) {
-      return this.#ask(this.#one(hosts), { ...call, asked: asked + 1 });
+    if (isOnce(input) && asked < MAX_ATTEMPTS && hosts.length > 0) {
+      return this.#send(this.#pick(hosts), { ...call, asked: asked + 1 });
     }
     if (isUnknown || asked > 1) this.#recorder.unknown(recorded);
     else this.#recorder.failed(recorded);
-    this.#think(client);
+    this.#scheduleCall(client);
   }
 
   /** Schedules the client's next call after a random delay. Each client has one call in flight at a time. */
-  #think(client: number): void {
+  #scheduleCall(client: number): void {
     const { now } = this.#simulation;
     if (now > this.#faultyMs) return;
     this.#simulation.after(60 * this.#simulation.random(), () => {
       const hosts = this.#running();
-      if (hosts.length === 0) return this.#think(client);
-      this.#call(client, this.#one(hosts), this.#input());
+      if (hosts.length === 0) return this.#scheduleCall(client);
+      this.#call(client, this.#pick(hosts), this.#input());
     });
   }
 
@@ -205,7 +205,7 @@ class RegisterCluster implements SimulatedProtocol<
   }
 
   #input(): TextInput {
-    const key = this.#one(this.#keys);
+    const key = this.#pick(this.#keys);
     const dice = this.#simulation.random();
     const piece = `${this.#lastCall + 1}.`;
     if (dice < 0.3) return { op: 'read', key };
@@ -216,31 +216,31 @@ class RegisterCluster implements SimulatedProtocol<
 
   #call(client: number, host: Host, input: TextInput): void {
     const recorded = this.#recorder.call(client, input);
-    this.#ask(host, { client, input, recorded, asked: 1, sequence: this.#lastCall + 1 });
+    this.#send(host, { client, input, recorded, asked: 1, sequence: this.#lastCall + 1 });
   }
 
-  #ask(host: Host, question: Omit<Call, 'at'>): void {
+  #send(host: Host, request: Omit<Call, 'at'>): void {
     const id = ++this.#lastCall;
-    const call = { ...question, at: host.application };
+    const call = { ...request, at: host.application };
     this.#calls.set(id, call);
     host.command(commandOf(id, call));
-    this.#simulation.after(PATIENCE_MS, () => {
+    this.#simulation.after(CLIENT_TIMEOUT_MS, () => {
       if (this.#calls.delete(id)) this.#fail(call, true);
     });
   }
 
-  #one<T>(choices: readonly T[]): T {
+  #pick<T>(choices: readonly T[]): T {
     return choices[Math.floor(choices.length * this.#simulation.random())]!;
   }
 
-  #checkpointNowAndThen(): void {
+  #scheduleCheckpoint(): void {
     this.#simulation.after(400 * this.#simulation.random(), () => {
-      const host = this.#one([...this.#simulation.nodes.values()]);
+      const host = this.#pick([...this.#simulation.nodes.values()]);
       if (host.up) {
         const checkpoint = [...recordsOf(host.state())];
         host.disk.replace({ checkpoint, keep: () => false, carry: [] }, () => {});
       }
-      this.#checkpointNowAndThen();
+      this.#scheduleCheckpoint();
     });
   }
 
@@ -250,7 +250,7 @@ class RegisterCluster implements SimulatedProtocol<
     const first = this.#recorder.history().length;
     for (const host of this.#simulation.nodes.values()) {
       for (const key of this.#keys) this.#call(CLIENTS, host, { op: 'append', key, piece: `${this.#lastCall + 1}.` });
-      this.#simulation.run(PATIENCE_MS / 2);
+      this.#simulation.run(CLIENT_TIMEOUT_MS / 2);
     }
     const stuck = this.#recorder.history().slice(first);
     const count = stuck.filter(({ outcome }) => outcome !== 'ok').length;

@@ -127,7 +127,7 @@ export class ScriptedNode {
   }
 
   /** Returns and clears the outputs. */
-  told(): RegisterOutput[] {
+  takeOutputs(): RegisterOutput[] {
     const outputs = this.#outputs;
     this.#outputs = [];
     return outputs.map(({ output }) => output);
@@ -139,23 +139,23 @@ export class ScriptedNode {
   }
 
   /** Completes phase 1 with the local promise and a promise from `b` that reports `accepted`. Returns the proposal. */
-  promised(accepted: Partial<RegisterItems['report']> = {}): RegisterItems['accept'] {
+  completePrepare(accepted: Partial<RegisterItems['report']> = {}): RegisterItems['accept'] {
     this.stored();
-    const [{ key, ballot: asked }] = this.items('prepare') as [RegisterItems['prepare']];
-    this.receive('b', 'report', { key, ballot: asked, accepted: null, value: null, applied: {}, ...accepted });
+    const [{ key, ballot: prepared }] = this.items('prepare') as [RegisterItems['prepare']];
+    this.receive('b', 'report', { key, ballot: prepared, accepted: null, value: null, applied: {}, ...accepted });
     return this.items('accept')[0]!;
   }
 
   /** Makes the local acceptance durable and delivers the acceptance from `from`. */
-  accepted({ key, ballot: proposed }: RegisterItems['accept'], from: NodeId = 'b'): void {
+  completeAccept({ key, ballot: proposed }: RegisterItems['accept'], from: NodeId = 'b'): void {
     this.stored();
     this.receive(from, 'accepted', { key, ballot: proposed, undecided: false });
   }
 
   /** Runs a change to completion, with `b` completing the quorum. */
-  changed(key: string, name: string, argument: unknown): void {
+  completeChange(key: string, name: string, argument: unknown): void {
     this.change(key, name, argument);
     const [proposal] = this.items('accept');
-    this.accepted(proposal ?? this.promised());
+    this.completeAccept(proposal ?? this.completePrepare());
   }
 }

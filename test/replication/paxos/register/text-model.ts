@@ -4,11 +4,11 @@ import type { History, SequentialModel } from '../../../../src/entries/testing.j
 export type TextInput =
   | { readonly op: 'read' | 'delete'; readonly key: string }
   /** Appends a unique token (`piece`). */
-  | ({ readonly op: 'append' } & Piece)
+  | ({ readonly op: 'append' } & TokenWrite)
   /** Replaces the string `from` with the token. Rejected if the register holds another value. */
-  | ({ readonly op: 'swap'; readonly from: string | null } & Piece);
+  | ({ readonly op: 'swap'; readonly from: string | null } & TokenWrite);
 
-interface Piece {
+interface TokenWrite {
   readonly key: string;
   readonly piece: string;
   /**
@@ -64,7 +64,7 @@ function apply({ text }: Text, input: TextInput): Text & TextOutput {
  * are unique, so the value after a token's operation is known. Operations whose token was never observed are dropped.
  * Without this, the checker has far too many orders to try.
  */
-export function withHindsight(history: History<TextInput, TextOutput>): History<TextInput, TextOutput> {
+export function withInferredResults(history: History<TextInput, TextOutput>): History<TextInput, TextOutput> {
   const seen = new Map<string, string>();
   for (const operation of history) {
     if (operation.outcome !== 'ok') continue;
@@ -76,8 +76,8 @@ export function withHindsight(history: History<TextInput, TextOutput>): History<
   }
   return history.flatMap((operation) => {
     const { input, outcome } = operation;
-    const isTold = outcome === 'ok' && operation.output.text !== undefined;
-    if (outcome === 'failed' || isTold || !('piece' in input)) return [operation];
+    const hasResult = outcome === 'ok' && operation.output.text !== undefined;
+    if (outcome === 'failed' || hasResult || !('piece' in input)) return [operation];
     const behind = seen.get(input.piece);
     if (behind === undefined) return outcome === 'ok' ? [operation] : [];
     return [{ ...operation, input: { ...input, behind } }];

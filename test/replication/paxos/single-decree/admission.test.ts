@@ -2,19 +2,19 @@ import { describe, expect, it } from 'vitest';
 import type { PaxosRecord } from '../../../../src/entries/paxos/core.js';
 import { ballot, ScriptedNode, value } from './script.js';
 
-const NEW: PaxosRecord = { type: 'identity', identity: 'new', admitted: false };
+const NEW_IDENTITY: PaxosRecord = { type: 'identity', identity: 'new', admitted: false };
 
 describe('a node with a new journal', () => {
   it('neither votes nor proposes', () => {
-    const node = new ScriptedNode({ records: [NEW] });
+    const node = new ScriptedNode({ records: [NEW_IDENTITY] });
     node.propose(1);
     node.receive('b', { type: 'prepare', ballot: ballot(1, 'b') });
     node.receive('b', { type: 'accept', ballot: ballot(1, 'b'), value: value(2) });
-    expect([node.sent(), node.records]).toEqual([[], [NEW]]);
+    expect([node.sent(), node.records]).toEqual([[], [NEW_IDENTITY]]);
   });
 
   it('is admitted once all other members confirm its journal identity', () => {
-    const node = new ScriptedNode({ records: [NEW] });
+    const node = new ScriptedNode({ records: [NEW_IDENTITY] });
     node.propose(1);
     node.receive('b', { type: 'inquiryReply', identity: 'new', known: 'new' });
     expect(node.sent()).toEqual([]);
@@ -24,7 +24,7 @@ describe('a node with a new journal', () => {
   });
 
   it('emits `denied` and stays out if any member knows it by a different journal', () => {
-    const node = new ScriptedNode({ records: [NEW] });
+    const node = new ScriptedNode({ records: [NEW_IDENTITY] });
     node.propose(1);
     node.receive('b', { type: 'inquiryReply', identity: 'new', known: 'old' });
     node.receive('c', { type: 'inquiryReply', identity: 'new', known: 'new' });
@@ -34,7 +34,7 @@ describe('a node with a new journal', () => {
   });
 
   it('still learns and forwards the chosen value after being denied', () => {
-    const node = new ScriptedNode({ records: [NEW] });
+    const node = new ScriptedNode({ records: [NEW_IDENTITY] });
     node.receive('b', { type: 'inquiryReply', identity: 'new', known: 'old' });
     node.receive('b', { type: 'chosen', value: value(3) });
     node.receive('c', { type: 'prepare', ballot: ballot(1, 'c') });
@@ -42,23 +42,23 @@ describe('a node with a new journal', () => {
   });
 
   it('ignores replies about an earlier journal identity', () => {
-    const node = new ScriptedNode({ records: [NEW] });
+    const node = new ScriptedNode({ records: [NEW_IDENTITY] });
     for (const from of ['b', 'c']) node.receive(from, { type: 'inquiryReply', identity: 'old', known: 'old' });
     expect(node.machine.state().admitted).toBe(false);
   });
 
   it('abandons its ballot if it turns out to have been admitted wrongly', () => {
-    const node = new ScriptedNode({ records: [{ ...NEW, admitted: true }] });
+    const node = new ScriptedNode({ records: [{ ...NEW_IDENTITY, admitted: true }] });
     const mine = node.prepare(1);
     node.receive('b', { type: 'inquiryReply', identity: 'new', known: 'old' });
     node.receive('c', { type: 'promise', ballot: mine, accepted: null });
     for (let i = 0; i < 5; i++) node.wake();
     expect(new Set(node.sent().map(({ message }) => message.type))).toEqual(new Set(['inquiry']));
-    expect(node.records.at(-1)).toEqual(NEW);
+    expect(node.records.at(-1)).toEqual(NEW_IDENTITY);
   });
 
   it('is admitted immediately as the only member', () => {
-    const node = new ScriptedNode({ records: [NEW], members: ['a'] });
+    const node = new ScriptedNode({ records: [NEW_IDENTITY], members: ['a'] });
     node.propose(1);
     for (let i = 0; i < 3; i++) node.stored();
     expect(node.outputs).toEqual([{ output: { type: 'chosen', value: value(1) }, after: 0 }]);

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { choose, DisjointQuorumsError } from '../../../../src/entries/quorum.js';
-import { ballot, KNOWN, ScriptedNode, value } from './script.js';
+import { ballot, ADMITTED_IDENTITY, ScriptedNode, value } from './script.js';
 
 describe('a proposer', () => {
   it('broadcasts `prepare` only once its own promise is durable', () => {
@@ -144,7 +144,7 @@ describe('a proposer that is refused', () => {
 describe('an acceptor', () => {
   it('sends a promise with its accepted value and ballot once the promise is durable', () => {
     const accepted = { ballot: ballot(1, 'b'), value: value(5) };
-    const node = new ScriptedNode({ records: [KNOWN, { type: 'accepted', ...accepted }] });
+    const node = new ScriptedNode({ records: [ADMITTED_IDENTITY, { type: 'accepted', ...accepted }] });
     node.receive('c', { type: 'prepare', ballot: ballot(3, 'c') });
     const message = { type: 'promise', ballot: ballot(3, 'c'), accepted };
     expect(node.sent()).toEqual([{ to: 'c', message, after: 1 }]);
@@ -182,7 +182,7 @@ describe('an acceptor', () => {
   it('ignores non-members', () => {
     const node = new ScriptedNode();
     node.receive('stranger', { type: 'prepare', ballot: ballot(9, 'stranger') });
-    expect([node.sent(), node.records]).toEqual([[], [KNOWN]]);
+    expect([node.sent(), node.records]).toEqual([[], [ADMITTED_IDENTITY]]);
   });
 });
 

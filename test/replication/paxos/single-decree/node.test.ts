@@ -7,8 +7,8 @@ import { MemoryJournal, MemoryStore } from '../../../../src/entries/storage/memo
 import { VirtualClock } from '../../../../src/entries/testing.js';
 import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
 import { CountingClock } from '../../../io/driver/counting-clock.js';
-import { openForTest, temporaryDirectory } from '../../../io/storage/temporary-place.js';
-import { partsOf } from '../../log/house-scenes.js';
+import { openForTest, temporaryDirectory } from '../../../io/storage/temporary-journal.js';
+import { memoryNodeOptions } from '../../log/house-scenes.js';
 import { WatchedJournal } from '../../raft/node-cluster.js';
 import { value } from './script.js';
 
@@ -360,7 +360,7 @@ it('propose() accepts a Uint8Array from another realm', async () => {
 
 it('a second stop() call also lets pending proposals finish', async () => {
   const network = new MemoryNetwork();
-  const open = (id: string) => PaxosNode.open({ ...partsOf(id, ['a', 'b'], network), newCluster: true });
+  const open = (id: string) => PaxosNode.open({ ...memoryNodeOptions(id, ['a', 'b'], network), newCluster: true });
   await using a = await open('a');
   await using _ = await open('b');
   const [chosen] = await Promise.all([a.propose(Uint8Array.of(1)), a.stop(), a.stop()]);

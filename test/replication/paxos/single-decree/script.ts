@@ -35,7 +35,7 @@ export interface ScriptOptions extends Partial<PaxosOptions> {
 }
 
 /** The identity record of a journal that all members know. */
-export const KNOWN: PaxosRecord = { type: 'identity', identity: 'journal of a', admitted: true };
+export const ADMITTED_IDENTITY: PaxosRecord = { type: 'identity', identity: 'journal of a', admitted: true };
 
 /** Node `a` of the cluster `a`, `b`, `c`, driven step by step. Writes become durable only when the test says so. */
 export class ScriptedNode {
@@ -47,7 +47,7 @@ export class ScriptedNode {
   #messages: Outgoing<PaxosMessage>[] = [];
   #written = 0;
 
-  constructor({ records = [KNOWN], create = createPaxos, ...options }: ScriptOptions = {}) {
+  constructor({ records = [ADMITTED_IDENTITY], create = createPaxos, ...options }: ScriptOptions = {}) {
     const all = { id: 'a', members: ['a', 'b', 'c'], ...options };
     const state = initialPaxosState(all);
     for (const record of records) replayPaxos(state, record);

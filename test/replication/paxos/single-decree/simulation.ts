@@ -42,7 +42,7 @@ export interface Setup {
   readonly conditions: Partial<Conditions>;
 }
 
-const one = <T>(random: Random, ...choices: readonly T[]): T => choices[Math.floor(random() * choices.length)]!;
+const pick = <T>(random: Random, ...choices: readonly T[]): T => choices[Math.floor(random() * choices.length)]!;
 
 /** Simulates single-decree Paxos. The seed determines the mix of faults, and whether quorums are flexible. */
 export function simulatePaxos(run: SeededRun): RunResult & { readonly decided: boolean } {
@@ -75,14 +75,14 @@ export function simulateFastPaxos(run: SeededRun): RunResult & { readonly decide
 }
 
 function drawSetup(random: Random, { nodes: count, moderate }: SeededRun): Setup {
-  const size = count ?? one(random, 3, 3, 4, 5);
+  const size = count ?? pick(random, 3, 3, 4, 5);
   const nodes = Array.from({ length: size }, (_, i) => `n${i + 1}`);
   const weights: Partial<NemesisWeights> = moderate === true ? { wipeEveryMs: 30_000 } : drawWeights(random);
   const founded = random() < 0.6;
   return {
     nodes,
     founded,
-    attemptMs: one(random, 20, 50),
+    attemptMs: pick(random, 20, 50),
     quorumOf: () => Math.floor(size / 2) + 1,
     create: createPaxos,
     // Bootstrapping needs a reply from every member, so no node may be lost permanently.
@@ -94,31 +94,31 @@ function drawSetup(random: Random, { nodes: count, moderate }: SeededRun): Setup
 /** A decision takes only a few steps, so faults must be frequent to hit it. */
 function drawWeights(random: Random): Partial<NemesisWeights> {
   return {
-    cutEveryMs: one(random, 100, 500, Infinity),
-    cutMs: one(random, [20, 100], [50, 500]),
-    clogEveryMs: one(random, 200, 1000, Infinity),
+    cutEveryMs: pick(random, 100, 500, Infinity),
+    cutMs: pick(random, [20, 100], [50, 500]),
+    clogEveryMs: pick(random, 200, 1000, Infinity),
     clogMs: [10, 200],
-    crashEveryMs: one(random, 100, 500, Infinity),
-    crashEverySteps: one(random, 10, 40, 200, Infinity),
-    downMs: one(random, [1, 20], [5, 300]),
-    pauseEveryMs: one(random, 300, Infinity),
+    crashEveryMs: pick(random, 100, 500, Infinity),
+    crashEverySteps: pick(random, 10, 40, 200, Infinity),
+    downMs: pick(random, [1, 20], [5, 300]),
+    pauseEveryMs: pick(random, 300, Infinity),
     pauseMs: [10, 200],
-    stallEveryMs: one(random, 300, Infinity),
+    stallEveryMs: pick(random, 300, Infinity),
     stallMs: [10, 300],
-    diskFailureEveryMs: one(random, 500, Infinity),
-    lostDiskEveryMs: one(random, 500, Infinity),
-    wipeEveryMs: one(random, 50, 200, Infinity),
-    clockJumpEveryMs: one(random, 300, Infinity),
+    diskFailureEveryMs: pick(random, 500, Infinity),
+    lostDiskEveryMs: pick(random, 500, Infinity),
+    wipeEveryMs: pick(random, 50, 200, Infinity),
+    clockJumpEveryMs: pick(random, 300, Infinity),
   };
 }
 
 function drawConditions(random: Random): Partial<Conditions> {
   return {
-    latencyMs: one(random, [1, 10], [1, 3], [1, 60]),
-    delayed: one(random, 0, 0.1, 0.3),
-    loss: one(random, 0, 0.1, 0.3),
-    duplication: one(random, 0, 0.1, 0.3),
-    diskMs: one(random, [0.1, 2], [0.1, 10], [5, 40]),
+    latencyMs: pick(random, [1, 10], [1, 3], [1, 60]),
+    delayed: pick(random, 0, 0.1, 0.3),
+    loss: pick(random, 0, 0.1, 0.3),
+    duplication: pick(random, 0, 0.1, 0.3),
+    diskMs: pick(random, [0.1, 2], [0.1, 10], [5, 40]),
   };
 }
 
@@ -150,7 +150,7 @@ class Decree implements PaxosScenario {
   /** For each ballot, its value and the acceptors that have durably accepted it. */
   readonly #votes = new Map<string, { readonly value: string; readonly acceptors: Set<NodeId> }>();
   /** The number of records checked so far on each disk. */
-  readonly #seen = new Map<NodeId, number>();
+  readonly #checkedCounts = new Map<NodeId, number>();
   #journals = 0;
   chosen: string | null = null;
 
@@ -160,7 +160,8 @@ class Decree implements PaxosScenario {
 
   start(id: NodeId, disk: SimulatedDisk<PaxosRecord, null>): PaxosMachine {
     const { nodes, founded, attemptMs, create } = this.#setup;
-    if (disk.records.length === 0) disk.records.push(...this.#found(id, founded && this.#journals < nodes.length));
+    if (disk.records.length === 0)
+      disk.records.push(...this.#bootstrapRecords(id, founded && this.#journals < nodes.length));
     const options = { id, members: nodes, attemptMs, inquiryMs: 200 };
     const state = initialPaxosState(options);
     for (const record of disk.records) replayPaxos(state, record);
@@ -168,7 +169,7 @@ class Decree implements PaxosScenario {
   }
 
   /** Creates the identity record for a blank journal. If `known`, the members are already introduced. */
-  #found(id: NodeId, known: boolean): PaxosRecord[] {
+  #bootstrapRecords(id: NodeId, known: boolean): PaxosRecord[] {
     const own: PaxosRecord = { type: 'identity', identity: `journal ${++this.#journals}`, admitted: known };
     if (!known) return [own];
     const others = this.#setup.nodes.flatMap((member, i): PaxosRecord[] =>
@@ -188,11 +189,11 @@ class Decree implements PaxosScenario {
   }
 
   check({ id, disk }: Host): void {
-    const from = Math.min(this.#seen.get(id) ?? 0, disk.records.length); // a wiped disk starts over
+    const from = Math.min(this.#checkedCounts.get(id) ?? 0, disk.records.length); // a wiped disk starts over
     for (const record of disk.records.slice(from)) {
       if (record.type === 'accepted') this.#vote(id, record.ballot, record.value.join());
     }
-    this.#seen.set(id, disk.records.length);
+    this.#checkedCounts.set(id, disk.records.length);
   }
 
   /** Records a durable vote. Every ballot except the fast round must have a single value. */

@@ -5,7 +5,7 @@ import { openTcpTransportIn } from '../../../../src/io/transport/tcp.js';
 import { StateService } from '../../../../src/replication/state/service.js';
 import { nextMove } from '../../../../src/replication/state/stateful-set/decisions.js';
 import { withinDomain } from '../../../../src/replication/state/stateful-set/set.js';
-import { LONG, startPods, type ControllerOptions } from './controller.js';
+import { LONG_WAIT_MS, startPods, type ControllerOptions } from './controller.js';
 
 const set = { name: 'app', domain: 'new', port: 1, founders: 3, removeAfterMs: 5000 };
 
@@ -18,8 +18,8 @@ it.each<[string, ControllerOptions]>([
   const own = Object.fromEntries([0, 1, 2].map((at) => [`app-${at}`, `app-${at}.app.staging.test:4100`]));
   const { node, transport } = clone.pods.get(1)!;
   expect(new StateService({ log: node, transport } as never).answer('members', true, {} as never)).toEqual(own);
-  await clone.run(LONG);
-  expect([await clone.lost(), clone.errors, node.status().addresses]).toEqual([[], [], own]);
+  await clone.run(LONG_WAIT_MS);
+  expect([await clone.lostWrites(), clone.errors, node.status().addresses]).toEqual([[], [], own]);
 });
 
 it.each([

@@ -14,9 +14,9 @@ import { VOLUME_ID_LENGTH, type Volume } from '../../../../src/replication/state
 import { line, Notebook } from '../../log/log-cluster.js';
 
 export const ELECTION_MS = 100;
-export const MOST_PODS = 7;
-export const LONG = 10 * ELECTION_MS;
-export const FOUNDERS = { voters: [0, 1, 2], learners: [] };
+export const MAX_PODS = 7;
+export const LONG_WAIT_MS = 10 * ELECTION_MS;
+export const INITIAL_MEMBERS = { voters: [0, 1, 2], learners: [] };
 
 type Node = RaftNode<string> | ZabNode<string>;
 
@@ -104,12 +104,12 @@ export class Controller {
     const newVolumeId = this.#seed().toString(16).padStart(VOLUME_ID_LENGTH, '0');
     const common = { clock, onError, log, electionTimeoutMs: ELECTION_MS };
     const notebook = new Notebook();
-    const own = {
+    const nodeOptions = {
       ...{ journal: new MemoryJournal({ store: claim.journal }), stateMachine: notebook },
       ...{ seed: this.#seed(), incarnation: this.#seed(), heartbeatIntervalMs: 25, snapshotEveryEntries: 40 },
     };
     const pod = await openPod({ ...common, set, transport, group: 'raft', store, newVolumeId }, (gate) =>
-      this.#open({ ...common, ...own, transport: gate }),
+      this.#open({ ...common, ...nodeOptions, transport: gate }),
     );
     const close = async (): Promise<void> => {
       await Promise.all([transport.close(), pod.node.close(), pod.close()]);
@@ -122,7 +122,7 @@ export class Controller {
   }
 
   #disconnect(ordinal: number): void {
-    for (let other = 0; other < MOST_PODS; other++) this.#network.disconnect(idOf(ordinal), idOf(other));
+    for (let other = 0; other < MAX_PODS; other++) this.#network.disconnect(idOf(ordinal), idOf(other));
   }
 
   /** Stops these pods simultaneously. */
@@ -189,9 +189,9 @@ export class Controller {
     }
   }
 
-  async until(what: string, holds: () => boolean): Promise<void> {
-    for (let waited = 0; !holds(); waited += 25) {
-      if (waited > 100 * ELECTION_MS) throw new Error(`${what}: never; ${JSON.stringify(this.problems())}`);
+  async until(description: string, condition: () => boolean): Promise<void> {
+    for (let waited = 0; !condition(); waited += 25) {
+      if (waited > 100 * ELECTION_MS) throw new Error(`${description}: never; ${JSON.stringify(this.problems())}`);
       await this.run(25);
     }
   }
@@ -213,9 +213,9 @@ export class Controller {
   }
 
   problems(): Record<number, string[]> {
-    const of = ({ node }: RunningPod): string[] =>
+    const problemsOf = ({ node }: RunningPod): string[] =>
       node.status().problems.map(({ member, reason }) => `${member} ${reason}`);
-    return Object.fromEntries(Array.from(this.pods, ([ordinal, pod]) => [ordinal, of(pod)]));
+    return Object.fromEntries(Array.from(this.pods, ([ordinal, pod]) => [ordinal, problemsOf(pod)]));
   }
 
   /**
@@ -223,10 +223,10 @@ export class Controller {
    */
   async settle(): Promise<void> {
     const before = this.#written;
-    const hasNews = ({ notebook }: RunningPod): boolean => Number(notebook.lines.at(-1)?.slice(5)) > before;
+    const hasNewWrite = ({ notebook }: RunningPod): boolean => Number(notebook.lines.at(-1)?.slice(5)) > before;
     await this.until('all pods are ready', () => {
       const { voters = [], learners = [] } = this.members() ?? {};
-      const isReady = (pod: RunningPod): boolean => pod.node.steward!.hasRole() && hasNews(pod);
+      const isReady = (pod: RunningPod): boolean => pod.node.steward!.hasRole() && hasNewWrite(pod);
       const isQuiet = this.leaders[0]?.node.status().changing === false;
       return isQuiet && voters.length + learners.length === this.pods.size && [...this.pods.values()].every(isReady);
     });
@@ -236,7 +236,7 @@ export class Controller {
    * Waits for the set to settle, and returns the acknowledged lines that any pod lacks. Throws if two pods' logs
    * differ.
    */
-  async lost(): Promise<string[]> {
+  async lostWrites(): Promise<string[]> {
     const acknowledged = [...this.acknowledged];
     await this.settle();
     this.checkAgreement();
@@ -261,7 +261,7 @@ export async function startPods(replicas: number, options?: ControllerOptions): 
 export const ordinalOfLeader = (set: Controller): number =>
   Number(set.leaders[0]!.node.status().id.slice('app-'.length));
 
-export async function lead(set: Controller, ordinal: number): Promise<void> {
+export async function makeLeader(set: Controller, ordinal: number): Promise<void> {
   if (ordinalOfLeader(set) !== ordinal) void set.leaders[0]!.node.transferLeadership(`app-${ordinal}`);
   await set.until('it leads', () => set.pods.get(ordinal)!.node.status().role === 'leader');
   await set.settle();

@@ -14,7 +14,7 @@ import { ordinalOf } from '../../../../src/replication/state/stateful-set/set.js
 import { reconcileVolume, type InitialVolumes } from '../../../../src/replication/state/stateful-set/volume.js';
 
 const set = { name: 'app', domain: 'app.shop.svc', port: 4100, founders: 3, removeAfterMs: 5000 };
-const FOUNDING = ['v0', 'v1', 'v2'];
+const INITIAL_VOLUMES = ['v0', 'v1', 'v2'];
 
 const pod = (ordinal: number, founding: InitialVolumes | null, more: Partial<PeerPod> = {}): PeerPod => {
   return { id: `app-${ordinal}`, volume: { id: `v${ordinal}`, founding }, leader: null, isUp: true, ...more };
@@ -25,11 +25,11 @@ const follower = (ordinal: number, more: Partial<Follower> = {}): Follower => {
   return { id: `app-${ordinal}`, voter: true, flow: 'replicate', lag: 0, silentMs: 0, ...more };
 };
 const steps = (others: PeerPod[], followers: Follower[]): string[] =>
-  nextSteps(viewOf(pod(0, FOUNDING), ...others), followers).map(({ type, id }) => `${type} ${id}`);
+  nextSteps(viewOf(pod(0, INITIAL_VOLUMES), ...others), followers).map(({ type, id }) => `${type} ${id}`);
 
 describe('bootstrapping', () => {
   it('is started only by pod 0, with the volume ids of all initial members', () => {
-    expect(planBootstrap(viewOf(pod(0, null), pod(2, null), pod(3, null), pod(1, null)))).toEqual(FOUNDING);
+    expect(planBootstrap(viewOf(pod(0, null), pod(2, null), pod(3, null), pod(1, null)))).toEqual(INITIAL_VOLUMES);
     expect(planBootstrap(viewOf(pod(1, null), pod(0, null), pod(2, null)))).toBeNull();
   });
 
@@ -42,14 +42,14 @@ describe('bootstrapping', () => {
   });
 
   it('admits only the volumes listed at bootstrap', () => {
-    expect(findOwnBootstrap(viewOf(pod(1, null), pod(0, FOUNDING)))).toEqual(FOUNDING);
-    expect(findOwnBootstrap(viewOf(wiped(1), pod(0, FOUNDING)))).toBeNull();
+    expect(findOwnBootstrap(viewOf(pod(1, null), pod(0, INITIAL_VOLUMES)))).toEqual(INITIAL_VOLUMES);
+    expect(findOwnBootstrap(viewOf(wiped(1), pod(0, INITIAL_VOLUMES)))).toBeNull();
   });
 });
 
 describe('the leader', () => {
   it('removes, welcomes, adds and promotes pods in that order, sorted by ordinal', () => {
-    const others = [pod(10, FOUNDING), pod(5, FOUNDING), wiped(2)];
+    const others = [pod(10, INITIAL_VOLUMES), pod(5, INITIAL_VOLUMES), wiped(2)];
     const followers = [follower(1, { voter: false }), follower(2), follower(4, { silentMs: 5000 })];
     const expected = ['remove app-4', 'welcome app-2', 'learner app-5', 'learner app-10', 'voter app-1'];
     expect(steps(others, followers)).toEqual(expected);
@@ -71,7 +71,9 @@ describe('the leader', () => {
 
   it('ignores pods that belong to another cluster or are down', () => {
     const gone = { isUp: false };
-    expect(steps([pod(3, ['other']), pod(4, FOUNDING, gone), { ...wiped(1), ...gone }], [follower(1)])).toEqual([]);
+    expect(steps([pod(3, ['other']), pod(4, INITIAL_VOLUMES, gone), { ...wiped(1), ...gone }], [follower(1)])).toEqual(
+      [],
+    );
   });
 
   it('promotes a learner only once it has caught up', () => {
@@ -87,21 +89,21 @@ describe('the leader', () => {
 
 describe('a pod', () => {
   it('is in its final role as a learner only if its ordinal never gets a vote', () => {
-    const roles = [1, 4, 5].map((ordinal) => hasRole(viewOf(pod(ordinal, FOUNDING)), 'learner'));
-    expect([roles, hasRole(viewOf(pod(5, FOUNDING)), 'none')]).toEqual([[false, false, true], false]);
+    const roles = [1, 4, 5].map((ordinal) => hasRole(viewOf(pod(ordinal, INITIAL_VOLUMES)), 'learner'));
+    expect([roles, hasRole(viewOf(pod(5, INITIAL_VOLUMES)), 'none')]).toEqual([[false, false, true], false]);
   });
 
   const node = { membership: 'voter', leader: null, members: ['app-0', 'app-1', 'app-2'], peers: [] } as const;
 
   it.each([
-    [['app-1 other-cluster'], viewOf(pod(0, FOUNDING), pod(1, ['other']))],
-    [['app-2 journal-lost'], viewOf(pod(0, FOUNDING), wiped(2), wiped(3))],
+    [['app-1 other-cluster'], viewOf(pod(0, INITIAL_VOLUMES), pod(1, ['other']))],
+    [['app-2 journal-lost'], viewOf(pod(0, INITIAL_VOLUMES), wiped(2), wiped(3))],
     [['app-0 no-leader'], viewOf(pod(0, null), pod(1, null), pod(2, null))],
     [['app-1 never-up', 'app-2 never-up'], viewOf(pod(0, null), pod(1, null, { isUp: false }))],
-    [['app-0 not-a-member'], viewOf(wiped(0), pod(1, FOUNDING, { leader: 'app-1' }))],
+    [['app-0 not-a-member'], viewOf(wiped(0), pod(1, INITIAL_VOLUMES, { leader: 'app-1' }))],
     [
       ['app-0 no-majority', 'app-1 never-up'],
-      viewOf(wiped(0), pod(1, FOUNDING, { leader: 'app-1', isUp: false }), wiped(2)),
+      viewOf(wiped(0), pod(1, INITIAL_VOLUMES, { leader: 'app-1', isUp: false }), wiped(2)),
     ],
   ])('finds the problems %j', (problems, view) => {
     expect(podProblems(view, node, []).map(({ member, reason }) => `${member} ${reason}`)).toEqual(problems);
@@ -109,13 +111,13 @@ describe('a pod', () => {
 
   it('advises waiting, not fixing the host name, when a peer is missing from DNS', () => {
     const found = { member: 'app-1', reason: 'unknown-host', message: '', remedy: 'correct the host name' } as const;
-    const [problem] = podProblems(viewOf(pod(0, FOUNDING)), node, [found]);
+    const [problem] = podProblems(viewOf(pod(0, INITIAL_VOLUMES)), node, [found]);
     expect(problem!.remedy).toMatch(/^wait until the pod runs.*publishNotReadyAddresses/);
   });
 
   it('advises waiting, not manual action, after it is removed', () => {
     const found = { member: 'app-3', reason: 'not-a-member', message: '', remedy: 'add it' } as const;
-    const view = viewOf(pod(3, FOUNDING), pod(0, FOUNDING, { leader: 'app-0' }));
+    const view = viewOf(pod(3, INITIAL_VOLUMES), pod(0, INITIAL_VOLUMES, { leader: 'app-0' }));
     const problems = podProblems(view, { ...node, membership: 'none' }, [found]);
     expect(problems).toMatchObject([{ reason: 'not-a-member', remedy: 'wait: the leader does this automatically' }]);
   });
@@ -132,10 +134,10 @@ describe('a pod', () => {
     ['a log that predates `statefulSet`', null, 9, { id: 'new', founding: [] }],
     ['an interrupted bootstrap', { id: 'v0', founding: null }, 1, { id: 'v0', founding: null }],
     ['a log that was copied in', { id: 'v0', founding: null }, 9, { id: 'v0', founding: [] }],
-    ['its own log', { id: 'v0', founding: FOUNDING }, 1, { id: 'v0', founding: FOUNDING }],
-    ['volume metadata without a log', { id: 'v0', founding: FOUNDING }, 0, { id: 'new', founding: null }],
-  ])('recognizes %s at startup', (_, noted, lastIndex, volume) => {
-    expect(reconcileVolume(noted, lastIndex, 'new')).toEqual(volume);
+    ['its own log', { id: 'v0', founding: INITIAL_VOLUMES }, 1, { id: 'v0', founding: INITIAL_VOLUMES }],
+    ['volume metadata without a log', { id: 'v0', founding: INITIAL_VOLUMES }, 0, { id: 'new', founding: null }],
+  ])('recognizes %s at startup', (_, stored, lastIndex, volume) => {
+    expect(reconcileVolume(stored, lastIndex, 'new')).toEqual(volume);
   });
 
   it('treats only ordinals 0 to 63 of its own set as pod names', () => {

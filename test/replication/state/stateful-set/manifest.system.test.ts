@@ -4,7 +4,7 @@ import { parseAllDocuments } from 'yaml';
 import { isInstalled } from '../../../support/servers/installed.js';
 import { startKubernetes, type KubernetesServer } from '../../../support/servers/kubernetes.js';
 
-interface Described {
+interface KubernetesObject {
   readonly apiVersion: string;
   readonly kind: string;
   readonly metadata: { readonly name: string };
@@ -12,23 +12,25 @@ interface Described {
 }
 
 const guide = readFileSync('docs/guide/stateful-set.md', 'utf8');
-const manifest = parseAllDocuments(/^```yaml\n([^]*?)^```$/m.exec(guide)![1]!).map((one) => one.toJS() as Described);
+const manifest = parseAllDocuments(/^```yaml\n([^]*?)^```$/m.exec(guide)![1]!).map(
+  (one) => one.toJS() as KubernetesObject,
+);
 
-const named = (kind: string, name = 'app'): Described =>
+const findObject = (kind: string, name = 'app'): KubernetesObject =>
   manifest.find((one) => one.kind === kind && one.metadata.name === name)!;
 
 describe('the Kubernetes manifest in the guide', () => {
   it('starts all pods at once, and gives them names before they are ready', () => {
-    expect(named('StatefulSet').spec).toMatchObject({ podManagementPolicy: 'Parallel', serviceName: 'app' });
-    expect(named('Service').spec).toMatchObject({ clusterIP: 'None', publishNotReadyAddresses: true });
+    expect(findObject('StatefulSet').spec).toMatchObject({ podManagementPolicy: 'Parallel', serviceName: 'app' });
+    expect(findObject('Service').spec).toMatchObject({ clusterIP: 'None', publishNotReadyAddresses: true });
   });
 
   it('sends clients only to pods that are ready', () => {
-    expect(named('Service', 'app-clients').spec).not.toHaveProperty('publishNotReadyAddresses');
+    expect(findObject('Service', 'app-clients').spec).not.toHaveProperty('publishNotReadyAddresses');
   });
 
   it('lets one pod at a time be evicted', () => {
-    expect(named('PodDisruptionBudget').spec).toMatchObject({ maxUnavailable: 1 });
+    expect(findObject('PodDisruptionBudget').spec).toMatchObject({ maxUnavailable: 1 });
   });
 });
 
@@ -36,7 +38,7 @@ describe.runIf(isInstalled('kubernetes'))('a real API server, with strict valida
   let server: KubernetesServer;
   const answers: unknown[] = [];
 
-  async function create(object: Described): Promise<unknown> {
+  async function create(object: KubernetesObject): Promise<unknown> {
     const { apiVersion, kind } = object;
     const path = `/${apiVersion === 'v1' ? 'api' : 'apis'}/${apiVersion}/namespaces/default/${kind.toLowerCase()}s`;
     const { status, body } = await server.request('POST', `${path}?fieldValidation=Strict`, object);
@@ -56,15 +58,15 @@ describe.runIf(isInstalled('kubernetes'))('a real API server, with strict valida
   });
 
   it("accepts a pod built from the StatefulSet's template", async () => {
-    const template = named('StatefulSet').spec!.template!.spec as { readonly volumes: readonly object[] };
+    const template = findObject('StatefulSet').spec!.template!.spec as { readonly volumes: readonly object[] };
     const claim = { name: 'data', persistentVolumeClaim: { claimName: 'data-app-0' } };
     const spec = { ...template, volumes: [...template.volumes, claim] } as object;
     expect(await create({ apiVersion: 'v1', kind: 'Pod', metadata: { name: 'app-0' }, spec })).toBe('Pod');
   });
 
   it('refuses a misspelled field', async () => {
-    const spec = { ...named('Service').spec, publishNotReadyAdresses: true };
-    expect(await create({ ...named('Service'), metadata: { name: 'other' }, spec })).toMatch(/unknown field/);
+    const spec = { ...findObject('Service').spec, publishNotReadyAdresses: true };
+    expect(await create({ ...findObject('Service'), metadata: { name: 'other' }, spec })).toMatch(/unknown field/);
   });
 
   it('lets the service account read Leases and EndpointSlices, and no secrets', async () => {

@@ -21,7 +21,7 @@ const state = defineState(
 const hostOf = (pod: string): string => `127.0.79.${Number(pod.slice('app-'.length)) + 1}`;
 
 /** Returns option builders for in-process pods. Anything passed to `keep` is closed when the test ends. */
-async function scene(founders: number) {
+async function setup(founders: number) {
   const [port] = (await freePorts(1)) as [number];
   const folder = mkdtempSync(join(tmpdir(), 'quorate-pods-'));
   const opened: { close(): Promise<unknown> }[] = [];
@@ -43,11 +43,11 @@ async function scene(founders: number) {
   };
 }
 
-const FOUNDERS = ['app-0', 'app-1', 'app-2'];
+const INITIAL_PODS = ['app-0', 'app-1', 'app-2'];
 
 describe('the option statefulSet', () => {
   it('works with `openMember`, and an added learner passes the readiness probe', async () => {
-    const { options, keep } = await scene(1);
+    const { options, keep } = await setup(1);
     const first = keep(await openMember({ ...options('app-0'), state }));
     await first.state.put('a', 1);
     const second = keep(await openMember({ ...options('app-1'), state }));
@@ -58,14 +58,14 @@ describe('the option statefulSet', () => {
   });
 
   it('works with `openJobs`', async () => {
-    const { options, keep } = await scene(1);
+    const { options, keep } = await setup(1);
     const jobs = keep(await openJobs(options('app-0')));
     await jobs.member.ready();
     expect(jobs.member.status().members).toEqual(['app-0']);
   });
 
   it('works with `openStreams`, and restores records to a pod that lost its volume', async () => {
-    const { options, keep } = await scene(3);
+    const { options, keep } = await setup(3);
     const open = async (pod: string) => keep(await openStreams({ ...options(pod), trailingEntries: 0 }));
     const [first, second, third] = [await open('app-0'), await open('app-1'), await open('app-2')];
     await Promise.all([first, second, third].map(({ member }) => member.ready()));
@@ -79,7 +79,7 @@ describe('the option statefulSet', () => {
     rmSync(options('app-2').directory, { recursive: true });
     const again = await open('app-2');
     await again.member.ready();
-    expect(again.member.status().members).toEqual(FOUNDERS);
+    expect(again.member.status().members).toEqual(INITIAL_PODS);
     expect(again.member.status().snapshotIndex).toBeGreaterThan(0); // so the records were transferred as files
     const { directory } = options('app-2');
     const files = readdirSync(directory).filter((name) => name.endsWith('.records'));
@@ -87,11 +87,13 @@ describe('the option statefulSet', () => {
   });
 
   it('adopts a cluster bootstrapped with `members`, through a rolling restart', async () => {
-    const { port, common, options, keep } = await scene(3);
-    const members = Object.fromEntries(FOUNDERS.map((id) => [id, `${id}.${DOMAIN}:${port}`]));
-    const stores = await Promise.all(FOUNDERS.map(async (id) => keep(await openStore({ ...common(id), id, members }))));
+    const { port, common, options, keep } = await setup(3);
+    const members = Object.fromEntries(INITIAL_PODS.map((id) => [id, `${id}.${DOMAIN}:${port}`]));
+    const stores = await Promise.all(
+      INITIAL_PODS.map(async (id) => keep(await openStore({ ...common(id), id, members }))),
+    );
     await stores[0]!.put('a', 'kept');
-    for (const [at, pod] of FOUNDERS.entries()) {
+    for (const [at, pod] of INITIAL_PODS.entries()) {
       await stores[at]!.close();
       await keep(await openStore(options(pod))).ready();
     }
@@ -101,7 +103,7 @@ describe('the option statefulSet', () => {
   });
 
   it('refuses Multi-Paxos, and frees port and directory', async () => {
-    const { options, keep } = await scene(1);
+    const { options, keep } = await setup(1);
     const opening = openMemberOn({ ...options('app-0'), state }, (parts) => MultiPaxosNode.open(parts));
     await expect(opening).rejects.toMatchObject({ code: 'invalid-option', option: 'statefulSet' });
     await keep(await openMember({ ...options('app-0'), state })).ready();
@@ -115,7 +117,7 @@ describe('the option statefulSet', () => {
     { newCluster: true },
     { checkQuorum: false },
   ])('cannot be combined with %j', async (more) => {
-    const { options } = await scene(3);
+    const { options } = await setup(3);
     const refusal = { code: 'invalid-option', option: Object.keys(more)[0] };
     await expect(openStore({ ...options('app-0'), ...more })).rejects.toMatchObject(refusal);
   });

@@ -99,11 +99,11 @@ it.each([
   ['app-0', 1, 1],
   ['app-0', 7, 0],
   ['client', 1, 0],
-])('on volume 1, a `welcome` from %s for volume %i causes %i metadata writes', async (from, digit, notes) => {
+])('on volume 1, a `welcome` from %s for volume %i causes %i metadata writes', async (from, digit, writes) => {
   const { store, open, receive } = mocks('blank');
   await open();
   await receive('welcome', { id: volumeId(digit), founding: [volumeId(0)] }, from);
-  expect(store.write).toHaveBeenCalledTimes(notes);
+  expect(store.write).toHaveBeenCalledTimes(writes);
 });
 
 it.each(['closes', 'fails'])(

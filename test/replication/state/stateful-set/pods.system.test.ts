@@ -2,27 +2,35 @@ import { describe, expect, it } from 'vitest';
 import { seedNewCluster } from '../../../../src/entries/raft.js';
 import { MemoryJournal, MemoryStore } from '../../../../src/entries/storage/memory.js';
 import { ZabNode } from '../../../../src/entries/zab.js';
-import { Controller, ELECTION_MS, FOUNDERS, lead, LONG, ordinalOfLeader, startPods } from './controller.js';
+import {
+  Controller,
+  ELECTION_MS,
+  INITIAL_MEMBERS,
+  makeLeader,
+  LONG_WAIT_MS,
+  ordinalOfLeader,
+  startPods,
+} from './controller.js';
 
 describe('a new StatefulSet', () => {
   it('bootstraps only once all initial pods run, and reports the missing pod', async () => {
     const set = new Controller();
     await set.start(0, 1);
-    await set.run(LONG);
+    await set.run(LONG_WAIT_MS);
     expect(set.problems()).toEqual({ 0: ['app-2 never-up'], 1: ['app-2 never-up'] });
     await set.start(2);
     await set.settle();
-    expect([set.members(), set.errors, set.warnings]).toEqual([FOUNDERS, [], []]);
+    expect([set.members(), set.errors, set.warnings]).toEqual([INITIAL_MEMBERS, [], []]);
   });
 
   it('bootstraps even if pod names appear late in DNS', async () => {
     const set = new Controller();
     for (const ordinal of [0, 1, 2]) set.unresolved.add(ordinal);
     await set.scale(3);
-    await set.run(LONG);
+    await set.run(LONG_WAIT_MS);
     set.heal();
     await set.settle();
-    expect([set.members(), set.errors]).toEqual([FOUNDERS, []]);
+    expect([set.members(), set.errors]).toEqual([INITIAL_MEMBERS, []]);
   });
 
   it('bootstraps even if the other initial pods restart before learning of the bootstrap', async () => {
@@ -31,11 +39,11 @@ describe('a new StatefulSet', () => {
     await set.run(ELECTION_MS);
     await set.until('the first pod is about to found', () => set.clock.now() >= 2 * ELECTION_MS);
     await set.kill(1, 2);
-    await set.run(LONG);
+    await set.run(LONG_WAIT_MS);
     expect([0, 1, 2].map((ordinal) => set.claims.get(ordinal)!.noted!.founding !== null)).toEqual([true, false, false]);
     await set.start(1, 2);
     await set.settle();
-    expect([set.members(), set.warnings]).toEqual([FOUNDERS, []]);
+    expect([set.members(), set.warnings]).toEqual([INITIAL_MEMBERS, []]);
   });
 });
 
@@ -48,10 +56,10 @@ describe('scaling', () => {
 
   it('keeps its quorum when going from 7 pods to 3 at once, even if a removed pod was leader', async () => {
     const set = await startPods(7);
-    await lead(set, 4);
+    await makeLeader(set, 4);
     await set.scale(3);
-    expect(await set.lost()).toEqual([]);
-    expect([set.members(), set.errors]).toEqual([FOUNDERS, []]);
+    expect(await set.lostWrites()).toEqual([]);
+    expect([set.members(), set.errors]).toEqual([INITIAL_MEMBERS, []]);
   });
 
   it('re-adds a pod that returns with its old volume', async () => {
@@ -59,13 +67,13 @@ describe('scaling', () => {
     await set.scale(3);
     await set.settle();
     await set.scale(4);
-    expect(await set.lost()).toEqual([]);
+    expect(await set.lostWrites()).toEqual([]);
     expect([set.members()!.voters, set.warnings]).toEqual([[0, 1, 2, 3], []]);
   });
 
   it('lets a new pod find a leader that is not an initial member', async () => {
     const set = await startPods(4);
-    await lead(set, 3);
+    await makeLeader(set, 3);
     await set.scale(5);
     await set.settle();
     expect([ordinalOfLeader(set), set.members()!.voters]).toEqual([3, [0, 1, 2, 3, 4]]);
@@ -79,20 +87,20 @@ describe('scaling', () => {
     await set.kill(leader);
     await set.until('they have joined', () => set.members()?.voters.length === 5);
     await set.start(leader);
-    expect(await set.lost()).toEqual([]);
+    expect(await set.lostWrites()).toEqual([]);
   });
 
   it('never removes an unresponsive initial member', async () => {
     const set = await startPods(3);
-    await lead(set, 0);
+    await makeLeader(set, 0);
     await set.kill(2);
-    await set.run(2 * LONG);
-    expect(set.members()).toEqual(FOUNDERS);
+    await set.run(2 * LONG_WAIT_MS);
+    expect(set.members()).toEqual(INITIAL_MEMBERS);
   });
 
   it('marks a pod removed during a partition as not ready, and re-adds it afterwards', async () => {
     const set = await startPods(4);
-    await lead(set, 0);
+    await makeLeader(set, 0);
     set.isolate(3);
     await set.until('it is removed', () => set.members()?.voters.length === 3);
     const waiting = set.pods.get(3)!.node.ready({ timeoutMs: ELECTION_MS });
@@ -110,26 +118,26 @@ describe('a lost volume', () => {
     [5, [0, 1]],
   ])('is replaced without losing writes (%i pods, wiped: %j)', async (replicas, lost) => {
     const set = await startPods(replicas);
-    await lead(set, lost[0]!);
+    await makeLeader(set, lost[0]!);
     await set.wipe(...lost);
-    expect(await set.lost()).toEqual([]);
+    expect(await set.lostWrites()).toEqual([]);
     expect([set.members()!.voters.length, set.errors]).toEqual([replicas, []]);
     expect(set.warnings.sort()).toEqual(lost.map((ordinal): unknown => expect.stringContaining(`app-${ordinal} came`)));
   });
 
   it('a blank pod is not admitted by a leader that has lost its majority', async () => {
     const set = await startPods(3);
-    await lead(set, 0);
+    await makeLeader(set, 0);
     await set.kill(1, 2);
     await set.start(3);
-    await set.run(LONG);
+    await set.run(LONG_WAIT_MS);
     expect(set.claims.get(3)!.noted!.founding).toBeNull();
   });
 
   it('is replaced on Zab too', async () => {
     const set = await startPods(4, { open: (options) => ZabNode.open(options) });
     await set.wipe(0);
-    expect([await set.lost(), set.errors]).toEqual([[], []]);
+    expect([await set.lostWrites(), set.errors]).toEqual([[], []]);
   });
 });
 
@@ -156,21 +164,21 @@ describe('losing a majority of volumes', () => {
     const set = await startPods(4);
     set.unresolved.add(0);
     await set.wipe(0, 1, 2);
-    await set.run(LONG);
+    await set.run(LONG_WAIT_MS);
     expect([set.leaders, set.problems()[0]]).toEqual([[], ['app-0 no-majority']]);
   });
 
   it("keeps a partitioned survivor's log apart from a new cluster, and both report the mismatch", async () => {
     const set = await startPods(4);
-    await set.run(LONG);
+    await set.run(LONG_WAIT_MS);
     set.isolate(3);
     await set.wipe(0, 1, 2);
     await set.until('a new cluster has begun', () => set.members()?.voters.length === 3);
     const kept = [...set.pods.get(3)!.notebook.lines];
     set.heal();
     await set.kill(ordinalOfLeader(set)); // in the election, the survivor has the longest log
-    await set.run(LONG);
-    expect([set.members(), set.pods.get(3)!.notebook.lines]).toEqual([FOUNDERS, kept]);
+    await set.run(LONG_WAIT_MS);
+    expect([set.members(), set.pods.get(3)!.notebook.lines]).toEqual([INITIAL_MEMBERS, kept]);
     expect(set.pods.get(3)!.node.status().leader).toBeNull();
     expect(set.problems()[ordinalOfLeader(set)]).toContain('app-3 other-cluster');
     expect(set.problems()[3]![0]).toMatch(/other-cluster/);

@@ -12,7 +12,7 @@ import { freePorts } from '../../../e2e/process/free-ports.js';
 import { DOMAIN, resolvePodsBy } from './fake-dns.js';
 
 const program = bundledForTests(['test/replication/state/stateful-set/pod-program.ts']);
-const PATIENCE = { timeout: 90_000, interval: 100 };
+const POLL_OPTIONS = { timeout: 90_000, interval: 100 };
 
 /**
  * Processes that imitate pods. Each gets a new loopback address at every start, and its name resolves only while it
@@ -70,7 +70,8 @@ class Pods {
   }
 
   async ready(...ordinals: readonly number[]): Promise<void> {
-    for (const ordinal of ordinals) await expect.poll(() => this.probe(ordinal, 'readyz'), PATIENCE).toMatch(/^200/);
+    for (const ordinal of ordinals)
+      await expect.poll(() => this.probe(ordinal, 'readyz'), POLL_OPTIONS).toMatch(/^200/);
   }
 
   /** Sends a signal to the pods, and resolves with their exit codes. */
@@ -140,9 +141,9 @@ describe('quorate cluster start --stateful-set, in processes that imitate pods',
   async function expectVoters(count: number): Promise<void> {
     const members = async (): Promise<unknown> => (await client.clusterStatus()).members;
     const voters = Array.from({ length: count }, (_, ordinal) => ({ id: `app-${ordinal}`, voter: true }));
-    await expect.poll(members, PATIENCE).toMatchObject(voters);
+    await expect.poll(members, POLL_OPTIONS).toMatchObject(voters);
     const before = [...acknowledged];
-    await expect.poll(() => acknowledged.length, PATIENCE).toBeGreaterThan(before.length);
+    await expect.poll(() => acknowledged.length, POLL_OPTIONS).toBeGreaterThan(before.length);
     const found = await Promise.all(before.map((key) => client.get(key)));
     expect(before.filter((_, at) => found[at]?.text !== 'value')).toEqual([]);
   }
@@ -150,7 +151,7 @@ describe('quorate cluster start --stateful-set, in processes that imitate pods',
   it('is live but not ready while DNS names are missing, and suggests manifest settings', async () => {
     pods.launch(0, 1, 2);
     const answer = /^503 .*app-1 does not answer.*ENOTFOUND.*Parallel.*publishNotReadyAddresses/s;
-    await expect.poll(() => pods.probe(0, 'readyz'), PATIENCE).toMatch(answer);
+    await expect.poll(() => pods.probe(0, 'readyz'), POLL_OPTIONS).toMatch(answer);
     expect([await pods.probe(0, 'livez'), await pods.probe(0, 'startupz')].join()).toMatch(/^200.*,200/s);
   });
 
@@ -199,7 +200,7 @@ describe('quorate cluster start --stateful-set, in processes that imitate pods',
     for (const ordinal of [0, 1, 2]) await pods.wipe(ordinal);
     pods.launch(0, 1, 2);
     pods.publish();
-    await expect.poll(() => pods.probe(0, 'readyz'), PATIENCE).toMatch(/^503 .*app-3 has the log.*lost-majority/s);
-    await expect.poll(() => pods.probe(3, 'readyz'), PATIENCE).toMatch(/^503 .*app-\d has lost its volume/s);
+    await expect.poll(() => pods.probe(0, 'readyz'), POLL_OPTIONS).toMatch(/^503 .*app-3 has the log.*lost-majority/s);
+    await expect.poll(() => pods.probe(3, 'readyz'), POLL_OPTIONS).toMatch(/^503 .*app-\d has lost its volume/s);
   });
 });

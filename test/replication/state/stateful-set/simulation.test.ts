@@ -1,16 +1,16 @@
 import { expect, it } from 'vitest';
 import { seededRandom } from '../../../../src/base/core/random.js';
 import { budget, FIRST_SEED, isThorough } from '../../../support/budget.js';
-import { Controller, ELECTION_MS, MOST_PODS } from './controller.js';
+import { Controller, ELECTION_MS, MAX_PODS } from './controller.js';
 
-const FOUNDERS = 3;
+const INITIAL_PODS = 3;
 const SEEDS = Number(process.env['SEEDS'] ?? budget(1, 10));
 
 /** Checks that a clone has every acknowledged write, and dials no pod of the original. */
 async function runClone(original: Controller, replicas: number): Promise<void> {
   const clone = original.clone();
   await clone.scale(replicas);
-  expect([await clone.lost(), clone.errors]).toEqual([[], []]);
+  expect([await clone.lostWrites(), clone.errors]).toEqual([[], []]);
   await clone.scale(0);
 }
 
@@ -22,25 +22,29 @@ async function simulate(seed: number): Promise<Controller> {
   const set = new Controller({ seed });
   const random = seededRandom(seed, 1);
   const below = (count: number): number => Math.floor(random() * count);
-  let replicas = FOUNDERS + below(MOST_PODS - FOUNDERS + 1);
+  let replicas = INITIAL_PODS + below(MAX_PODS - INITIAL_PODS + 1);
   const leader = (): number => Number(set.leaders[0]?.node.status().id.slice('app-'.length) ?? 0);
   const anyPod = (): number => (below(3) === 0 ? leader() : below(replicas));
-  const mend = async (): Promise<void> => {
+  const repair = async (): Promise<void> => {
     set.heal();
     await set.scale(replicas);
   };
-  const mishaps = [
+  const basicFaults = [
     () => set.kill(anyPod()),
     () => set.kill(...set.pods.keys()),
     () => set.isolate(anyPod()),
     () => Array.from({ length: replicas }, (_, ordinal) => set.unresolved.add(ordinal)),
     () => set.scale(replicas),
-    mend,
-    mend,
+    repair,
+    repair,
   ];
-  const wipeOther = (): unknown => replicas > FOUNDERS && set.wipe(FOUNDERS + below(replicas - FOUNDERS));
-  const rescale = (): unknown => set.scale((replicas = FOUNDERS + below(MOST_PODS - FOUNDERS + 1)));
-  const suffer = async (faults: readonly (() => unknown)[], steps: number, check = (): void => {}): Promise<void> => {
+  const wipeOther = (): unknown => replicas > INITIAL_PODS && set.wipe(INITIAL_PODS + below(replicas - INITIAL_PODS));
+  const rescale = (): unknown => set.scale((replicas = INITIAL_PODS + below(MAX_PODS - INITIAL_PODS + 1)));
+  const injectFaults = async (
+    faults: readonly (() => unknown)[],
+    steps: number,
+    check = (): void => {},
+  ): Promise<void> => {
     for (let step = 0; step < steps; step++) {
       await faults[below(faults.length)]!();
       await set.run(25 + below(below(4) === 0 ? 8 * ELECTION_MS : ELECTION_MS));
@@ -48,21 +52,21 @@ async function simulate(seed: number): Promise<Controller> {
       check();
     }
   };
-  const keepsFounders = (): void => {
+  const checkInitialMembers = (): void => {
     for (const { node } of set.leaders) expect(node.status().members.slice(0, 3)).toEqual(['app-0', 'app-1', 'app-2']);
   };
   await set.scale(replicas);
   for (let round = 0; round < budget(1, 3); round++) {
-    await suffer([...mishaps, wipeOther, rescale, rescale], 10, keepsFounders);
+    await injectFaults([...basicFaults, wipeOther, rescale, rescale], 10, checkInitialMembers);
     await runClone(set, replicas);
-    await mend();
-    expect(await set.lost()).toEqual([]);
+    await repair();
+    expect(await set.lostWrites()).toEqual([]);
     set.isolate(anyPod()); // so that one member is behind
     await set.run(25 + below(ELECTION_MS));
-    await set.wipe(below(FOUNDERS));
-    await suffer(mishaps, 6);
-    await mend();
-    expect(await set.lost()).toEqual([]);
+    await set.wipe(below(INITIAL_PODS));
+    await injectFaults(basicFaults, 6);
+    await repair();
+    expect(await set.lostWrites()).toEqual([]);
     await set.run(2 * ELECTION_MS);
   }
   return set;

@@ -24,7 +24,7 @@ it.each(Object.keys(writes))(
       const app = await cluster.startAll({ maxBytes: 64_000, log: (level, text) => level === 'warn' && warn(text) });
       for (let n = 0; n < 100 && warn.mock.calls.length === 0; n++) {
         await writes[resource]!(app, String(n));
-        await cluster.pass(200);
+        await cluster.sleep(200);
       }
       const shortage = new RegExp(`has used 8. % of its ${resource} capacity; .*maxBytes`);
       expect(warn.mock.calls[0]![0]).toMatch(shortage);
@@ -51,7 +51,7 @@ it(
     await writes['rate-limits']!(app, 'a');
     const before = used();
     for (const key of 'abc') await app.rateLimiter('short', { limit: 1, windowMs: 1000 }).consume(key);
-    await cluster.pass(2000);
+    await cluster.sleep(2000);
     expect(used()).toBe(before);
   }),
 );

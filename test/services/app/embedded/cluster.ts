@@ -36,12 +36,12 @@ class Cluster {
   ): Promise<AppMember<State>> {
     await this.stop(id);
     const members = Object.fromEntries(this.#ids.map((member) => [member, null]));
-    const own = {
+    const memberOptions = {
       ...this.#disks.get(id)!,
       transport: options.transport ?? this.network.transport(id),
       seed: id.charCodeAt(0),
     };
-    const app = await openAppReplica<State>({ ...this.#common, ...own, members, ...options });
+    const app = await openAppReplica<State>({ ...this.#common, ...memberOptions, members, ...options });
     this.#running.set(id, app);
     return app;
   }
@@ -66,7 +66,7 @@ class Cluster {
     return client;
   }
 
-  pass(ms: number): Promise<void> {
+  sleep(ms: number): Promise<void> {
     return new Promise((resolve) => this.clock.after(ms, resolve));
   }
 

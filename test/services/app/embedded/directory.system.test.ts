@@ -16,7 +16,7 @@ import { countAll, writeToAll } from './cluster.js';
 const folder = mkdtempSync(join(tmpdir(), 'quorate-app-'));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 const [a, b] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`) as [string, string];
-const at = (name: string) => ({ id: 'a', members: { a }, directory: join(folder, name) });
+const memberOptions = (name: string) => ({ id: 'a', members: { a }, directory: join(folder, name) });
 
 const state = defineState(
   { notes: map<string, true>() },
@@ -32,7 +32,7 @@ function contentsOf(name: string): string[] {
 it('encrypts all parts, restores them from one backup, and adds a member with one change', async () => {
   const key = randomBytes(32);
   const common = { state, encryption: { keys: [key] }, maxBytes: 160_000 };
-  const first = await openAppMember({ ...at('old'), ...common });
+  const first = await openAppMember({ ...memberOptions('old'), ...common });
   const client = await connectAppMembers({ members: { a }, state });
   for (const id of ['secret1', 'secret2', 'secret3'])
     await Promise.all([writeToAll(client, id), client.state.note(id)]);
@@ -49,9 +49,9 @@ it('encrypts all parts, restores them from one backup, and adds a member with on
   const keys = { file: join(folder, 'keys'), acceptPlain: false };
   const restore = { backup: join(folder, 'backup'), target: join(folder, 'new'), cluster: 'new', members: { a }, keys };
   await runJournalCommand({ type: 'restore', json: true, ...restore }, { out() {}, error() {} });
-  const restored = await openAppMember({ ...at('new/a'), ...common, cluster: 'new' });
+  const restored = await openAppMember({ ...memberOptions('new/a'), ...common, cluster: 'new' });
   const joined = await openAppMember({
-    ...at('new/b'),
+    ...memberOptions('new/b'),
     ...common,
     cluster: 'new',
     id: 'b',
@@ -68,18 +68,18 @@ it('encrypts all parts, restores them from one backup, and adds a member with on
 });
 
 it("an app and a standalone service reject each other's data directory without modifying it", async () => {
-  const openState = (place: ReturnType<typeof at>) => openMember({ ...place, state });
+  const openState = (options: ReturnType<typeof memberOptions>) => openMember({ ...options, state });
   const refusal = { code: 'journal-mismatch', message: expect.stringContaining('openApp cannot share') as string };
-  const app = await openAppMember(at('app'));
+  const app = await openAppMember(memberOptions('app'));
   await writeToAll(app, 'one');
   await app.close();
   for (const [name, open] of Object.entries({ openState, openStore, openJobs, openStreams })) {
-    const other = await open(at(name));
+    const other = await open(memberOptions(name));
     await ('member' in other ? other.member : other).ready();
     await other.close();
     const before = [name, 'app'].flatMap(contentsOf);
-    await expect(openAppMember(at(name))).rejects.toMatchObject(refusal);
-    await expect(open(at('app'))).rejects.toMatchObject(refusal);
+    await expect(openAppMember(memberOptions(name))).rejects.toMatchObject(refusal);
+    await expect(open(memberOptions('app'))).rejects.toMatchObject(refusal);
     const changed = [name, 'app'].flatMap(contentsOf).filter((file) => !before.includes(file));
     expect(changed.map((file) => file.slice(0, 40))).toEqual([]);
   }

@@ -100,9 +100,9 @@ describe('an app member', () => {
       a.streams.stream('sales').consume('mail', () => {});
       await writeToAll(a, 'one');
       await new Mutex(a.store, 'books').run(async () => {
-        await cluster.pass(5000);
+        await cluster.sleep(5000);
         const { lastIndex } = a.member.status();
-        await cluster.pass(70_000);
+        await cluster.sleep(70_000);
         expect(a.member.status().lastIndex).toBe(lastIndex);
       });
       expect((await a.store.list('')).entries.map(({ key }) => key)).toEqual(['one']);
@@ -159,9 +159,9 @@ describe('an app member', () => {
     'sets few timers while it is alone and idle',
     inCluster('a', async (cluster) => {
       await cluster.startAll();
-      await cluster.pass(3000);
+      await cluster.sleep(3000);
       const after = vi.spyOn(cluster.clock, 'after');
-      await cluster.pass(10_000);
+      await cluster.sleep(10_000);
       expect(after.mock.calls.length).toBeLessThan(80);
     }),
   );
@@ -191,17 +191,17 @@ describe('context.addJob', () => {
     inCluster('a', async (cluster) => {
       const a = await cluster.startAll({ state: shop });
       const mails = a.jobs.queue('mails');
-      await cluster.pass(2000);
+      await cluster.sleep(2000);
       await expect(a.state.add('bad', ['0'])).rejects.toThrow('refused');
       const { lastIndex } = a.member.status();
       const ids = await a.state.add('good', ['1', '2', '3'], { key: 'k' });
       expect(a.member.status().lastIndex).toBe(lastIndex + 1);
       const handled: unknown[] = [];
       mails.work(({ id, input }) => void handled.push([id, input]));
-      await cluster.pass(100);
+      await cluster.sleep(100);
       await a.state.add('later', ['4'], { delayMs: 60_000 });
       await a.state.add('twice', ['5', '6'], { id: 'own' });
-      await cluster.pass(100); // far less than the poll interval
+      await cluster.sleep(100); // far less than the poll interval
       expect(handled).toEqual([
         [ids[0], '1'],
         [ids[1], '2'],
@@ -249,9 +249,9 @@ describe("upgrading an app's state", () => {
       await new Mutex(a.store, 'books').run(() => writeToAll(a, 'one'));
       expect(await countAll(cluster.client())).toEqual([1, 1, 1, 1, 1]);
       a.jobs.queue('other').work(() => {});
-      await cluster.pass(100);
+      await cluster.sleep(100);
       await cluster.client().jobs.queue('other').add(1);
-      await cluster.pass(100);
+      await cluster.sleep(100);
       expect(await a.jobs.queue('other').counts()).toMatchObject({ done: 1 });
     }),
   );
@@ -269,7 +269,7 @@ describe("upgrading an app's state", () => {
           ['b', 2],
         ] as const) {
           await writeToAll(await cluster.start(id, { state: release(version) }), id + version);
-          await cluster.pass(3000);
+          await cluster.sleep(3000);
           totals.push(await client.state.get());
         }
         expect(signal.aborted).toBe(false);
@@ -287,7 +287,7 @@ describe("upgrading an app's state", () => {
       const c = await cluster.start('c', { state: release(2) });
       expect(await c.state.add()).toBe(1);
       await (await cluster.start('c', { state: release(3) })).member.ready();
-      await cluster.pass(3000);
+      await cluster.sleep(3000);
       expect(await cluster.client(release(3)).state.get()).toBe(101);
       await cluster.stop('c');
       await a.member.ready();
@@ -320,7 +320,7 @@ describe("an app's rate limiters", () => {
         (await Promise.all([0, 1, 0, 1, 0].map((at) => limiters[at]!.allow(key)))).filter(Boolean).length;
       expect([await passing('ann'), await passing('bob'), await passing('ann')]).toEqual([3, 3, 0]);
       expect(await a.rateLimiter('other', rule).allow('ann')).toBe(true);
-      await cluster.pass(21_000);
+      await cluster.sleep(21_000);
       expect(await passing('ann')).toBe(2);
     }),
   );
@@ -331,9 +331,9 @@ describe("an app's rate limiters", () => {
       const limiter = (await cluster.startAll({ maxBytes: 16 * 700 })).rateLimiter('orders', rule);
       for (const key of ['a', 'b', 'c', 'c']) await limiter.consume(key);
       await expect(limiter.consume('d')).rejects.toMatchObject({ code: 'limit-unavailable' });
-      await cluster.pass(11_000);
+      await cluster.sleep(11_000);
       await limiter.look('a').catch(() => {}); // makes the limiter notice that the store is available again
-      await cluster.pass(10);
+      await cluster.sleep(10);
       for (const key of ['d', 'e']) await limiter.consume(key);
       expect(await limiter.look('c')).toMatchObject({ remaining: 2 });
     }),

@@ -7,7 +7,7 @@ import { MemoryAccess } from '../../../../src/services/jobs/embedded/memory.js';
 import type { Writable } from '../../../../src/services/jobs/embedded/rows.js';
 import { jobsState } from '../../../../src/services/jobs/embedded/state.js';
 import { transactionState } from '../../../../src/services/transaction/store/state.js';
-import { claimOf, newJob } from '../../jobs/embedded/drafts.js';
+import { claimOf, newJob } from '../../jobs/embedded/job-builders.js';
 
 /** Opens a state with extra commands that write the way a version 0.3 leader does. */
 function open(state: AnyState, old: object) {

@@ -17,18 +17,18 @@ import { isInstalled } from '../../../support/servers/installed.js';
 import { Authority } from '../../../io/transport/certificates.js';
 import { freePorts } from '../../../e2e/process/free-ports.js';
 import { runCases } from '../../../tools/testing/conformance/run-cases.js';
-import { hasClusters, productionCasesOfRun } from '../production.js';
+import { hasClusters, selectProductionCases } from '../production.js';
 
 /** The least-privilege ACL policy from the guide. */
-const leastRules = (prefix: string): string => `
+const minimalPolicy = (prefix: string): string => `
   key_prefix "${prefix}" { policy = "write" }
   node "quorate-sessions" { policy = "write" }
   session "quorate-sessions" { policy = "write" }`;
 
-let places = 0;
+let prefixCount = 0;
 
 /** Returns a function that connects clients under one shared prefix, which is new by default. */
-function opener(options: ConsulOptions, prefix = `place-${++places}/`) {
+function opener(options: ConsulOptions, prefix = `place-${++prefixCount}/`) {
   const common = { prefix, minTtlMs: MIN_TTL_MS, onError: () => {}, ...options };
   return (clock?: Clock, more?: ConsulOptions) => connectConsul({ ...common, ...(clock && { clock }), ...more });
 }
@@ -99,7 +99,7 @@ describe.runIf(isInstalled('consul'))('Consul', { timeout: hasClusters ? 1_800_0
 
   async function leastRights() {
     return {
-      open: opener({ endpoints: strict.url, token: await createToken(strict, leastRules('least/')) }, 'least/'),
+      open: opener({ endpoints: strict.url, token: await createToken(strict, minimalPolicy('least/')) }, 'least/'),
     };
   }
 
@@ -112,13 +112,13 @@ describe.runIf(isInstalled('consul'))('Consul', { timeout: hasClusters ? 1_800_0
   }
 
   const conditions = { cutFollower, killedLeader, leavingAgent, lostData, leastRights, operatorSettings, load };
-  runCases(productionCasesOfRun({ ...conditions, ttlMs: 2000, maxExpiryDelayMs: 4000, waiters: 100, tasks: 200 }));
+  runCases(selectProductionCases({ ...conditions, ttlMs: 2000, maxExpiryDelayMs: 4000, waiters: 100, tasks: 200 }));
 
   const withRules = async (rules: string, options?: ConsulOptions) =>
     connectConsul({ endpoints: strict.url, token: await createToken(strict, rules), ...options });
 
   it('reports `keepsTtl: true` with a least-privilege token', async () => {
-    await using store = await withRules(leastRules(''));
+    await using store = await withRules(minimalPolicy(''));
     await store.openSession();
     expect(store.caps.keepsTtl).toBe(true);
   });
@@ -142,11 +142,11 @@ describe.runIf(isInstalled('consul'))('Consul', { timeout: hasClusters ? 1_800_0
   });
 
   it.each([
-    ['all keys', leastRules(''), 'a.example/', 'a.2eexample/x.2ey', 0],
-    ['the unencoded prefix', leastRules('b.example/'), 'b.example/', 'b.example/x.2ey', 1],
+    ['all keys', minimalPolicy(''), 'a.example/', 'a.2eexample/x.2ey', 0],
+    ['the unencoded prefix', minimalPolicy('b.example/'), 'b.example/', 'b.example/x.2ey', 1],
     [
       'the prefix (and reading all keys)',
-      `${leastRules('c d/')} key_prefix "" { policy = "read" }`,
+      `${minimalPolicy('c d/')} key_prefix "" { policy = "read" }`,
       'c d/',
       'c d/x.2ey',
       1,

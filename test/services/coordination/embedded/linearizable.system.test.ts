@@ -16,7 +16,7 @@ const keys = ['a', 'b', 'c'];
 type Recorder = HistoryRecorder<KeyValueInput, KeyValueOutput>;
 
 /** Performs random reads and writes until `isOver` returns true. */
-async function work(
+async function runWorkload(
   cluster: StoreCluster,
   store: CoordinationStore,
   name: string,
@@ -44,11 +44,16 @@ async function work(
 }
 
 /** Applies watch events to `state`, and records out-of-order revisions in `violations`. */
-async function follow(store: CoordinationStore, state: Map<string, string>, mistakes: string[], signal: AbortSignal) {
+async function mirrorWatch(
+  store: CoordinationStore,
+  state: Map<string, string>,
+  violations: string[],
+  signal: AbortSignal,
+) {
   let last = 0n;
   const take = (event: WatchEvent): void => {
     const revision = event.type === 'put' ? event.entry.revision : event.revision;
-    if (revision < last) mistakes.push(`${event.type} of revision ${revision} came after ${last}`);
+    if (revision < last) violations.push(`${event.type} of revision ${revision} came after ${last}`);
     last = revision;
     if (event.type === 'delete') state.delete(event.key);
     else if (event.type === 'put') state.set(event.entry.key, event.entry.text);
@@ -72,11 +77,11 @@ describe('the embedded store, under partitions and crashes', () => {
       const recorder: Recorder = new HistoryRecorder({ clock: cluster.clock });
       const clients = Array.from({ length: 4 }, () => cluster.client());
       let isOver = false;
-      const workers = clients.map(({ id, store }) => work(cluster, store, id, recorder, () => isOver));
-      const told = new Map<string, string>();
-      const mistakes: string[] = [];
+      const workers = clients.map(({ id, store }) => runWorkload(cluster, store, id, recorder, () => isOver));
+      const watchedState = new Map<string, string>();
+      const violations: string[] = [];
       const end = new AbortController();
-      const watching = follow(cluster.client().store, told, mistakes, end.signal);
+      const watching = mirrorWatch(cluster.client().store, watchedState, violations, end.signal);
 
       const processes = [...ids, ...clients.map(({ id }) => id)];
       for (let step = 0; step < 40; step++) {
@@ -92,11 +97,11 @@ describe('the embedded store, under partitions and crashes', () => {
 
       const { entries } = await cluster.settled(clients[0]!.store.list(''));
       const expected = entries.map(({ key, text }) => [key, text]);
-      const sorted = (): unknown => [...told].sort(([a], [b]) => (a < b ? -1 : 1));
+      const sorted = (): unknown => [...watchedState].sort(([a], [b]) => (a < b ? -1 : 1));
       await cluster.until(() => JSON.stringify(sorted()) === JSON.stringify(expected));
       end.abort();
       await cluster.settled(watching);
-      expect(mistakes).toEqual([]);
+      expect(violations).toEqual([]);
       const history = recorder.history();
       expect(history.filter(({ outcome }) => outcome === 'ok').length).toBeGreaterThan(50);
       expect(checkLinearizability(history, keyValueModel()).verdict).toBe('ok');

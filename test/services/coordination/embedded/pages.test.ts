@@ -15,11 +15,11 @@ import { storeState } from '../../../../src/services/coordination/embedded/state
 import type { WatchAnswer } from '../../../../src/services/coordination/embedded/watch-hub.js';
 import { StateLog } from '../../../replication/state/state-log.js';
 import { StoreCluster } from './store-cluster.js';
-import { HALF } from './pages-fixtures.js';
+import { HALF_PAGE } from './pages-fixtures.js';
 
 function storeWith(keys: string) {
   const log = new StateLog(storeState);
-  for (const key of keys) log.call('put', key, HALF);
+  for (const key of keys) log.call('put', key, HALF_PAGE);
   const read = (request: PageRequest): Page => log.query('range', request) as Page;
   return { log, read };
 }
@@ -29,9 +29,9 @@ const keysOf = ({ rows }: Pick<Page, 'rows'>): string => rows.map(([key]) => key
 test('a page holds rows up to its byte limit, but always at least one row', () => {
   const { log, read } = storeWith('abc');
   expect(keysOf(read({ from: '', paged: true }))).toBe('ab');
-  log.call('put', 'b', `${HALF}x`);
+  log.call('put', 'b', `${HALF_PAGE}x`);
   expect(keysOf(read({ from: '', paged: true }))).toBe('a');
-  log.call('put', 'c', HALF.repeat(3));
+  log.call('put', 'c', HALF_PAGE.repeat(3));
   expect(read({ from: 'c', paged: true })).toMatchObject({ rows: { length: 1 }, more: false });
 });
 
@@ -73,7 +73,7 @@ test('a listing restarts when its revision is compacted, for at most five attemp
   await expect(readRowsPaged({ from: '', revision: 2 }, failing(1))).rejects.toMatchObject({ code: 'compacted' });
 });
 
-const change = (key: string, revision: number): Change => [key, revision, [HALF, revision, revision, 1, '']];
+const change = (key: string, revision: number): Change => [key, revision, [HALF_PAGE, revision, revision, 1, '']];
 const backlog = { changes: [change('a', 2), change('b', 3), change('c', 3), change('d', 3)], revision: 9 };
 
 test('a revision is never split across pages for an older client', () => {
@@ -92,7 +92,7 @@ test('a revision larger than a page is read in parts, or whole from an older mem
 test('a client receives all changes of a revision that is larger than a page', async () => {
   const cluster = await StoreCluster.start();
   const { store } = cluster.client();
-  await cluster.settled(transact(store, { then: [...'abc'].map((put) => ({ put, value: HALF })) }));
+  await cluster.settled(transact(store, { then: [...'abc'].map((put) => ({ put, value: HALF_PAGE })) }));
   const { changes, revision } = await cluster.settled(accessOf(store).watch({ from: '', after: 1 }));
   expect([changes!.map(([key]) => key), revision]).toEqual([['a', 'b', 'c'], 2]);
 });

@@ -5,7 +5,7 @@ import { budget } from '../../../support/budget.js';
 import { StoreCluster } from './store-cluster.js';
 
 /** Tracks the longest gap between two writes, in milliseconds. */
-class Pauses {
+class WriteGaps {
   longestMs = 0;
   #lastAt: number;
   readonly #cluster: StoreCluster;
@@ -15,23 +15,23 @@ class Pauses {
     this.#lastAt = cluster.clock.now();
   }
 
-  look(): void {
+  measure(): void {
     this.longestMs = Math.max(this.longestMs, this.#cluster.clock.now() - this.#lastAt);
   }
 
-  written(): void {
-    this.look();
+  recordWrite(): void {
+    this.measure();
     this.#lastAt = this.#cluster.clock.now();
   }
 }
 
 /** Writes under a lock in an endless loop. */
-async function write(cluster: StoreCluster, store: CoordinationStore, pauses: Pauses): Promise<never> {
+async function writeForever(cluster: StoreCluster, store: CoordinationStore, gaps: WriteGaps): Promise<never> {
   const mutex = new Mutex(store, 'count');
   for (;;) {
     await mutex.run(async (guard) => {
       await store.put('count', '', { guard });
-      pauses.written();
+      gaps.recordWrite();
     });
     await pauseInBackground(cluster.clock, 50 + 50 * cluster.random());
   }
@@ -43,10 +43,10 @@ it.each(Array.from({ length: budget(1, 40) }, (_, seed) => seed))(
   'clients write again soon after each restart of the leader (seed %i)',
   async (seed) => {
     const cluster = await StoreCluster.start(seed);
-    const pauses = new Pauses(cluster);
+    const gaps = new WriteGaps(cluster);
     const failures: unknown[] = [];
     for (const { store } of [cluster.client(), cluster.client()]) {
-      write(cluster, store, pauses).catch((error: unknown) => failures.push(error));
+      writeForever(cluster, store, gaps).catch((error: unknown) => failures.push(error));
     }
     for (let restart = 0; restart < 3; restart++) {
       const id = cluster.leader!;
@@ -56,8 +56,8 @@ it.each(Array.from({ length: budget(1, 40) }, (_, seed) => seed))(
       await cluster.until(() => cluster.leader !== undefined);
       await cluster.clock.run(3000);
     }
-    pauses.look();
+    gaps.measure();
     expect(failures).toEqual([]);
-    expect(pauses.longestMs).toBeLessThan(4000);
+    expect(gaps.longestMs).toBeLessThan(4000);
   },
 );

@@ -3,14 +3,14 @@ import { Fence, IdBlocks, Mutex, type CoordinationStore } from '../../../../src/
 import { ids, StoreCluster } from './store-cluster.js';
 
 /** Takes a fencing token, a revision and ids: the numbers that must always increase. */
-async function numbersOf(store: CoordinationStore, fence: Fence): Promise<readonly number[]> {
+async function takeNumbers(store: CoordinationStore, fence: Fence): Promise<readonly number[]> {
   const token = await new Mutex(store, 'report').run((grant) => (fence.check(grant), grant.token));
   const blocks = [new IdBlocks(store, 'early'), new IdBlocks(store, 'late'), new IdBlocks(store, 'small', { size: 3 })];
   const taken = await Promise.all(blocks.map((one) => one.take()));
   return [token, await store.put('key', ''), ...taken.map(({ first }) => first)].map(Number);
 }
 
-async function backedUp(hasSnapshot = false) {
+async function startAndBackUp(hasSnapshot = false) {
   const cluster = await StoreCluster.start();
   const { store } = cluster.client();
   await cluster.settled(new IdBlocks(store, 'early').take());
@@ -21,12 +21,12 @@ async function backedUp(hasSnapshot = false) {
 
 function restoreCases(hasSnapshot: boolean): void {
   it('issues higher tokens, revisions and ids than any earlier cluster', async () => {
-    const { cluster, store, backup } = await backedUp(hasSnapshot);
+    const { cluster, store, backup } = await startAndBackUp(hasSnapshot);
     const fence = new Fence();
     let last: readonly number[] = [];
     const expectGrowth = async (client: CoordinationStore): Promise<void> => {
       for (let round = 0; round < 3; round++) {
-        const numbers = await cluster.settled(numbersOf(client, fence));
+        const numbers = await cluster.settled(takeNumbers(client, fence));
         expect(numbers.filter((number, at) => !Number.isSafeInteger(number) || number <= (last[at] ?? 0))).toEqual([]);
         last = numbers;
       }
@@ -41,7 +41,7 @@ function restoreCases(hasSnapshot: boolean): void {
   });
 
   it('keeps keys and their revisions on all members, even after restarts', async () => {
-    const { cluster, revision, backup } = await backedUp(hasSnapshot);
+    const { cluster, revision, backup } = await startAndBackUp(hasSnapshot);
     await cluster.restore(backup);
     const { store } = cluster.client();
     const next = await cluster.settled(store.put('new', ''));
@@ -55,7 +55,7 @@ function restoreCases(hasSnapshot: boolean): void {
 describe('a store that is restored from a backup with a snapshot', () => restoreCases(true));
 
 it('a watch that saw changes lost in a restore resyncs, even after new writes', async () => {
-  const { cluster, store, backup } = await backedUp();
+  const { cluster, store, backup } = await startAndBackUp();
   const events = store.watch('w/')[Symbol.asyncIterator]();
   await cluster.settled(events.next());
   await cluster.settled(store.put('w/lost', ''));
@@ -68,7 +68,7 @@ it('a watch that saw changes lost in a restore resyncs, even after new writes', 
 });
 
 it('ids start at 1 and have no gaps if the store was never restored', async () => {
-  const { cluster, store } = await backedUp();
+  const { cluster, store } = await startAndBackUp();
   await cluster.settled(store.put('ids/earlybird', '7'));
   expect(await cluster.settled(new IdBlocks(store, 'early').take())).toEqual({ first: 1001, last: 2000 });
   expect(await cluster.settled(new IdBlocks(store, 'earl').take())).toEqual({ first: 1, last: 1000 });
@@ -82,7 +82,7 @@ it.each([
   ['new', 300, 300],
   ['new', 1e15, 1e15],
 ])('after a restore, id series %s with `first: %d` resumes at %d and warns once', async (name, first, expected) => {
-  const { cluster, backup } = await backedUp();
+  const { cluster, backup } = await startAndBackUp();
   await cluster.restore(backup);
   const { store } = cluster.client();
   const log = vi.fn();
@@ -94,7 +94,7 @@ it.each([
 });
 
 it('an id series that has jumped far past `first` jumps again after the next restore', async () => {
-  const { cluster, backup } = await backedUp();
+  const { cluster, backup } = await startAndBackUp();
   const take = (options = {}) => cluster.settled(new IdBlocks(cluster.client().store, 'early', options).take());
   await cluster.restore(backup);
   await take();

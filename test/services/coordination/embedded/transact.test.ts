@@ -2,13 +2,13 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { memoryStore, type CoordinationStore } from '../../../../src/entries/coordination.js';
 import { listAt, transact } from '../../../../src/entries/coordination/embedded.js';
 import type { StorePlace } from '../../../../src/entries/testing.js';
-import { embeddedPlace } from './place.js';
+import { embeddedFixture } from './store-fixture.js';
 
 describe('a transaction on an embedded store', () => {
   let place: StorePlace;
   let store: CoordinationStore;
   beforeAll(async () => {
-    place = await embeddedPlace(['a']);
+    place = await embeddedFixture(['a']);
     store = await place.open();
   });
   afterAll(() => place.remove!());

@@ -4,7 +4,7 @@ import { listAt, transact } from '../../../../src/entries/coordination/embedded.
 import { StoreCluster } from './store-cluster.js';
 
 /** Runs `call` on a client that is cut off from all members, and returns its error. */
-async function unanswered(call: (store: CoordinationStore) => Promise<unknown>): Promise<unknown> {
+async function errorWhenCutOff(call: (store: CoordinationStore) => Promise<unknown>): Promise<unknown> {
   const cluster = await StoreCluster.start();
   const { id, store } = cluster.client();
   await cluster.settled(store.put('k', ''));
@@ -25,7 +25,7 @@ const calls: Readonly<Record<string, (store: CoordinationStore) => Promise<unkno
 };
 
 it.each(Object.keys(calls))('the timeout error of %s names the method', async (name) => {
-  const error = await unanswered(calls[name]!);
+  const error = await errorWhenCutOff(calls[name]!);
   expect(error).toMatchObject({ code: 'timeout' });
   expect(String(error)).toMatch(new RegExp(`: ${name} had no answer within 30000 ms\\. `));
 });
@@ -44,7 +44,7 @@ it('the error for a write with an unknown outcome advises reading before writing
 });
 
 it('a `tryLock` timeout names the lock and has outcome `failed`', async () => {
-  const error = await unanswered((store) => new Mutex(store, 'nightly').tryLock());
+  const error = await errorWhenCutOff((store) => new Mutex(store, 'nightly').tryLock());
   expect(error).toMatchObject({ code: 'timeout', outcome: 'failed' });
   expect(String(error)).toMatch(/the lock locks\/nightly\/ .* openSession had no answer within/);
 });

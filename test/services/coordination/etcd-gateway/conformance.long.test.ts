@@ -6,14 +6,14 @@ import { etcdGateway } from '../../../../src/entries/coordination/etcd-gateway.j
 import { connectEtcd } from '../../../../src/entries/coordination/etcd.js';
 import { fetchListener } from '../../../../src/entries/http/node.js';
 import { type StorePlace } from '../../../../src/entries/testing.js';
-import { embeddedPlace } from '../embedded/place.js';
+import { embeddedFixture } from '../embedded/store-fixture.js';
 import { allStoreCases } from '../store-cases.js';
 
 describe("the etcd client, against an embedded store's gateway", () => {
   let place: StorePlace;
   let server: Server;
   beforeAll(async () => {
-    place = await embeddedPlace(['a']);
+    place = await embeddedFixture(['a']);
     server = createServer(fetchListener(etcdGateway(await place.open())));
     server.listen(0, '127.0.0.1');
     await once(server, 'listening');

@@ -4,7 +4,7 @@ import type { StoreMember } from '../../../../src/entries/coordination/embedded.
 import { etcdGateway, type GatewayHandler } from '../../../../src/entries/coordination/etcd-gateway.js';
 import type { StorePlace } from '../../../../src/entries/testing.js';
 import { accessOf } from '../../../../src/services/coordination/embedded/access.js';
-import { embeddedPlace } from '../embedded/place.js';
+import { embeddedFixture } from '../embedded/store-fixture.js';
 import { linesOf } from './lines.js';
 import { base64 } from './requests.js';
 
@@ -13,7 +13,7 @@ describe('the etcd gateway', () => {
   let store: CoordinationStore;
   let gateway: GatewayHandler;
   beforeAll(async () => {
-    place = await embeddedPlace(['a']);
+    place = await embeddedFixture(['a']);
     store = await place.open();
     gateway = etcdGateway(store);
   });
@@ -117,7 +117,7 @@ describe('the etcd gateway', () => {
 
   it('generates different lease ids in each new cluster', async () => {
     const firstLease = async (): Promise<number> => {
-      const fresh = await embeddedPlace(['a']);
+      const fresh = await embeddedFixture(['a']);
       onTestFinished(() => fresh.remove!());
       const request = new Request('http://localhost/v3/lease/grant', { method: 'POST', body: '{"TTL":60}' });
       const answer = await etcdGateway(await fresh.open())(request);

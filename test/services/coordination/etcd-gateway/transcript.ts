@@ -8,18 +8,18 @@ import { calls, edgeCalls, type GatewayCall } from './requests.js';
 export const RECORDED = fileURLToPath(new URL('answers-of-etcd.txt', import.meta.url));
 
 /** Fields that differ between any two servers. */
-const OWN = ['cluster_id', 'member_id', 'raft_term'];
+const SERVER_FIELDS = ['cluster_id', 'member_id', 'raft_term'];
 
 /** Parses a response, omitting the headers of transaction steps and the fields in `dropped`. */
 export function parse(text: string, dropped: readonly string[] = []): unknown {
   return JSON.parse(text, (name, value: unknown) => {
-    if (OWN.includes(name) || dropped.includes(name)) return undefined;
+    if (SERVER_FIELDS.includes(name) || dropped.includes(name)) return undefined;
     return name.startsWith('response_') ? { ...(value as object), header: undefined } : value;
   });
 }
 
 /** JSON with sorted fields, or its hash if it is long. */
-function show(answer: unknown): string {
+function canonicalJson(answer: unknown): string {
   const text = JSON.stringify(answer, (_, value: unknown) => {
     if (typeof value !== 'object' || value === null || Array.isArray(value)) return value;
     return Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1)));
@@ -28,7 +28,7 @@ function show(answer: unknown): string {
 }
 
 /** Sends the hand-picked requests and a seeded random sequence to a new store. Returns one line per response. */
-export async function transcriptOf(post: (path: string, body: string) => Promise<Response>): Promise<string> {
+export async function recordTranscript(post: (path: string, body: string) => Promise<Response>): Promise<string> {
   const random = new RandomRequests(seededRandom(1));
   let transcript = '';
   async function ask([path, body]: GatewayCall): Promise<void> {
@@ -38,7 +38,7 @@ export async function transcriptOf(post: (path: string, body: string) => Promise
       .split('\n')
       .map((line) => parse(line));
     random.revision = Number((answers[0] as { header?: { revision: string } }).header?.revision ?? random.revision);
-    transcript += `${path} ${response.status} ${answers.map(show).join(' ')}\n`;
+    transcript += `${path} ${response.status} ${answers.map(canonicalJson).join(' ')}\n`;
   }
   for (const call of [...calls, ...edgeCalls]) await ask(call);
   await ask(['kv/deleterange', { key: 'AA==', range_end: 'AA==' }]);

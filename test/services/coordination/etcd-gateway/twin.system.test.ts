@@ -4,22 +4,22 @@ import { seededRandom } from '../../../../src/entries/core.js';
 import { budget, FIRST_SEED, isThorough } from '../../../support/budget.js';
 import { startEtcd } from '../../../support/servers/etcd.js';
 import { isInstalled } from '../../../support/servers/installed.js';
-import { embeddedPlace } from '../embedded/place.js';
+import { embeddedFixture } from '../embedded/store-fixture.js';
 import { linesOf } from './lines.js';
 import { LEASES, RandomRequests } from './random-requests.js';
 import { base64, type GatewayCall } from './requests.js';
-import { parse, RECORDED, transcriptOf } from './transcript.js';
+import { parse, RECORDED, recordTranscript } from './transcript.js';
 
 /**
  * Starts etcd and the gateway for a suite. The returned function sends a request to both, and lists etcd's response
  * first.
  */
-function useTwins(): (call: GatewayCall, signal?: AbortSignal) => Promise<[Response, Response]> {
+function useBothServers(): (call: GatewayCall, signal?: AbortSignal) => Promise<[Response, Response]> {
   let port: number;
   let gateway: GatewayHandler;
   let stop: () => Promise<unknown>;
   beforeAll(async () => {
-    const [etcd, place] = await Promise.all([startEtcd(), embeddedPlace(['a'])]);
+    const [etcd, place] = await Promise.all([startEtcd(), embeddedFixture(['a'])]);
     stop = () => Promise.all([etcd.stop(), place.remove!()]);
     [port, gateway] = [etcd.port, etcdGateway(await place.open())];
   });
@@ -33,7 +33,11 @@ function useTwins(): (call: GatewayCall, signal?: AbortSignal) => Promise<[Respo
 }
 
 /** Asserts that both servers respond identically to `call`, and resolves with the response's revision. */
-async function same(ask: ReturnType<typeof useTwins>, call: GatewayCall, dropped?: readonly string[]): Promise<number> {
+async function expectSameResponse(
+  ask: ReturnType<typeof useBothServers>,
+  call: GatewayCall,
+  dropped?: readonly string[],
+): Promise<number> {
   const request = JSON.stringify(call).slice(0, 2000);
   const shown = async (response: Response) => {
     const lines = (await response.text()).trim().split('\n');
@@ -46,10 +50,10 @@ async function same(ask: ReturnType<typeof useTwins>, call: GatewayCall, dropped
 
 describe.runIf(isInstalled('etcd'))('the gateway of an embedded store', () => {
   describe('with hand-picked requests', () => {
-    const ask = useTwins();
+    const ask = useBothServers();
 
     it('the recorded transcript matches a real etcd server', async () => {
-      await expect(await transcriptOf(async (...call) => (await ask(call))[0])).toMatchFileSnapshot(RECORDED);
+      await expect(await recordTranscript(async (...call) => (await ask(call))[0])).toMatchFileSnapshot(RECORDED);
     });
 
     it.each([
@@ -57,33 +61,33 @@ describe.runIf(isInstalled('etcd'))('the gateway of an embedded store', () => {
       ['kv/put', '{"key":"YQ==","lease":1.5}'],
       ['kv/range', '{"key":"YQ=="'],
     ])('rejects %s %s with the same status and code as etcd', async (...call) => {
-      await same(ask, call, ['error', 'message']);
+      await expectSameResponse(ask, call, ['error', 'message']);
     });
   });
 
   describe('with random requests', () => {
-    const ask = useTwins();
+    const ask = useBothServers();
 
     it.runIf(isThorough)(`returns the same responses as etcd (seed ${FIRST_SEED})`, async () => {
-      for (const ID of LEASES) await same(ask, ['lease/grant', { ID, TTL: 3600 }]);
+      for (const ID of LEASES) await expectSameResponse(ask, ['lease/grant', { ID, TTL: 3600 }]);
       const requests = new RandomRequests(seededRandom(FIRST_SEED));
       for (let left = budget(500, 10_000); left > 0; left--) {
-        requests.revision = (await same(ask, requests.next())) || requests.revision;
+        requests.revision = (await expectSameResponse(ask, requests.next())) || requests.revision;
       }
     });
   });
 
   describe('with watches', () => {
-    const ask = useTwins();
+    const ask = useBothServers();
     const [a, b] = [base64('a'), base64('b')];
     const create = (request: object): string => JSON.stringify({ create_request: request });
     beforeAll(async () => {
-      for (const key of [a, b, a, b]) await same(ask, ['kv/put', { key, value: key }]);
-      await same(ask, ['kv/deleterange', { key: a }]);
+      for (const key of [a, b, a, b]) await expectSameResponse(ask, ['kv/put', { key, value: key }]);
+      await expectSameResponse(ask, ['kv/deleterange', { key: a }]);
     });
 
     /** Compares the first `count` lines from both servers, ignoring the order between watches. */
-    async function sameLines(body: string, count: number): Promise<void> {
+    async function expectSameLines(body: string, count: number): Promise<void> {
       const stop = new AbortController();
       const read = async ({ body: stream }: Response): Promise<unknown[]> => {
         const lines = linesOf(stream!);
@@ -112,7 +116,7 @@ describe.runIf(isInstalled('etcd'))('the gateway of an embedded store', () => {
       ['with a duplicate id', create({ key: a, watch_id: 1 }).repeat(2) + create({ key: a }).repeat(2), 4],
       ['that is cancelled', `${create({ key: a, watch_id: 3 })}{"cancel_request":{"watch_id":3}}`, 2],
       ['with a progress request', `${create({ key: a })}{"progress_request":{}}`, 2],
-    ])('matches etcd for a watch %s', (_, body, count) => sameLines(body, count));
+    ])('matches etcd for a watch %s', (_, body, count) => expectSameLines(body, count));
 
     it('refuses a watch with a key that is not base64', async () => {
       const [expected, found] = await ask(['watch', create({ key: '!' })]);
@@ -120,8 +124,8 @@ describe.runIf(isInstalled('etcd'))('the gateway of an embedded store', () => {
     });
 
     it.each([3, 4, 5])('matches etcd for a watch from revision %i after compaction at revision 4', async (start) => {
-      await same(ask, ['kv/compaction', { revision: 4 }]);
-      await sameLines(create({ key: a, start_revision: start }), 2);
+      await expectSameResponse(ask, ['kv/compaction', { revision: 4 }]);
+      await expectSameLines(create({ key: a, start_revision: start }), 2);
     });
   });
 });

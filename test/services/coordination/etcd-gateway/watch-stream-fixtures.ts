@@ -8,7 +8,7 @@ import { WatchFeed } from '../../../../src/services/coordination/etcd-gateway/wa
 import { WatchStream } from '../../../../src/services/coordination/etcd-gateway/watch-stream.js';
 import { ids, StoreCluster } from '../embedded/store-cluster.js';
 
-export interface Heard {
+export interface WatchResponse {
   readonly header: { readonly revision: number };
   readonly watch_id: bigint | number;
   readonly created?: boolean;
@@ -19,17 +19,17 @@ export interface Heard {
   readonly events?: readonly { kv: { key: string; mod_revision: number }; prev_kv?: { value: string } }[];
 }
 
-const plain = { id: 0n, start: 0, withPrevious: false, progressNotify: false, allowsFragments: false };
+const defaultSpec = { id: 0n, start: 0, withPrevious: false, progressNotify: false, allowsFragments: false };
 
 export function create(key: string, more: Partial<WatchSpec> = {}): WatchStreamRequest {
-  return { create: { ...plain, range: { from: key, to: `${key}\0` }, filters: new Set(), ...more } };
+  return { create: { ...defaultSpec, range: { from: key, to: `${key}\0` }, filters: new Set(), ...more } };
 }
 
 /** Three of these values fit in a page, but four do not. */
 export const LARGE = 'x'.repeat(0.3 * PAGE_BYTES);
 
 /** Formats a watch response as one line, such as `0 created @1` or `0 a2 a3 @3`. */
-export function shown({
+export function formatResponse({
   header,
   watch_id: id,
   created,
@@ -37,16 +37,16 @@ export function shown({
   compact_revision: compacted,
   fragment,
   events = [],
-}: Heard) {
+}: WatchResponse) {
   const words = [created && 'created', canceled && 'canceled', compacted && `compacted ${compacted}`];
   const changes = events.map(({ kv }) => kv.key + kv.mod_revision);
   return [`${id}`, ...words, ...changes, fragment && '...', `@${header.revision}`].filter(Boolean).join(' ');
 }
 
-export const revisionsIn = (answers: readonly Heard[]) =>
+export const revisionsIn = (answers: readonly WatchResponse[]) =>
   answers.flatMap(({ events = [] }) => events.map(({ kv }) => kv.mod_revision));
 
-export async function scene(where: 'leader' | 'follower' | 'client' = 'leader') {
+export async function setUpWatches(where: 'leader' | 'follower' | 'client' = 'leader') {
   const cluster = await StoreCluster.start();
   const leader = cluster.members.get(cluster.leader!)!;
   const follower = ids.find((id) => id !== cluster.leader)!;
@@ -77,26 +77,26 @@ export async function scene(where: 'leader' | 'follower' | 'client' = 'leader') 
     const answers = new WatchStream(feed, over.signal).answerEach(requests());
     onTestFinished(() => over.abort());
     let next: Promise<void> | undefined;
-    const heard: Heard[] = [];
+    const received: WatchResponse[] = [];
     const take = async (): Promise<void> => {
-      heard.push((await answers.next()).value as Heard);
+      received.push((await answers.next()).value as WatchResponse);
       next = undefined;
     };
     /** Reads responses until none arrives for 5 ms. */
-    async function read(most = Infinity): Promise<Heard[]> {
-      while (heard.length < most) {
+    async function read(most = Infinity): Promise<WatchResponse[]> {
+      while (received.length < most) {
         next ??= take().catch(() => {});
         await idle(5);
         if ((next as unknown) !== undefined) break;
       }
-      return heard.splice(0);
+      return received.splice(0);
     }
     async function send(...some: WatchStreamRequest[]): Promise<void> {
       unsent.push(...some);
       arrive();
       await idle(5);
     }
-    return { over, unsent, send, read, lines: async () => (await read()).map(shown) };
+    return { over, unsent, send, read, lines: async () => (await read()).map(formatResponse) };
   }
   return { cluster, leader, follower, store, feed, calls, put, together, open };
 }

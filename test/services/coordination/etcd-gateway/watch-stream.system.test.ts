@@ -3,11 +3,20 @@ import { createTurnQueue } from '../../../../src/services/coordination/embedded/
 import { seededRandom, systemClock } from '../../../../src/entries/core.js';
 import { PROGRESS_NOTIFY_MS } from '../../../../src/services/coordination/etcd-gateway/watch-stream.js';
 import { seedsFor } from '../../../support/budget.js';
-import { ALL, create, LARGE, putOf, revisionsIn, scene, shown, type Heard } from './watch-stream-fixtures.js';
+import {
+  ALL,
+  create,
+  LARGE,
+  putOf,
+  revisionsIn,
+  setUpWatches,
+  formatResponse,
+  type WatchResponse,
+} from './watch-stream-fixtures.js';
 
 describe('a watch progress response', () => {
   it('is sent after the catch-up events of a watch that starts in the past', async () => {
-    const { put, open } = await scene();
+    const { put, open } = await setUpWatches();
     await put('a', LARGE, LARGE, LARGE, LARGE);
     await put('b', '');
     const client = open();
@@ -16,7 +25,7 @@ describe('a watch progress response', () => {
   });
 
   it('covers writes acknowledged before the request, even on a lagging member', async () => {
-    const { put, open, cluster, follower } = await scene('follower');
+    const { put, open, cluster, follower } = await setUpWatches('follower');
     const client = open();
     await client.send(create('a'));
     cluster.cut(follower);
@@ -29,7 +38,7 @@ describe('a watch progress response', () => {
   });
 
   it("is delayed until a watch's future start, so that the client does not resume too early", async () => {
-    const { put, open } = await scene();
+    const { put, open } = await setUpWatches();
     const client = open();
     await client.send(create('a', { start: 3 }), 'progress');
     expect(await client.lines()).toEqual(['0 created @1']);
@@ -38,7 +47,7 @@ describe('a watch progress response', () => {
   });
 
   it('is delayed on every stream until the feed catches up with the store', async () => {
-    const { put, open, feed } = await scene();
+    const { put, open, feed } = await setUpWatches();
     const clients = [open(), open(), open()];
     for (const client of clients) await client.send(create('a'));
     vi.spyOn(feed, 'head').mockResolvedValue({ revision: 2 } as never);
@@ -51,7 +60,7 @@ describe('a watch progress response', () => {
   });
 
   it('is sent periodically to idle watches that set `progressNotify`', async () => {
-    const { put, open, cluster } = await scene();
+    const { put, open, cluster } = await setUpWatches();
     const client = open();
     await client.send(create('a', { progressNotify: true }), create('b', { progressNotify: true }), create('c'));
     await put('b', '');
@@ -61,7 +70,7 @@ describe('a watch progress response', () => {
   });
 
   it('is not sent to a watch that is still queued to read history', async () => {
-    const { together, open, cluster } = await scene();
+    const { together, open, cluster } = await setUpWatches();
     await together(['a', 'b', 'c', 'd'].map((key) => putOf(key, LARGE)));
     const client = open();
     await client.send(create('', { ...ALL, start: 1 }), create('a', { start: 1, progressNotify: true }));
@@ -75,7 +84,7 @@ describe('large watch responses', () => {
   const five = ['a', 'b', 'c', 'd', 'e'].map((key) => putOf(key, LARGE));
 
   it('do not split a revision by default', async () => {
-    const { open, together } = await scene();
+    const { open, together } = await setUpWatches();
     const client = open();
     await client.send(create('', ALL));
     await together(five);
@@ -83,7 +92,7 @@ describe('large watch responses', () => {
   });
 
   it('are split into fragments if the watch allows fragments', async () => {
-    const { open, together } = await scene();
+    const { open, together } = await setUpWatches();
     const client = open();
     await client.send(create('', { ...ALL, allowsFragments: true }));
     await together(five);
@@ -91,7 +100,7 @@ describe('large watch responses', () => {
   });
 
   it('build their events on access instead of retaining a copy', async () => {
-    const { open, together } = await scene();
+    const { open, together } = await setUpWatches();
     const client = open();
     await client.send(create('', ALL));
     await together(five);
@@ -104,7 +113,7 @@ describe('large watch responses', () => {
     ['for live events', 0],
     ['for historical events', 1],
   ])('are sent to one stream per event loop turn, %s', async (_, start) => {
-    const { open, together, feed } = await scene();
+    const { open, together, feed } = await setUpWatches();
     const turns: (() => void)[] = [];
     const clients = [open(), open(), open()];
     const clock = { ...systemClock, soon: (callback: () => void) => void turns.push(callback) };
@@ -115,7 +124,7 @@ describe('large watch responses', () => {
     const counts: number[] = [];
     do {
       for (const turn of turns.splice(0)) turn();
-      const answers: Heard[] = [];
+      const answers: WatchResponse[] = [];
       for (const client of clients) answers.push(...(await client.read()));
       counts.push(revisionsIn(answers).length);
     } while (turns.length > 0);
@@ -125,10 +134,10 @@ describe('large watch responses', () => {
 
 describe('watches under random writes, reads, progress requests and partitions', () => {
   it.each(seedsFor(1, 10))('miss no events (seed %i)', async (seed) => {
-    const { put, open, cluster, follower } = await scene('follower');
+    const { put, open, cluster, follower } = await setUpWatches('follower');
     const [client, random] = [open(), seededRandom(seed)];
     const pick = <Value>(values: readonly Value[]): Value => values[Math.floor(random() * values.length)]!;
-    const [keyAt, watches, answers] = [['', ''], [] as { key: string; start: number }[], [] as Heard[]];
+    const [keyAt, watches, answers] = [['', ''], [] as { key: string; start: number }[], [] as WatchResponse[]];
     const write = (key: string) => (keyAt.push(key), put(key, pick(['', '', LARGE])));
     const watch = (key: string) => {
       watches.push({ key, start: 1 + Math.floor(random() * keyAt.length) });
@@ -159,7 +168,7 @@ describe('watches under random writes, reads, progress requests and partitions',
         expect(got).toEqual(watches.slice(0, got.length).map(due));
       }
     }
-    expect([got.length, shown(answers.at(-1)!)]).toEqual([watches.length, `-1 @${keyAt.length - 1}`]);
+    expect([got.length, formatResponse(answers.at(-1)!)]).toEqual([watches.length, `-1 @${keyAt.length - 1}`]);
   });
 });
 
@@ -167,10 +176,10 @@ describe('a slow reader', () => {
   const eight = Array.from({ length: 8 }, () => LARGE);
 
   it('gets each event once and in order, and does not hold up another stream', async () => {
-    const { put, open } = await scene();
+    const { put, open } = await setUpWatches();
     const [slow, fast] = [open(), open()];
     for (const client of [slow, fast]) await client.send(create('a'));
-    const found: Heard[] = [];
+    const found: WatchResponse[] = [];
     for (const value of eight) found.push(...(await put('a', value).then(() => fast.read())));
     expect(revisionsIn(found)).toEqual([2, 3, 4, 5, 6, 7, 8, 9]);
     const first = await slow.read(6);
@@ -181,17 +190,20 @@ describe('a slow reader', () => {
   });
 
   it('gets only one buffered page, then a cancellation if later events were compacted', async () => {
-    const { put, open, cluster, calls } = await scene();
+    const { put, open, cluster, calls } = await setUpWatches();
     const client = open();
     await client.send(create('a'));
     await put('a', ...eight);
     await cluster.settled(calls.compact(9));
     const answers = await client.read();
-    expect([revisionsIn(answers), shown(answers.at(-1)!)]).toEqual([[2, 3, 4, 5], '0 canceled compacted 10 @9']);
+    expect([revisionsIn(answers), formatResponse(answers.at(-1)!)]).toEqual([
+      [2, 3, 4, 5],
+      '0 canceled compacted 10 @9',
+    ]);
   });
 
   it('gets backpressure on its requests while the response queue is full', async () => {
-    const { put, open } = await scene();
+    const { put, open } = await setUpWatches();
     const client = open();
     await client.send(create('a'));
     await put('a', LARGE, LARGE, LARGE, LARGE);

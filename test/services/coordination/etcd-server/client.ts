@@ -17,14 +17,14 @@ export interface Reply {
 }
 
 /** Channel options that ignore proxy environment variables. */
-export const DIRECT = { 'grpc.enable_http_proxy': 0 };
+export const NO_PROXY = { 'grpc.enable_http_proxy': 0 };
 
 /** Calls etcd's gRPC methods by name, such as `KV/Put`. */
 export class EtcdClient {
   readonly #client: Client;
 
   constructor(port: number, options: object = {}, secure: ChannelCredentials = credentials.createInsecure()) {
-    this.#client = new Client(`127.0.0.1:${port}`, secure, { ...DIRECT, ...options });
+    this.#client = new Client(`127.0.0.1:${port}`, secure, { ...NO_PROXY, ...options });
   }
 
   /** Resolves with the response, or with the error's status code and message as a string. */
@@ -32,7 +32,7 @@ export class EtcdClient {
     const { path, requestSerialize: write, responseDeserialize: read } = methodOf(name);
     return new Promise((resolve) => {
       this.#client.makeUnaryRequest(path, write, read, request, metadataOf(metadata), (error, reply) =>
-        resolve(error === null ? (reply as Reply) : textOf(error)),
+        resolve(error === null ? (reply as Reply) : formatStatus(error)),
       );
     });
   }
@@ -52,7 +52,7 @@ export class EtcdClient {
     const { path, requestSerialize: write, responseDeserialize: read } = methodOf(name);
     const stream = this.#client.makeBidiStreamRequest(path, write, read, metadataOf(metadata)).on('error', () => {});
     const replies = stream[Symbol.asyncIterator]() as AsyncIterator<Reply, undefined>;
-    const ended = new Promise<StatusObject>((resolve) => stream.on('status', resolve)).then(textOf);
+    const ended = new Promise<StatusObject>((resolve) => stream.on('status', resolve)).then(formatStatus);
     const next = (): Promise<Reply | string> =>
       replies.next().then<Reply | string, string>(
         ({ value }) => value ?? ended,
@@ -77,6 +77,6 @@ function metadataOf(fields: Record<string, string>): Metadata {
   return metadata;
 }
 
-function textOf({ code, details }: StatusObject): string {
+function formatStatus({ code, details }: StatusObject): string {
   return `${code} ${details}`;
 }

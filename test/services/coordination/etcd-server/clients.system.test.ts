@@ -9,8 +9,8 @@ import { findProgram, isInstalled } from '../../../support/servers/installed.js'
 import { Authority } from '../../../io/transport/certificates.js';
 import { bundledForTests } from '../../../e2e/process/bundle.js';
 import { freePorts } from '../../../e2e/process/free-ports.js';
-import { PATIENCE } from '../../../tools/cli/operator.js';
-import { DIRECT, EtcdClient } from './client.js';
+import { SLOW_POLL } from '../../../tools/cli/operator.js';
+import { NO_PROXY, EtcdClient } from './client.js';
 
 const program = bundledForTests(['src/tools/cli/main.ts']);
 const TOKEN = 'a-token-of-a-test';
@@ -57,7 +57,7 @@ describe('the `etcd3` package, against a cluster started by the CLI', () => {
     const client = new Etcd3({
       hosts: endpoints[at]!,
       auth: { username: 'any', password: TOKEN },
-      grpcOptions: DIRECT,
+      grpcOptions: NO_PROXY,
     });
     onTestFinished(() => client.close());
     return client;
@@ -128,17 +128,17 @@ describe('the `etcd3` package, against a cluster started by the CLI', () => {
 });
 
 describe.runIf(isInstalled('etcdctl'))('etcdctl, against a cluster started by the CLI', () => {
-  const usual = (): string[] => ['--endpoints', endpoints.join(), '--user', `any:${TOKEN}`];
+  const defaultFlags = (): string[] => ['--endpoints', endpoints.join(), '--user', `any:${TOKEN}`];
 
-  function begin(line: string, input = '', flags = usual()): ReturnType<typeof start> {
-    const patience = ['--dial-timeout', '60s', '--command-timeout', '60s'];
-    const started = start(findProgram('etcdctl')!, [...flags, ...patience, ...line.split(' ')], input);
+  function startEtcdctl(line: string, input = '', flags = defaultFlags()): ReturnType<typeof start> {
+    const timeouts = ['--dial-timeout', '60s', '--command-timeout', '60s'];
+    const started = start(findProgram('etcdctl')!, [...flags, ...timeouts, ...line.split(' ')], input);
     onTestFinished(async () => void (started.child.kill('SIGKILL'), await started.ended));
     return started;
   }
 
-  async function run(...call: Parameters<typeof begin>): Promise<string> {
-    const started = begin(...call);
+  async function run(...call: Parameters<typeof startEtcdctl>): Promise<string> {
+    const started = startEtcdctl(...call);
     const code = await started.ended;
     return code === 0 ? started.text : `${code}: ${started.text}`;
   }
@@ -159,9 +159,9 @@ describe.runIf(isInstalled('etcdctl'))('etcdctl, against a cluster started by th
   it('watches from a revision, with previous values', async () => {
     const from = (await revision()) + 1;
     await run('put w 1');
-    const watch = begin(`watch w --prev-kv --rev ${from}`);
+    const watch = startEtcdctl(`watch w --prev-kv --rev ${from}`);
     await run('del w');
-    await expect.poll(() => watch.text, PATIENCE).toBe('PUT\nw\n1\nDELETE\nw\n1\nw\n\n');
+    await expect.poll(() => watch.text, SLOW_POLL).toBe('PUT\nw\n1\nDELETE\nw\n1\nw\n\n');
   });
 
   it('grants, renews, shows and revokes a lease', async () => {
@@ -184,15 +184,15 @@ describe.runIf(isInstalled('etcdctl'))('etcdctl, against a cluster started by th
     ['lock', 'lock job', 'lock job'],
     ['office', 'elect job first', 'elect job second'],
   ])('hands the %s to the next waiter when its holder exits', async (_, first, second) => {
-    const holder = begin(first);
-    await expect.poll(() => holder.text, PATIENCE).toMatch(/^job\//);
-    const next = begin(second);
+    const holder = startEtcdctl(first);
+    await expect.poll(() => holder.text, SLOW_POLL).toMatch(/^job\//);
+    const next = startEtcdctl(second);
     await expect
-      .poll(async () => (await run('get --prefix job/ --keys-only')).match(/^job\//gm), PATIENCE)
+      .poll(async () => (await run('get --prefix job/ --keys-only')).match(/^job\//gm), SLOW_POLL)
       .toHaveLength(2);
     expect(next.text).toBe('');
     holder.child.kill('SIGINT');
-    await expect.poll(() => next.text, PATIENCE).toMatch(/^job\//);
+    await expect.poll(() => next.text, SLOW_POLL).toMatch(/^job\//);
     next.child.kill('SIGINT');
     expect(await Promise.all([holder.ended, next.ended])).toEqual([0, 0]);
   });
@@ -233,18 +233,18 @@ describe.runIf(isInstalled('etcdctl'))('etcdctl, against a cluster started by th
 
   it('keeps watching when a member shuts down', async () => {
     const from = (await revision()) + 1;
-    const watch = begin(`watch s --rev ${from}`);
+    const watch = startEtcdctl(`watch s --rev ${from}`);
     await run('put s 1');
-    await expect.poll(() => watch.text, PATIENCE).toBe('PUT\ns\n1\n');
+    await expect.poll(() => watch.text, SLOW_POLL).toBe('PUT\ns\n1\n');
     members[0]!.child.kill('SIGTERM');
     expect(await members[0]!.ended).toBe(0);
     await run('put s 2', '', ['--endpoints', endpoints[1]!, '--user', `any:${TOKEN}`]);
-    await expect.poll(() => watch.text, PATIENCE).toContain('PUT\ns\n1\nPUT\ns\n2\n');
+    await expect.poll(() => watch.text, SLOW_POLL).toContain('PUT\ns\n1\nPUT\ns\n2\n');
   });
 });
 
 it('the etcd server started by the CLI rejects requests for an unknown hostname', async () => {
-  const options = { ...DIRECT, 'grpc.default_authority': 'other.example' };
+  const options = { ...NO_PROXY, 'grpc.default_authority': 'other.example' };
   const client = new EtcdClient(Number(endpoints[1]!.split(':')[1]), options);
   onTestFinished(() => client.close());
   expect(await client.ask('Maintenance/Status', {}, { token: TOKEN })).toMatch(/^7 /);

@@ -7,7 +7,7 @@ import { findProgram, isInstalled } from '../../../support/servers/installed.js'
 import { postgresUrl, postgresUser } from '../../../support/servers/postgres.js';
 import { startServer } from '../../../support/servers/server.js';
 import { freePorts } from '../../../e2e/process/free-ports.js';
-import { MEMBERS, Operator, PATIENCE } from '../../../tools/cli/operator.js';
+import { MEMBERS, Operator, SLOW_POLL } from '../../../tools/cli/operator.js';
 
 const TOKEN = 'a-token-of-a-test';
 
@@ -62,7 +62,7 @@ it.runIf(isInstalled('patroni'))(
     await operator.type(`export QUORATE_MEMBERS=${MEMBERS}`);
     await operator.type(`echo ${TOKEN} > token`);
     await Promise.all(ids.map(start));
-    await operator.expectWell(MEMBERS);
+    await operator.expectHealthy(MEMBERS);
 
     const first = await startPatroni('first', ports[0]!);
     const second = await startPatroni('second', ports[0]!);
@@ -72,18 +72,18 @@ it.runIf(isInstalled('patroni'))(
       await operator.type(`quorate cluster transfer ${id}`);
       await operator.kill(id);
       const seen = Number((await first.status())['dcs_last_seen']);
-      await expect.poll(async () => (await first.status())['dcs_last_seen'], PATIENCE).toBeGreaterThan(seen + 5);
+      await expect.poll(async () => (await first.status())['dcs_last_seen'], SLOW_POLL).toBeGreaterThan(seen + 5);
       await first.sql`INSERT INTO kills VALUES (${id})`;
       await start(id);
-      await operator.expectWell(MEMBERS);
+      await operator.expectHealthy(MEMBERS);
     }
     expect(await first.status()).toMatchObject({ timeline: 1, postmaster_start_time });
-    await expect.poll(() => second.sql`SELECT id FROM kills`, PATIENCE).toHaveLength(3);
+    await expect.poll(() => second.sql`SELECT id FROM kills`, SLOW_POLL).toHaveLength(3);
 
     // Simulate a power failure: the leader key remains until its lease expires.
     const [postmaster] = await first.sql`SELECT pg_read_file('postmaster.pid') AS file`;
     first.server.process.kill('SIGKILL');
     process.kill(parseInt(postmaster!['file']), 'SIGQUIT');
-    await expect.poll(() => second.sql`INSERT INTO kills VALUES ('first') RETURNING id`, PATIENCE).toHaveLength(1);
+    await expect.poll(() => second.sql`INSERT INTO kills VALUES ('first') RETURNING id`, SLOW_POLL).toHaveLength(1);
   },
 );

@@ -11,7 +11,7 @@ import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
 import { envelope } from '../../../../src/traffic/rpc/envelopes.js';
 import { Authority } from '../../../io/transport/certificates.js';
 import { dial, frame, send } from '../../../traffic/rpc/grpc/scene.js';
-import { embeddedPlace } from '../embedded/place.js';
+import { embeddedFixture } from '../embedded/store-fixture.js';
 import { base64 } from '../etcd-gateway/requests.js';
 import { EtcdClient } from './client.js';
 
@@ -19,7 +19,7 @@ const listen = { host: '127.0.0.1', port: 0 };
 const [key, token] = [base64('a'), 'a-token-of-a-test'];
 
 let store: StoreMember;
-beforeAll(async () => void (store = (await (await embeddedPlace(['a'])).open()) as StoreMember));
+beforeAll(async () => void (store = (await (await embeddedFixture(['a'])).open()) as StoreMember));
 afterAll(() => store.close());
 
 async function serve(options: Partial<EtcdServerOptions> = {}, member = store) {

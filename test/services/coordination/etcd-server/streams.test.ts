@@ -8,7 +8,7 @@ import { ProtobufFields } from '../../../../src/services/coordination/etcd-serve
 import { inBatches, MAX_BATCH, StreamTerminator } from '../../../../src/services/coordination/etcd-server/streams.js';
 import { statusOf } from '../../../../src/traffic/rpc/status.js';
 
-function told(error: unknown): string {
+function etcdStatusOf(error: unknown): string {
   const { code, message } = statusOf(toEtcdError(error) as QuorateError, '');
   return `${code} ${message}`;
 }
@@ -22,20 +22,20 @@ describe('toEtcdError', () => {
     ['store-full', '8 etcdserver: mvcc: database space exceeded'],
     ['unavailable', '14 ours'],
   ])('maps %s to %s', (code, text) => {
-    expect(told(new QuorateError(code, 'ours'))).toBe(text);
+    expect(etcdStatusOf(new QuorateError(code, 'ours'))).toBe(text);
   });
 
   it.each(['not-leader', 'overloaded', 'closed', 'node-failed', 'session-expired', 'too-large'])(
     'maps %s with an unknown outcome to a timeout, so that clients do not retry the write',
     (code) => {
       const error = new QuorateError(code, 'there is no connection available', { outcome: 'unknown' });
-      expect(told(error)).toBe('14 etcdserver: request timed out');
+      expect(etcdStatusOf(error)).toBe('14 etcdserver: request timed out');
     },
   );
 });
 
 describe('StreamTerminator', () => {
-  function scene() {
+  function setUp() {
     const [clock, stopping, member] = [new VirtualClock(), new AbortController(), { hasLeader: true }];
     const ends = new StreamTerminator(clock, () => member.hasLeader, stopping.signal);
     const open = (needsLeader: boolean): { end?: string } => {
@@ -44,14 +44,14 @@ describe('StreamTerminator', () => {
         [Symbol.asyncIterator]: () => ({ next: () => unlessAborted(new Promise<never>(() => {}), signal) }),
       });
       const answers = ends.run(silent, { signal: new AbortController().signal, needsLeader });
-      answers.next().catch((error: unknown) => (state.end = told(error)));
+      answers.next().catch((error: unknown) => (state.end = etcdStatusOf(error)));
       return state;
     };
     return { clock, stopping, member, open };
   }
 
   it('ends streams that require a leader after 3 s without a leader', async () => {
-    const { clock, member, open } = scene();
+    const { clock, member, open } = setUp();
     const streams = [open(true), open(false), open(true)];
     member.hasLeader = false;
     await clock.run(3000);
@@ -59,7 +59,7 @@ describe('StreamTerminator', () => {
   });
 
   it('keeps streams open through short elections', async () => {
-    const { clock, member, open } = scene();
+    const { clock, member, open } = setUp();
     const stream = open(true);
     for (const hasLeader of [false, true, false]) {
       member.hasLeader = hasLeader;
@@ -69,7 +69,7 @@ describe('StreamTerminator', () => {
   });
 
   it('ends all streams when the server stops', async () => {
-    const { clock, stopping, open } = scene();
+    const { clock, stopping, open } = setUp();
     const stream = open(false);
     stopping.abort(stoppedError());
     await clock.run(0);

@@ -5,7 +5,7 @@ import { seededRandom } from '../../../../src/entries/core.js';
 import { budget, FIRST_SEED } from '../../../support/budget.js';
 import { startEtcd } from '../../../support/servers/etcd.js';
 import { isInstalled } from '../../../support/servers/installed.js';
-import { embeddedPlace } from '../embedded/place.js';
+import { embeddedFixture } from '../embedded/store-fixture.js';
 import { LEASES, RandomRequests } from '../etcd-gateway/random-requests.js';
 import { base64, calls, edgeCalls, type GatewayCall } from '../etcd-gateway/requests.js';
 import { EtcdClient, type Reply } from './client.js';
@@ -45,11 +45,11 @@ function comparable(reply: unknown, dropped: readonly string[] = []): unknown {
 }
 
 /** Starts etcd and our server for a suite. `clients[0]` connects to etcd. */
-function useTwins() {
+function useBothServers() {
   const clients: EtcdClient[] = [];
   let stop: () => Promise<unknown>;
   beforeAll(async () => {
-    const [etcd, place] = await Promise.all([startEtcd(), embeddedPlace(['a'])]);
+    const [etcd, place] = await Promise.all([startEtcd(), embeddedFixture(['a'])]);
     const server = await openEtcdServer((await place.open()) as StoreMember, {
       listen: { host: '127.0.0.1', port: 0 },
     });
@@ -59,22 +59,22 @@ function useTwins() {
   afterAll(() => (clients.forEach((client) => client.close()), stop()));
 
   /** Asserts that both servers respond identically to a call, and resolves with the response's revision. */
-  async function same([path, body]: GatewayCall): Promise<number> {
+  async function expectSameResponse([path, body]: GatewayCall): Promise<number> {
     const [name, request] = [METHODS[path] ?? path, JSON.stringify(body).slice(0, 2000)];
     const [expected, found] = await Promise.all(clients.map((client) => client.ask(name, withNumbers(body as object))));
     expect({ name, request, reply: comparable(found) }).toEqual({ name, request, reply: comparable(expected) });
     return typeof expected === 'string' ? 0 : Number(expected!.header.revision);
   }
-  return { clients, same };
+  return { clients, same: expectSameResponse };
 }
 
 describe.runIf(isInstalled('etcd'))('the gRPC API of an embedded store', () => {
   describe('with hand-picked calls', () => {
-    const { clients, same } = useTwins();
+    const { clients, same: expectSameResponse } = useBothServers();
 
     it('returns the same responses as etcd', async () => {
       for (const call of [...calls, ...edgeCalls])
-        if (call[0] in METHODS && typeof call[1] === 'object') await same(call);
+        if (call[0] in METHODS && typeof call[1] === 'object') await expectSameResponse(call);
     });
 
     it.each<GatewayCall>([
@@ -83,12 +83,12 @@ describe.runIf(isInstalled('etcd'))('the gRPC API of an embedded store', () => {
       ['Lease/LeaseGrant', { TTL: '9000000001' }],
       ['Lease/LeaseRevoke', { ID: '404' }],
     ])('rejects an invalid %s call with the same status and message as etcd', async (...call) => {
-      expect(await same(call)).toBe(0);
+      expect(await expectSameResponse(call)).toBe(0);
     });
 
     it("matches etcd's keepalive responses for full 64-bit lease ids", async () => {
       const ids = ['9223372036854775807', '-9223372036854775808', '9223372036854775806'];
-      for (const ID of ids.slice(0, 2)) await same(['lease/grant', { ID, TTL: 600 }]);
+      for (const ID of ids.slice(0, 2)) await expectSameResponse(['lease/grant', { ID, TTL: 600 }]);
       const renew = async (client: EtcdClient): Promise<unknown> => {
         const { stream, next } = client.open('Lease/LeaseKeepAlive');
         for (const ID of ids) stream.write({ ID });
@@ -101,7 +101,7 @@ describe.runIf(isInstalled('etcd'))('the gRPC API of an embedded store', () => {
   });
 
   describe('with random calls', () => {
-    const { clients, same } = useTwins();
+    const { clients, same: expectSameResponse } = useBothServers();
     const watches = [
       { key: base64('\0'), range_end: base64('\0'), prev_kv: true },
       { key: base64('b'), range_end: base64('c'), filters: [0] },
@@ -126,16 +126,16 @@ describe.runIf(isInstalled('etcd'))('the gRPC API of an embedded store', () => {
         return events;
       };
       const collected = streams.map(collect);
-      for (const ID of LEASES) await same(['lease/grant', { ID, TTL: 3600 }]);
+      for (const ID of LEASES) await expectSameResponse(['lease/grant', { ID, TTL: 3600 }]);
       const requests = new RandomRequests(seededRandom(FIRST_SEED + 1));
       for (let left = budget(200, 3000); left > 0 || requests.revision < 50; left--) {
         const call = requests.next();
         // etcd reads prev_kv when it sends an event, so a compaction would race with that.
-        if (call[0] !== 'kv/compaction') requests.revision = (await same(call)) || requests.revision;
+        if (call[0] !== 'kv/compaction') requests.revision = (await expectSameResponse(call)) || requests.revision;
       }
-      const revision = await same(['kv/put', { key: last[0] }]);
+      const revision = await expectSameResponse(['kv/put', { key: last[0] }]);
       ends.add(`${revision + 1}`);
-      await same([
+      await expectSameResponse([
         'kv/txn',
         { success: [{ request_delete_range: { key: last[0] } }, { request_put: { key: last[1] } }] },
       ]);
@@ -145,14 +145,14 @@ describe.runIf(isInstalled('etcd'))('the gRPC API of an embedded store', () => {
 
     it(`returns the same responses as etcd across compactions (seed ${FIRST_SEED})`, async () => {
       const requests = new RandomRequests(seededRandom(FIRST_SEED + 2));
-      requests.revision = await same(['kv/put', { key: base64('a') }]);
+      requests.revision = await expectSameResponse(['kv/put', { key: base64('a') }]);
       for (let left = budget(150, 2000); left > 0; left--)
-        requests.revision = (await same(requests.next())) || requests.revision;
+        requests.revision = (await expectSameResponse(requests.next())) || requests.revision;
     });
 
     it('cancels a watch from a compacted revision as etcd does', async () => {
-      const revision = await same(['kv/put', { key: base64('a') }]);
-      await same(['kv/compaction', { revision }]);
+      const revision = await expectSameResponse(['kv/put', { key: base64('a') }]);
+      await expectSameResponse(['kv/compaction', { revision }]);
       const watch = async (client: EtcdClient): Promise<unknown> => {
         const { ask, next, stream } = client.open('Watch/Watch');
         const replies = [

@@ -56,7 +56,7 @@ it('a session rounds its TTL up, uses the granted TTL, and is lost when a renewa
 
 describe('a watch whose stream ends', () => {
   /** Returns the first `count` watch events. Reads return the most recently streamed key, unless `losesKey` is set. */
-  async function watch(count: number, streams: object[][], forgets = false) {
+  async function watch(count: number, streams: object[][], losesKey = false) {
     let kvs: object[] = [];
     let next: object[] = [];
     const { time, store, sent } = await open((path) => {
@@ -67,7 +67,7 @@ describe('a watch whose stream ends', () => {
     });
     const follower = new WatchRecorder(store.watch(''));
     await time.until(() => {
-      if (follower.events.length > 0 && !forgets) kvs = next;
+      if (follower.events.length > 0 && !losesKey) kvs = next;
       return follower.events.length >= count;
     });
     const seen = follower.events.slice(0, count).map((event) => (event.type === 'put' ? event.entry.key : event.type));
@@ -107,14 +107,14 @@ describe('a watch whose stream ends', () => {
     ['is at an earlier revision', [at(5)], false],
     ['has a different cluster id', [{ header: { revision: '20', cluster_id: '2' } }], false],
     ['has a different history', [at(20)], true],
-  ])('resyncs when etcd %s', async (_, lines, forgets) => {
+  ])('resyncs when etcd %s', async (_, lines, losesKey) => {
     const { seen } = await watch(
       3,
       [
         [at(5), events(6)],
         [...lines, events(10)],
       ],
-      forgets,
+      losesKey,
     );
     expect(seen).toEqual(['resync', 'k6', 'resync']);
   });

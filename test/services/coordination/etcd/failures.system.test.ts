@@ -6,7 +6,7 @@ import { systemClock, type Clock } from '../../../../src/entries/core.js';
 import { WatchRecorder } from '../../../../src/tools/testing/conformance/store-fixture.js';
 import { startEtcd } from '../../../support/servers/etcd.js';
 import { isInstalled } from '../../../support/servers/installed.js';
-import { Network, refused } from '../network.js';
+import { Network, connectionRefused } from '../network.js';
 
 describe.runIf(isInstalled('etcd'))('a store on etcd', () => {
   let server: Awaited<ReturnType<typeof startEtcd>>;
@@ -133,7 +133,7 @@ describe.runIf(isInstalled('etcd'))('a store on etcd', () => {
     const fetch: Fetch = (to, init) => {
       asked.push(new URL(to).hostname);
       const isDown = to.startsWith('http://down');
-      return isDown ? Promise.reject(refused()) : globalThis.fetch(to, init);
+      return isDown ? Promise.reject(connectionRefused()) : globalThis.fetch(to, init);
     };
     const { store } = await connect({ endpoints: ['http://down', url], fetch });
     await store.put('a', '1');

@@ -4,12 +4,12 @@ import { WatchRecorder } from '../../../../src/tools/testing/conformance/store-f
 import { enableUsers, ETCD_USER, startEtcd, startEtcdCluster, type EtcdServer } from '../../../support/servers/etcd.js';
 import { isInstalled } from '../../../support/servers/installed.js';
 import { runCases } from '../../../tools/testing/conformance/run-cases.js';
-import { hasClusters, productionCasesOfRun } from '../production.js';
+import { hasClusters, selectProductionCases } from '../production.js';
 
 const openOn = (servers: readonly EtcdServer[], options: EtcdOptions = {}) =>
   connectEtcd({ endpoints: servers.map(({ url }) => url), callTimeoutMs: 3000, onError: () => {}, ...options });
 
-const placeOn = (server: EtcdServer, options?: EtcdOptions) => ({
+const fixtureOn = (server: EtcdServer, options?: EtcdOptions) => ({
   open: (clock?: EtcdOptions['clock']) => openOn([server], { ...options, ...(clock && { clock }) }),
   remove: () => server.stop(),
 });
@@ -42,7 +42,7 @@ async function lostData() {
 async function leastRights() {
   const server = await startEtcd();
   await enableUsers(server);
-  return placeOn(server, ETCD_USER);
+  return fixtureOn(server, ETCD_USER);
 }
 
 /** The history is compacted after each write. */
@@ -55,19 +55,19 @@ async function operatorSettings() {
     await server.post('kv/compaction', { revision: header?.revision }).catch(() => {}); // a concurrent write has already compacted this revision
     return response;
   };
-  return placeOn(server, { fetch: compacting });
+  return fixtureOn(server, { fetch: compacting });
 }
 
 async function load() {
   let requests = 0;
   const counting: Fetch = (url, init) => (requests++, fetch(url, init));
-  return { ...placeOn(await startEtcd(), { fetch: counting, callTimeoutMs: 15_000 }), requests: () => requests };
+  return { ...fixtureOn(await startEtcd(), { fetch: counting, callTimeoutMs: 15_000 }), requests: () => requests };
 }
 
 describe.runIf(isInstalled('etcd'))('a store on etcd', { timeout: hasClusters ? 1_800_000 : 120_000 }, () => {
   const conditions = { cutFollower, killedLeader, lostData, leastRights, operatorSettings, load };
   runCases(
-    productionCasesOfRun({
+    selectProductionCases({
       ...conditions,
       ttlMs: 3000,
       maxExpiryDelayMs: 3000,

@@ -4,7 +4,7 @@ import { enableUsers, ETCD_USER as user, startEtcd } from '../../../support/serv
 import { isInstalled } from '../../../support/servers/installed.js';
 import { Authority } from '../../../io/transport/certificates.js';
 import { until } from '../../../support/until.js';
-import { putByCommand } from '../put-by-command.js';
+import { putViaCli } from '../put-via-cli.js';
 
 describe.runIf(isInstalled('etcd'))('etcd with authentication', () => {
   let server: Awaited<ReturnType<typeof startEtcd>>;
@@ -65,7 +65,7 @@ describe.runIf(isInstalled('etcd'))('etcd with TLS and users', async () => {
     await using store = await connectEtcd({ endpoints: server.url, tls: nameless, ...user });
     const events = store.watch('')[Symbol.asyncIterator]();
     await events.next();
-    await putByCommand(`etcd://app@127.0.0.1:${server.port}?prefix=mine/`, { ...nameless, password: 'secret' });
+    await putViaCli(`etcd://app@127.0.0.1:${server.port}?prefix=mine/`, { ...nameless, password: 'secret' });
     expect((await events.next()).value).toMatchObject({ entry: { key: 'greeting' } });
   });
 

@@ -1,14 +1,14 @@
 import { expect } from 'vitest';
 import { pauseInBackground } from '../../../../src/base/waiting/index.js';
 import { Mutex, ReadWriteLock, Semaphore } from '../../../../src/entries/coordination.js';
-import { runHistory, type LockMaker } from './document-history.js';
+import { runHistory, type LockFactory } from './document-history.js';
 import { TTL_MS, World } from './world.js';
 
-const GOOD = { lostUpdates: [], tornReads: [], twoOwners: [], refusedOwners: [], stuck: [] };
+const NO_VIOLATIONS = { lostUpdates: [], tornReads: [], twoOwners: [], refusedOwners: [], stuck: [] };
 
-async function checkLock(seeds: readonly number[], makeLock: LockMaker): Promise<void> {
+async function checkLock(seeds: readonly number[], makeLock: LockFactory): Promise<void> {
   for (const seed of seeds) {
-    expect({ seed, ...(await runHistory(seed, makeLock)) }).toEqual({ seed, ...GOOD });
+    expect({ seed, ...(await runHistory(seed, makeLock)) }).toEqual({ seed, ...NO_VIOLATIONS });
   }
 }
 
@@ -27,13 +27,13 @@ export function checkReadWriteLock(seeds: readonly number[]): Promise<void> {
 
 /** Checks histories in which processes share a semaphore with two permits. */
 export async function checkSemaphore(seeds: readonly number[]): Promise<void> {
-  let most = 0;
+  let maxHeld = 0;
   for (const seed of seeds) {
     const { held, stuck } = await sharePermits(seed);
     expect({ seed, stuck, isTooMany: held > 2 }).toEqual({ seed, stuck: [], isTooMany: false });
-    most = Math.max(most, held);
+    maxHeld = Math.max(maxHeld, held);
   }
-  expect(most).toBe(2);
+  expect(maxHeld).toBe(2);
 }
 
 /** Resolves with the peak number of permits held at once, and the processes that never finished. */

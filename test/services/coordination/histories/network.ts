@@ -8,7 +8,7 @@ import type { SimulatedProcess } from '../simulated-process.js';
 const TIMEOUT_MS = 300;
 
 /** The probabilities that a message is lost or delayed. */
-export interface Weather {
+export interface FaultRates {
   readonly lost: number;
   /** Late messages may arrive long after the sender has timed out. */
   readonly late: number;
@@ -19,13 +19,13 @@ export class Network {
   readonly #world: VirtualClock;
   readonly #process: SimulatedProcess;
   readonly #random: () => number;
-  readonly #weather: () => Weather;
+  readonly #faultRates: () => FaultRates;
 
-  constructor(world: VirtualClock, process: SimulatedProcess, random: () => number, weather: () => Weather) {
+  constructor(world: VirtualClock, process: SimulatedProcess, random: () => number, faultRates: () => FaultRates) {
     this.#world = world;
     this.#process = process;
     this.#random = random;
-    this.#weather = weather;
+    this.#faultRates = faultRates;
   }
 
   /** Runs `request` as a remote call over this network. */
@@ -42,9 +42,9 @@ export class Network {
           }),
         );
       };
-      const carryOut = async (): Promise<Result> => request();
+      const execute = async (): Promise<Result> => request();
       this.#send(() => {
-        carryOut().then(
+        execute().then(
           (result) => settle(() => resolve(result)),
           (error: Error) => settle(() => reject(error)),
         );
@@ -53,14 +53,14 @@ export class Network {
   }
 
   #send(arrive: () => void): void {
-    const { lost, late } = this.#weather();
+    const { lost, late } = this.#faultRates();
     if (this.#process.isCutOff || this.#random() < lost) return;
     const delayMs = this.#random() < late ? this.#random() * 3000 : 1 + this.#random() * 10;
     this.#world.after(delayMs, arrive);
   }
 
   /** Wraps an engine so that its calls go through this network. */
-  reach(engine: StoreEngine): StoreEngine {
+  wrapEngine(engine: StoreEngine): StoreEngine {
     const { name, caps } = engine;
     return {
       name,
@@ -87,7 +87,7 @@ export class Network {
     ...[push, gap]: [Parameters<NonNullable<StoreEngine['subscribe']>>[1], () => void]
   ): Promise<() => void> {
     let lastAt = 0;
-    let isOver = false;
+    let isClosed = false;
     const arrive = (delayMs: number, event: () => void): void => {
       lastAt = Math.max(lastAt, this.#world.now() + delayMs);
       this.#world.after(lastAt - this.#world.now(), () => this.#process.receive(event));
@@ -96,17 +96,17 @@ export class Network {
       engine.subscribe!(
         prefix,
         (change) => {
-          if (isOver) return;
-          const isLost = this.#process.isCutOff || this.#random() < this.#weather().lost;
+          if (isClosed) return;
+          const isLost = this.#process.isCutOff || this.#random() < this.#faultRates().lost;
           if (!isLost) return arrive(1 + this.#random() * 10, () => push(change));
-          isOver = true;
+          isClosed = true;
           arrive(TIMEOUT_MS, gap);
         },
         gap,
       ),
     );
     return () => {
-      isOver = true;
+      isClosed = true;
       end();
     };
   }

@@ -5,10 +5,10 @@ import { VirtualClock } from '../../../../src/entries/testing.js';
 import { createStore } from '../../../../src/services/coordination/create-store.js';
 import { MemoryEngine } from '../../../../src/services/coordination/memory-engine.js';
 import { SimulatedProcess } from '../simulated-process.js';
-import { Network, type Weather } from './network.js';
+import { Network, type FaultRates } from './network.js';
 
 /** The resources of one simulated process. */
-export interface Place {
+export interface ProcessContext {
   readonly name: string;
   readonly store: CoordinationStore;
   /** The process's own clock. */
@@ -21,10 +21,10 @@ export interface Place {
 export const TTL_MS = 1000;
 
 /** No new faults start after this time. */
-const CALM_AFTER_MS = 10_000;
+const FAULTS_UNTIL_MS = 10_000;
 /** A process that has not finished by this time counts as stuck. */
-const MOST_MS = 90_000;
-const CALM: Weather = { lost: 0, late: 0 };
+const DEADLINE_MS = 90_000;
+const NO_FAULTS: FaultRates = { lost: 0, late: 0 };
 
 /**
  * Simulates processes that share a store, and injects faults: lost and late messages, process pauses, partitions, and
@@ -39,41 +39,41 @@ export class World {
   readonly hasBadClocks: boolean;
   readonly #clock = new VirtualClock();
   readonly #engine = new MemoryEngine(this.#clock);
-  readonly #weather: Weather;
+  readonly #faultRates: FaultRates;
   readonly #working = new Set<string>();
 
   constructor(seed: number) {
     this.random = seededRandom(seed);
-    this.#weather = { lost: this.random() * 0.1, late: this.random() * 0.1 };
+    this.#faultRates = { lost: this.random() * 0.1, late: this.random() * 0.1 };
     this.hasBadClocks = this.random() < 0.5;
   }
 
   /** Starts a process that repeats `work` until it has succeeded `times` times. */
-  start(name: string, times: number, work: (place: Place) => Promise<void>): void {
+  start(name: string, times: number, work: (context: ProcessContext) => Promise<void>): void {
     const clock = new SimulatedProcess(this.#clock, 0.992 + this.random() * 0.016);
-    const weather = (): Weather => (this.#clock.now() < CALM_AFTER_MS ? this.#weather : CALM);
-    const network = new Network(this.#clock, clock, this.random, weather);
-    const place = { name, clock, network, store: createStore(network.reach(this.#engine)) };
+    const faultRates = (): FaultRates => (this.#clock.now() < FAULTS_UNTIL_MS ? this.#faultRates : NO_FAULTS);
+    const network = new Network(this.#clock, clock, this.random, faultRates);
+    const context = { name, clock, network, store: createStore(network.wrapEngine(this.#engine)) };
     this.#working.add(name);
-    void this.#trouble(clock);
-    void this.#work(place, times, work);
+    void this.#injectFaults(clock);
+    void this.#work(context, times, work);
   }
 
-  async #work(place: Place, times: number, work: (place: Place) => Promise<void>): Promise<void> {
+  async #work(context: ProcessContext, times: number, work: (context: ProcessContext) => Promise<void>): Promise<void> {
     for (let done = 0; done < times;) {
       try {
-        await work(place);
+        await work(context);
         done++;
       } catch (error) {
         if (!isQuorateError(error)) throw error;
-        await pauseInBackground(place.clock, 100);
+        await pauseInBackground(context.clock, 100);
       }
     }
-    this.#working.delete(place.name);
+    this.#working.delete(context.name);
   }
 
   /** Injects random faults into a process, one at a time. */
-  async #trouble(process: SimulatedProcess): Promise<void> {
+  async #injectFaults(process: SimulatedProcess): Promise<void> {
     const faults = [
       [() => process.pause(), () => process.resume()],
       [() => void (process.isCutOff = true), () => void (process.isCutOff = false)],
@@ -82,7 +82,7 @@ export class World {
     ] as const;
     for (;;) {
       await pauseInBackground(this.#clock, this.random() * 2000);
-      if (this.#clock.now() >= CALM_AFTER_MS) return;
+      if (this.#clock.now() >= FAULTS_UNTIL_MS) return;
       const [begin, end] = faults[Math.floor(this.random() * (this.hasBadClocks ? 4 : 2))]!;
       begin();
       await pauseInBackground(this.#clock, this.random() * 3 * TTL_MS);
@@ -92,7 +92,7 @@ export class World {
 
   /** Advances time until all processes finish or the deadline passes. Resolves with the names of stuck processes. */
   async run(): Promise<string[]> {
-    while (this.#working.size > 0 && this.#clock.now() < MOST_MS) await this.#clock.run(500);
+    while (this.#working.size > 0 && this.#clock.now() < DEADLINE_MS) await this.#clock.run(500);
     await new Promise(setImmediate); // WeakRef targets cannot be collected until the event loop turns
     return [...this.#working];
   }

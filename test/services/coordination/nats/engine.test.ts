@@ -14,15 +14,15 @@ async function open(options?: Partial<NatsEngineOptions>) {
   const store = await onFakeNats(nats, { report, ...options });
   const silent = await onFakeNats(nats, { clock: new VirtualClock() });
   const runTo = (ms: number): Promise<void> => time.until(() => time.clock.now() >= ms);
-  const own = async (key: string, ttlMs = 1000) =>
+  const putExpiring = async (key: string, ttlMs = 1000) =>
     silent.put(key, '', { session: await silent.openSession({ ttlMs }) });
-  return { time, nats, report, store, silent, runTo, own };
+  return { time, nats, report, store, silent, runTo, own: putExpiring };
 }
 
 describe('sessions', () => {
   it('expire after their TTL, rounded up to whole seconds, unless renewed', async () => {
-    const { store, runTo, own } = await open();
-    for (const ttlMs of [1000, 1001, 2000, 2001, 5000]) await own(`${ttlMs}`, ttlMs);
+    const { store, runTo, own: putExpiring } = await open();
+    for (const ttlMs of [1000, 1001, 2000, 2001, 5000]) await putExpiring(`${ttlMs}`, ttlMs);
     await store.put('renewed', '', { session: await store.openSession({ ttlMs: 1000 }) });
     await runTo(990);
     expect(await keysOf(store)).toHaveLength(6);
@@ -43,17 +43,17 @@ describe('sessions', () => {
   });
 
   it('resolve `untilGone` for their keys when they expire, without any write', async () => {
-    const { time, store, own } = await open();
-    await own('a');
+    const { time, store, own: putExpiring } = await open();
+    await putExpiring('a');
     await time.settled(store.untilGone('a'));
     expect(time.clock.now()).toBeGreaterThanOrEqual(1000);
     expect(time.clock.now()).toBeLessThan(1500);
   });
 
   it('have their queue entries skipped by `enqueue` once they expire', async () => {
-    const { time, store, own } = await open();
+    const { time, store, own: putExpiring } = await open();
     await store.put('q/first', '');
-    for (const key of ['q/second', 'q/third']) await own(key);
+    for (const key of ['q/second', 'q/third']) await putExpiring(key);
     time.clock.advance(1000);
     expect((await store.enqueue('q/', 'last', '')).previous?.key).toBe('q/first');
   });
@@ -79,8 +79,8 @@ describe('a value that another client writes concurrently', () => {
   });
 
   it('survives the removal of an expired key', async () => {
-    const { time, nats, store, silent, own } = await open();
-    await own('a');
+    const { time, nats, store, silent, own: putExpiring } = await open();
+    await putExpiring('a');
     time.clock.advance(1000);
     nats.beforeWrite.push(() => silent.put('a', 'new'));
     expect((await store.get('a'))?.text).toBe('new');
@@ -89,8 +89,8 @@ describe('a value that another client writes concurrently', () => {
 
 describe('a bucket', () => {
   it("shares the first client's replica count with its session buckets, and disables direct reads", async () => {
-    const { nats, own } = await open({ replicas: 3 });
-    await own('a');
+    const { nats, own: putExpiring } = await open({ replicas: 3 });
+    await putExpiring('a');
     const config = { num_replicas: 3, allow_direct: false, discard: 'new', max_msgs_per_subject: 1 };
     expect([...nats.streams.values()]).toMatchObject([{ config }, { config }]);
   });
@@ -204,8 +204,8 @@ const conflict = refusal('wrong last sequence', { code: 10_071 });
 
 describe('an expired key whose deletion fails', () => {
   async function read(failure: () => Promise<never>) {
-    const { time, nats, store, own } = await open();
-    await own('a');
+    const { time, nats, store, own: putExpiring } = await open();
+    await putExpiring('a');
     time.clock.advance(1000);
     nats.beforeWrite.push(failure);
     return store.get('a');
@@ -268,9 +268,9 @@ it('a renewal that conflicts neither ends nor extends its session', async () => 
 });
 
 it('`untilGone` detects an expired key even while an earlier wait is pending', async () => {
-  const { time, store, own } = await open();
-  await own('a', 5000);
-  await own('b');
+  const { time, store, own: putExpiring } = await open();
+  await putExpiring('a', 5000);
+  await putExpiring('b');
   store.untilGone('a').catch(() => {});
   await time.settled(store.untilGone('b'));
   expect(await keysOf(store)).toEqual(['a']);

@@ -28,7 +28,7 @@ async function manage(servers: string) {
   };
 }
 
-async function getByCommand(url: string): Promise<string> {
+async function getViaCli(url: string): Promise<string> {
   let out = '';
   const add = (text: string): void => void (out += text);
   await runCommand(['kv', 'get', 'a', '--store', url], { out: add, error: add });
@@ -58,7 +58,7 @@ describe.runIf(isInstalled('nats'))('connecting to NATS', () => {
     await using store = await connectNats({ servers, tls: files.tls, nkey: seedOf(user) });
     await store.put('a', '1');
     const file = await files.write('seed', seedOf(user));
-    expect(await getByCommand(`nats://${servers}?${files.parameters}&nkey-file=${file}`)).toBe('1');
+    expect(await getViaCli(`nats://${servers}?${files.parameters}&nkey-file=${file}`)).toBe('1');
     await expect(connectNats({ servers, tls: files.tls })).rejects.toMatchObject({ code: 'unauthorized' });
   });
 
@@ -85,9 +85,7 @@ describe.runIf(isInstalled('nats'))('connecting to NATS', () => {
     await using store = await connectNats({ servers, credentials });
     await store.put('a', '1');
     await using files = await writeTlsFiles();
-    expect(await getByCommand(`nats://${servers}?credentials-file=${await files.write('creds', credentials)}`)).toBe(
-      '1',
-    );
+    expect(await getViaCli(`nats://${servers}?credentials-file=${await files.write('creds', credentials)}`)).toBe('1');
     await expect(connectNats({ servers, credentials: 'app.creds' })).rejects.toMatchObject({ option: 'credentials' });
   });
 

@@ -8,12 +8,12 @@ import { isInstalled } from '../../../support/servers/installed.js';
 import { startNats, startNatsCluster, startNatsWith, type NatsServer } from '../../../support/servers/nats.js';
 import { until } from '../../../support/until.js';
 import { runCases } from '../../../tools/testing/conformance/run-cases.js';
-import { hasClusters, productionCasesOfRun } from '../production.js';
+import { hasClusters, selectProductionCases } from '../production.js';
 
 const addressOf = ({ port }: NatsServer): string => `127.0.0.1:${port}`;
 const open = (servers: readonly NatsServer[], options: Partial<NatsOptions> = {}) =>
   connectNats({ servers: servers.map(addressOf), onError: () => {}, ...options });
-const placeOf = (server: NatsServer, options: Partial<NatsOptions> = {}) => ({
+const fixtureOn = (server: NatsServer, options: Partial<NatsOptions> = {}) => ({
   open: (clock?: Clock) => open([server], { ...options, ...(clock && { clock }) }),
   remove: () => server.stop(),
 });
@@ -60,7 +60,7 @@ async function leastRights() {
   const server = await startNatsWith(
     `authorization { users: [{ user: app, password: secret, permissions: ${permissions} }] }`,
   );
-  return placeOf(server, { username: 'app', password: 'secret' });
+  return fixtureOn(server, { username: 'app', password: 'secret' });
 }
 
 /** Creates a bucket as the NATS CLI would, with history and size limits. */
@@ -72,7 +72,7 @@ async function operatorSettings() {
   const { streams } = await jetstreamManager(connection);
   await streams.add({ name: 'KV_quorate', subjects: ['$KV.quorate.>'], ...limits, ...flags });
   await connection.close();
-  return placeOf(server);
+  return fixtureOn(server);
 }
 
 async function load() {
@@ -81,16 +81,16 @@ async function load() {
     const { connections } = await server.monitor<{ connections: { in_msgs: number }[] }>('connz');
     return connections.reduce((sum, { in_msgs }) => sum + in_msgs, 0);
   };
-  return { ...placeOf(server), requests };
+  return { ...fixtureOn(server), requests };
 }
 
 describe.runIf(isInstalled('nats'))(
   'a store on NATS in production',
   { timeout: hasClusters ? 1_800_000 : 120_000 },
   () => {
-    const lostData = () => startNats().then((server) => ({ ...placeOf(server), disrupt: () => server.replace() }));
+    const lostData = () => startNats().then((server) => ({ ...fixtureOn(server), disrupt: () => server.replace() }));
     const places = { cutFollower: () => cutOff(1), killedLeader, lostData, leastRights, operatorSettings, load };
-    runCases(productionCasesOfRun({ ...places, ttlMs: 5000, waiters: 100, tasks: 1500 }), it.concurrent);
+    runCases(selectProductionCases({ ...places, ttlMs: 5000, waiters: 100, tasks: 1500 }), it.concurrent);
 
     const [cutLeader] = productionCases({ cutFollower: () => cutOff(0), ttlMs: 5000, maxExpiryDelayMs: 15_000 });
     if (hasClusters) it.concurrent('keeps its guarantees when the leader is cut off', cutLeader!.run);

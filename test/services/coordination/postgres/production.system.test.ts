@@ -17,8 +17,8 @@ import {
 import { Authority } from '../../../io/transport/certificates.js';
 import { until } from '../../../support/until.js';
 import { runCases } from '../../../tools/testing/conformance/run-cases.js';
-import { hasClusters, productionCasesOfRun } from '../production.js';
-import { putByCommand } from '../put-by-command.js';
+import { hasClusters, selectProductionCases } from '../production.js';
+import { putViaCli } from '../put-via-cli.js';
 
 const QUIET = { pollMs: 100, log: () => {} };
 
@@ -54,12 +54,12 @@ describe.runIf(isInstalled('postgres'))(
     const newSchema = (): string => `store_${++schemas}`;
     const admin = (...statements: string[]) => administer(server.port, ...statements);
     const open = (options: PostgresOptions) => connectPostgres({ url: postgresUrl(server.port), ...QUIET, ...options });
-    const placeOf = (options: PostgresOptions) => ({
+    const fixtureWith = (options: PostgresOptions) => ({
       open: (clock?: Clock) => connectPostgres({ ...QUIET, ...options, ...(clock && { clock }) }),
     });
 
     /** Creates a schema, and returns it with the URL of a role that may only read and write its rows. */
-    async function prepared(): Promise<{ schema: string; url: string }> {
+    async function createSchemaAndRole(): Promise<{ schema: string; url: string }> {
       const schema = newSchema();
       await (await open({ schema })).close();
       await admin(
@@ -71,7 +71,7 @@ describe.runIf(isInstalled('postgres'))(
     }
 
     /** Opens a connection, begins a transaction and runs `statement` in it. */
-    async function holding(statement: string): Promise<pg.Client> {
+    async function beginTransaction(statement: string): Promise<pg.Client> {
       const client = new pg.Client(postgresUrl(server.port));
       onTestFinished(() => client.end());
       await client.connect();
@@ -85,13 +85,13 @@ describe.runIf(isInstalled('postgres'))(
         await own.stop();
         own = await startPostgres(false, { port: own.port });
       }
-      return { ...placeOf({ url: postgresUrl(own.port) }), disrupt, remove: () => own.stop() };
+      return { ...fixtureWith({ url: postgresUrl(own.port) }), disrupt, remove: () => own.stop() };
     }
 
     async function withStandby() {
       const servers = await startReplicated('sync');
       const url = postgresUrl([servers.standby.port, servers.primary.port]);
-      return { ...servers, ...placeOf({ url, callTimeoutMs: 2000 }), remove: servers.stop };
+      return { ...servers, ...fixtureWith({ url, callTimeoutMs: 2000 }), remove: servers.stop };
     }
 
     async function load() {
@@ -109,11 +109,11 @@ describe.runIf(isInstalled('postgres'))(
         pollMs: 1000,
         callTimeoutMs: 15_000,
       };
-      return { ...placeOf(options), requests: () => requests, remove: () => relay.close() };
+      return { ...fixtureWith(options), requests: () => requests, remove: () => relay.close() };
     }
 
     const times = { ttlMs: 3000, maxExpiryDelayMs: 1000 };
-    const cases = productionCasesOfRun({
+    const cases = selectProductionCases({
       lostData,
       load,
       absentStandby: () =>
@@ -123,8 +123,8 @@ describe.runIf(isInstalled('postgres'))(
           heal: () => place.setAway(false),
         })),
       promotedStandby: () => withStandby().then((place) => ({ ...place, disrupt: place.failOver })),
-      leastRights: async () => placeOf(await prepared()),
-      operatorSettings: () => placeOf({ url: postgresUrl(server.port), schema: newSchema() }),
+      leastRights: async () => fixtureWith(await createSchemaAndRole()),
+      operatorSettings: () => fixtureWith({ url: postgresUrl(server.port), schema: newSchema() }),
       ...times,
       waiters: 60,
       tasks: 200,
@@ -135,7 +135,7 @@ describe.runIf(isInstalled('postgres'))(
     describe.runIf(isInstalled('pgbouncer'))('behind a transaction pooler', () => {
       async function operatorSettings() {
         const pooler = await startPgbouncer(server.port);
-        return { ...placeOf({ url: postgresUrl(pooler.port), schema: newSchema() }), remove: () => pooler.stop() };
+        return { ...fixtureWith({ url: postgresUrl(pooler.port), schema: newSchema() }), remove: () => pooler.stop() };
       }
       runCases(productionCases({ operatorSettings, ...times }), it.concurrent);
     });
@@ -143,14 +143,14 @@ describe.runIf(isInstalled('postgres'))(
     describe('on a Database', () => {
       function operatorSettings() {
         const pool = new pg.Pool({ connectionString: postgresUrl(server.port) });
-        return { ...placeOf({ database: postgresDatabase(pool), schema: newSchema() }), remove: () => pool.end() };
+        return { ...fixtureWith({ database: postgresDatabase(pool), schema: newSchema() }), remove: () => pool.end() };
       }
       runCases(productionCases({ operatorSettings, ...times }), it.concurrent);
     });
 
     it('commits synchronously, and leaves the settings of a connection as they were', async () => {
       const schema = newSchema();
-      const client = await holding('COMMIT');
+      const client = await beginTransaction('COMMIT');
       const query = async (text: string, values: unknown[]) =>
         (await client.query<Record<string, unknown>>(text, values)).rows;
       await using store = await connectPostgres({ query, schema, ...QUIET });
@@ -166,7 +166,7 @@ describe.runIf(isInstalled('postgres'))(
       const schema = newSchema();
       await using store = await open({ schema, callTimeoutMs: 1500 });
       const session = await store.openSession({ ttlMs: 3000 });
-      await holding(`SELECT FROM ${schema}.store FOR UPDATE`);
+      await beginTransaction(`SELECT FROM ${schema}.store FOR UPDATE`);
       const before = session.validUntil;
       const writes = await Promise.allSettled(['a', 'b', 'c', 'd'].map((key) => store.put(key, '')));
       expect(writes.filter(({ status }) => status === 'rejected')).toHaveLength(4);
@@ -177,7 +177,7 @@ describe.runIf(isInstalled('postgres'))(
 
     describe('with old tables that have no replica identity or cluster id', () => {
       async function oldTables(): Promise<{ schema: string; url: string }> {
-        const { schema, url } = await prepared();
+        const { schema, url } = await createSchemaAndRole();
         await admin(`ALTER TABLE ${schema}.store REPLICA IDENTITY DEFAULT`, `COMMENT ON TABLE ${schema}.store IS NULL`);
         return { schema, url };
       }
@@ -192,7 +192,7 @@ describe.runIf(isInstalled('postgres'))(
 
       it('opens while the tables are in use, and upgrades them when a write requires it', async () => {
         const { schema } = await oldTables();
-        const reader = await holding(`SELECT FROM ${schema}.store`);
+        const reader = await beginTransaction(`SELECT FROM ${schema}.store`);
         await using store = await open({ schema });
         await reader.query('COMMIT');
         expect(await store.put('a', '')).toBeGreaterThan(0n);
@@ -213,7 +213,7 @@ describe.runIf(isInstalled('postgres'))(
 
       it('accepts a write from the CLI with a client certificate and a password', async () => {
         const [schema, tls] = [newSchema(), await authority.identity('client')];
-        await putByCommand(`${postgresUrl(server.port, 'secure')}?prefix=${schema}`, { ...tls, password: 'secret' });
+        await putViaCli(`${postgresUrl(server.port, 'secure')}?prefix=${schema}`, { ...tls, password: 'secret' });
         await using store = await open({ url: postgresUrl(server.port, 'secure:secret'), tls, schema });
         expect((await store.get('greeting'))?.text).toBe('hello');
       });

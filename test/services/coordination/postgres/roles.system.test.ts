@@ -7,7 +7,7 @@ import { administer, postgresUrl, startPostgres, type PostgresServer } from '../
 import { until } from '../../../support/until.js';
 import { renewalClock } from '../renewal-clock.js';
 
-const PATIENT = { callTimeoutMs: 60_000, log: () => {} };
+const LONG_TIMEOUT = { callTimeoutMs: 60_000, log: () => {} };
 
 describe.runIf(isInstalled('postgres'))('a PostgreSQL store with role-specific settings', () => {
   let server: PostgresServer;
@@ -15,15 +15,15 @@ describe.runIf(isInstalled('postgres'))('a PostgreSQL store with role-specific s
   afterAll(() => server.stop());
   const admin = (...statements: string[]) => administer(server.port, ...statements);
 
-  async function role(name: string, setting: string) {
+  async function createRole(name: string, setting: string) {
     const create = [`CREATE ROLE ${name} LOGIN`, `CREATE SCHEMA AUTHORIZATION ${name}`];
     await admin(...create, `ALTER ROLE ${name} ${setting}`);
-    return { ...PATIENT, url: postgresUrl(server.port, name), schema: name };
+    return { ...LONG_TIMEOUT, url: postgresUrl(server.port, name), schema: name };
   }
 
   it("renews sessions when the role's connection limit is reached", async () => {
     const { clock, ttlMs, renew } = renewalClock();
-    await using store = await connectPostgres({ ...(await role('single', 'CONNECTION LIMIT 1')), clock });
+    await using store = await connectPostgres({ ...(await createRole('single', 'CONNECTION LIMIT 1')), clock });
     const grant = await new Mutex(store, 'a', { ttlMs }).lock();
     const { validUntil } = grant;
     await renew(grant);
@@ -31,7 +31,7 @@ describe.runIf(isInstalled('postgres'))('a PostgreSQL store with role-specific s
   });
 
   it('reads values under `bytea_output = escape` with a hex-only driver such as postgres 3', async () => {
-    const { url, ...options } = await role('escaped', 'SET bytea_output = escape');
+    const { url, ...options } = await createRole('escaped', 'SET bytea_output = escape');
     const client = new pg.Client(url);
     client.setTypeParser(pg.types.builtins.BYTEA, (text: string) => Buffer.from(text.slice(2), 'hex'));
     onTestFinished(() => client.end());
@@ -45,7 +45,7 @@ describe.runIf(isInstalled('postgres'))('a PostgreSQL store with role-specific s
   });
 
   it('notices a cancelled wait for the standby although warnings are turned off', async () => {
-    await using store = await connectPostgres(await role('quiet', 'SET client_min_messages = error'));
+    await using store = await connectPostgres(await createRole('quiet', 'SET client_min_messages = error'));
     const waitFor = (name: string) =>
       admin(`ALTER SYSTEM SET synchronous_standby_names = '${name}'`, 'SELECT pg_reload_conf()');
     onTestFinished(async () => void (await waitFor('')));

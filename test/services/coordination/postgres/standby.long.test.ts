@@ -26,7 +26,7 @@ describe.runIf(isInstalled('postgres'))('a store on PostgreSQL with a synchronou
     return { database: postgresDatabase(pool) };
   }
 
-  async function takeStandbyAway(): Promise<void> {
+  async function disconnectStandby(): Promise<void> {
     await servers.setAway(true);
     onTestFinished(async () => {
       await servers.setAway(false);
@@ -40,7 +40,7 @@ describe.runIf(isInstalled('postgres'))('a store on PostgreSQL with a synchronou
   ])('stops sending writes while the standby is down, even from new clients (with %s)', async (_, optionsOf) => {
     const options = optionsOf();
     await using store = await open(options);
-    await takeStandbyAway();
+    await disconnectStandby();
     await until(() =>
       store.openSession().then(
         () => false,
@@ -56,7 +56,7 @@ describe.runIf(isInstalled('postgres'))('a store on PostgreSQL with a synchronou
 
   it('does not expose a timed-out write before the standby has received it', async () => {
     await using store = await open({ url: url() });
-    await takeStandbyAway();
+    await disconnectStandby();
     await expect(store.put('given up', '')).rejects.toMatchObject({ code: 'timeout', outcome: 'unknown' });
     await until(() =>
       store.put('next', '').then(
@@ -69,7 +69,7 @@ describe.runIf(isInstalled('postgres'))('a store on PostgreSQL with a synchronou
 
   it("reports an unknown outcome when an operator cancels a commit's wait for the standby", async () => {
     await using store = await open({ url: url(), callTimeoutMs: 60_000 });
-    await takeStandbyAway();
+    await disconnectStandby();
     const writing = store.put('cancelled', '').catch((error: unknown) => error);
     await until(
       async () => (await administer(servers.primary.port, `SELECT pg_cancel_backend(pid) ${WAITING}`)).length > 0,
@@ -86,7 +86,7 @@ describe.runIf(isInstalled('postgres'))('a store on PostgreSQL with a synchronou
 
   it('reports an unknown outcome when a `Database` connection breaks during a write', async () => {
     await using store = await open({ ...onPool(), callTimeoutMs: 60_000 });
-    await takeStandbyAway();
+    await disconnectStandby();
     const writing = store.put('ended', '').catch((error: unknown) => error);
     await until(
       async () => (await administer(servers.primary.port, `SELECT pg_terminate_backend(pid) ${WAITING}`)).length > 0,

@@ -6,11 +6,11 @@ import { collect } from './collect.js';
 const candidate = (owners: Owners, owner: string): Election => new Election(owners.open(), 'scheduler', { owner });
 
 /** Records each leader that an observer of the election sees. */
-function observed(election: Election): (string | null)[] {
+function recordLeaders(election: Election): (string | null)[] {
   const leaders: (string | null)[] = [];
-  const note = (leader: Holder | null): void => void leaders.push(leader?.owner ?? null);
+  const record = (leader: Holder | null): void => void leaders.push(leader?.owner ?? null);
   void (async () => {
-    for await (const leader of election.observe()) note(leader);
+    for await (const leader of election.observe()) record(leader);
   })();
   return leaders;
 }
@@ -19,7 +19,7 @@ describe('an election', () => {
   it('elects candidates in turn, and reports each leader to observers', async () => {
     const owners = new Owners();
     const [a, b] = [candidate(owners, 'a'), candidate(owners, 'b')];
-    const leaders = observed(candidate(owners, 'watcher'));
+    const leaders = recordLeaders(candidate(owners, 'watcher'));
     await owners.clock.run(1);
     const first = await owners.settled(a.campaign());
     const next = b.campaign();
@@ -34,9 +34,9 @@ describe('an election', () => {
 
   it('replaces a paused leader, which then detects that it lost its session', async () => {
     const owners = new Owners();
-    const paused = owners.openPausing();
+    const paused = owners.openPausable();
     const old = await new Election(paused.store, 'scheduler', { owner: 'old', ttlMs: 1000 }).campaign();
-    const leaders = observed(candidate(owners, 'watcher'));
+    const leaders = recordLeaders(candidate(owners, 'watcher'));
     paused.pause();
     await owners.settled(candidate(owners, 'new').campaign());
     expect(() => old.requireHeld()).toThrow(expect.objectContaining({ code: 'session-lost' }));
@@ -108,7 +108,7 @@ it('`observe` reports leaders in order, and skips a candidate that resigned whil
     each.campaign().catch(() => {});
     await owners.run(20);
   }
-  const leaders = observed(candidate(owners, 'watcher'));
+  const leaders = recordLeaders(candidate(owners, 'watcher'));
   await owners.run(20);
   for (const at of [0, 2, 1]) {
     await candidates[at]!.resign();
@@ -129,7 +129,7 @@ describe('Election.run', () => {
   it.each(['resign', 'abort'])('hands over after %s only when the work has stopped', async (how) => {
     const [owners, stop] = [new Owners(), new AbortController()];
     const a = candidate(owners, 'a');
-    const leaders = observed(a);
+    const leaders = recordLeaders(a);
     await owners.clock.run(1);
     const work = () => new Promise<void>((resolve) => void owners.clock.after(500, resolve));
     const ended = a.run(work, { signal: stop.signal }).catch((error: unknown) => error);

@@ -72,7 +72,7 @@ describe.each<[string, (store: CoordinationStore, options: LockOptions) => Promi
 
   it('acquires a free lock even if the store is slow to respond', async () => {
     const owners = new Owners();
-    const slow = owners.openOver((call) => pause(owners.clock, 10).then(call));
+    const slow = owners.openIntercepted((call) => pause(owners.clock, 10).then(call));
     expect(await outcome(owners, slow)).toBe('taken');
   });
 
@@ -102,7 +102,7 @@ it('a second release does not make a grant valid for longer', async () => {
 
 it('the loss of a shared session is reported for each grant that is still held', async () => {
   const owners = new Owners();
-  const { store, pause, resume } = owners.openPausing();
+  const { store, pause, resume } = owners.openPausable();
   const reported = new Set<string>();
   const lock = (name: string) => new Mutex(store, name, { ttlMs: 1000, onError: () => reported.add(name) }).lock();
   const [, released] = await Promise.all(['a', 'b', 'c'].map(lock));

@@ -17,7 +17,7 @@ describe('processes that take node numbers', () => {
     let requests = 0;
     const take = async (): Promise<number> => {
       await pause(withinMs);
-      const store = owners.openOver((call) => (requests++, pause(delayMs).then(call)));
+      const store = owners.openIntercepted((call) => (requests++, pause(delayMs).then(call)));
       return (await new NodeNumbers(store, 'shop').take()).number;
     };
     const numbers = await owners.settled(Promise.all(upTo(100).map(take)));

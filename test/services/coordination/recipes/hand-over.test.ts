@@ -12,7 +12,7 @@ import { budget } from '../../../support/budget.js';
 import { Owners } from '../owners.js';
 
 /** Opens a store that calls `count` for each request and each change notification. */
-function counted(owners: Owners, count: () => void): CoordinationStore {
+function openCounting(owners: Owners, count: () => void): CoordinationStore {
   const engine = owners.client();
   const counting = (name: 'get' | 'put' | 'delete' | 'list'): Partial<StoreEngine> => ({
     [name]: (...request: never[]) => {
@@ -36,13 +36,16 @@ function counted(owners: Owners, count: () => void): CoordinationStore {
 }
 
 /** Counts the messages needed to hand the lock to the next of `waiters` waiting processes. */
-async function handOver(waiters: number, ask: (store: CoordinationStore) => Promise<Grant>): Promise<number> {
+async function countHandOverMessages(
+  waiters: number,
+  acquire: (store: CoordinationStore) => Promise<Grant>,
+): Promise<number> {
   const owners = new Owners();
   let messages = 0;
-  const open = (): CoordinationStore => counted(owners, () => messages++);
-  const owner = await ask(open());
+  const open = (): CoordinationStore => openCounting(owners, () => messages++);
+  const owner = await acquire(open());
   let next = 0;
-  for (let waiter = 0; waiter < waiters; waiter++) void ask(open()).then(() => next++);
+  for (let waiter = 0; waiter < waiters; waiter++) void acquire(open()).then(() => next++);
   await owners.run(100);
   const before = messages;
   await owner.release();
@@ -57,7 +60,10 @@ describe('a lock that is handed over while many processes wait', () => {
     ['write lock', 4, budget(50, 1000), (store) => new ReadWriteLock(store, 'job').write.lock()],
     ['leadership', 4, budget(50, 1000), (store) => new Election(store, 'job').campaign()],
     ['permit', 13, budget(50, 1000), (store) => new Semaphore(store, 'job', 1).acquire()],
-  ])('needs no more messages than with two waiters: %s', async (_, messages, waiters, ask) => {
-    expect([await handOver(2, ask), await handOver(waiters, ask)]).toEqual([messages, messages]);
+  ])('needs no more messages than with two waiters: %s', async (_, messages, waiters, acquire) => {
+    expect([await countHandOverMessages(2, acquire), await countHandOverMessages(waiters, acquire)]).toEqual([
+      messages,
+      messages,
+    ]);
   });
 });

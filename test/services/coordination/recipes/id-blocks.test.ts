@@ -94,7 +94,7 @@ describe('concurrent `IdBlocks.take` calls', () => {
 describe('`IdBlocks` on an engine that may lose writes', () => {
   const log = (): void => {};
   const open = (owners: Owners) => owners.open({ caps: { ...owners.client().caps, fencing: 'none' } });
-  async function inOurTime() {
+  async function openAtRealisticTime() {
     const owners = new Owners();
     await owners.clock.run(1.7e12);
     return { owners, store: open(owners) };
@@ -107,16 +107,16 @@ describe('`IdBlocks` on an engine that may lose writes', () => {
   });
 
   it('starts at 1 with `unsafe: true`', async () => {
-    expect(await new IdBlocks((await inOurTime()).store, 'orders', { unsafe: true }).next()).toBe(1);
+    expect(await new IdBlocks((await openAtRealisticTime()).store, 'orders', { unsafe: true }).next()).toBe(1);
   });
 
   it.each([0, 1, 1000, 1e15])('counts consecutively across blocks from `first: %d`', async (first) => {
-    const ids = new IdBlocks((await inOurTime()).store, 'orders', { first, size: 1, log });
+    const ids = new IdBlocks((await openAtRealisticTime()).store, 'orders', { first, size: 1, log });
     expect([await ids.next(), await ids.next(), await ids.next()]).toEqual([first, first + 1, first + 2]);
   });
 
   it('keeps issuing clock-based ids despite `first`, once the counter is clock-based', async () => {
-    const { owners, store } = await inOurTime();
+    const { owners, store } = await openAtRealisticTime();
     await new IdBlocks(store, 'orders', { log }).take();
     const ids = new IdBlocks(store, 'orders', { first: 1000, log });
     const lost = await ids.take();
@@ -126,13 +126,13 @@ describe('`IdBlocks` on an engine that may lose writes', () => {
   });
 
   it('continues from an existing counter', async () => {
-    const { store } = await inOurTime();
+    const { store } = await openAtRealisticTime();
     await store.put('ids/orders', '5001');
     expect(await new IdBlocks(store, 'orders', { log }).next()).toBe(5001);
   });
 
   it.each(['all', 'the last'])('issues unused ids to a new process after %s writes are lost', async (lost) => {
-    const { owners, store } = await inOurTime();
+    const { owners, store } = await openAtRealisticTime();
     const take = () => new IdBlocks(store, 'orders', { log }).take();
     const [older, newer] = [await take(), await take()];
     await (lost === 'all' ? store.delete('ids/orders') : store.put('ids/orders', `${older.last + 1}`));

@@ -32,7 +32,7 @@ describe.each(Object.entries(CALLS))('%s', (_, call) => {
   ])('succeeds when the store stalls for longer than `ttlMs` %s', async (_, answered) => {
     const owners = new Owners();
     let requests = 0;
-    const store = owners.openOver(async (request) => {
+    const store = owners.openIntercepted(async (request) => {
       if (requests++ >= answered && owners.clock.now() < 3 * ttlMs) await pauseInBackground(owners.clock, 3 * ttlMs);
       return request();
     });

@@ -22,7 +22,7 @@ class Fleet extends VirtualTime {
 }
 
 /** Starts two members. `b` registers `api`, and the registration has reached `first`. */
-async function registered() {
+async function startWithInstance() {
   const fleet = new Fleet();
   const first = await fleet.start('first');
   const b = await fleet.start('b');
@@ -39,7 +39,7 @@ const plain = { address: 'b:80', isDraining: false };
 
 describe('MemberRegistry', () => {
   it('propagates an instance and its updates to other members', async () => {
-    const { registration, listed } = await registered();
+    const { registration, listed } = await startWithInstance();
     expect(await listed()).toEqual([plain]);
     const changes = { weight: 2, zone: 'west', version: '3', metadata: { path: '/v3' } };
     await registration.update(changes);
@@ -47,14 +47,14 @@ describe('MemberRegistry', () => {
   });
 
   it("keeps one member's services and instances separate, even across two registries", async () => {
-    const { b, listed } = await registered();
+    const { b, listed } = await startWithInstance();
     const other = new MemberRegistry(b.membership);
     await Promise.all([other.register('api', { address: 'b:81' }), other.register('api/1', { address: 'b:82' })]);
     expect((await listed()).map(({ address }) => address)).toEqual(['b:80', 'b:81']);
   });
 
   it("coexists with the application's own member metadata", async () => {
-    const { first, b, registration, listed } = await registered();
+    const { first, b, registration, listed } = await startWithInstance();
     b.membership.setMetadata({ role: 'web' });
     expect(await listed()).toEqual([plain]);
     await registration.deregister();
@@ -63,7 +63,7 @@ describe('MemberRegistry', () => {
   });
 
   it("drops a member's instances when it leaves, and restores them when it rejoins", async () => {
-    const { fleet, b, registration, listed } = await registered();
+    const { fleet, b, registration, listed } = await startWithInstance();
     await fleet.settled(b.membership.leave());
     expect([await listed(), registration.isRegistered]).toEqual([[], false]);
     await fleet.settled(b.membership.join(['first']));
@@ -71,7 +71,7 @@ describe('MemberRegistry', () => {
   });
 
   it('keeps the instances of a suspected member until it has failed', async () => {
-    const { fleet, first, b, listed } = await registered();
+    const { fleet, first, b, listed } = await startWithInstance();
     await b.crash();
     await fleet.until(() => first.membership.member('b')!.state === 'suspect');
     expect(await listed(0)).toEqual([plain]);
@@ -80,14 +80,14 @@ describe('MemberRegistry', () => {
   });
 
   it("drops the instances of a member's previous incarnation", async () => {
-    const { fleet, b, listed } = await registered();
+    const { fleet, b, listed } = await startWithInstance();
     await b.crash();
     await fleet.start('b');
     expect(await listed(0)).toEqual([]);
   });
 
   it('picks up changes that a member made while partitioned and marked as failed', async () => {
-    const { fleet, first, b, registration, listed } = await registered();
+    const { fleet, first, b, registration, listed } = await startWithInstance();
     fleet.network.disconnect('first', 'b');
     await fleet.until(() => first.membership.member('b')!.state === 'failed');
     await b.registry.register('api', { address: 'b:81' });
@@ -100,7 +100,7 @@ describe('MemberRegistry', () => {
   it.each(['failed', 'left'])(
     "lists a restarted member's instances after its often-updated previous incarnation has %s",
     async (state) => {
-      const { fleet, first, b, registration, listed } = await registered();
+      const { fleet, first, b, registration, listed } = await startWithInstance();
       for (let weight = 1; weight <= 20; weight++) await fleet.settled(registration.update({ weight }));
       if (state === 'left') await fleet.settled(b.membership.leave());
       await b.crash();
@@ -113,7 +113,7 @@ describe('MemberRegistry', () => {
   it.each(['a', 'c'])(
     "prefers new member %s's instance at an address whose crashed owner still seems alive",
     async (name) => {
-      const { fleet, first, b, listed } = await registered();
+      const { fleet, first, b, listed } = await startWithInstance();
       await b.crash();
       await (await fleet.start(name)).registry.register('api', { address: 'b:80', version: '2' });
       await fleet.until(() => 'service/api/0' in first.membership.member(name)!.metadata);
@@ -125,7 +125,7 @@ describe('MemberRegistry', () => {
   );
 
   it('loses no concurrent changes', async () => {
-    const { first, b, registration, listed } = await registered();
+    const { first, b, registration, listed } = await startWithInstance();
     const changes = [registration.update({ weight: 2 }), b.registry.register('api', { address: 'b:81' })];
     b.membership.setMetadata({ role: 'web' });
     await Promise.all([...changes, registration.update({ zone: 'west' })]);
@@ -134,7 +134,7 @@ describe('MemberRegistry', () => {
   });
 
   it('yields a list on local or remote service changes, but not on other membership events', async () => {
-    const { fleet, first, registration } = await registered();
+    const { fleet, first, registration } = await startWithInstance();
     const lists: unknown[] = [];
     const stop = new AbortController();
     const following = (async () => {
@@ -152,19 +152,19 @@ describe('MemberRegistry', () => {
   });
 
   it('removes its listener when the consumer stops iterating', async () => {
-    const { first } = await registered();
+    const { first } = await startWithInstance();
     for await (const list of first.registry.watch('api')) if (list.length > 0) break;
     expect(first.membership.listenerCount('updated')).toBe(0);
   });
 
   it('ignores metadata entries that are not valid instances', async () => {
-    const { b, listed } = await registered();
+    const { b, listed } = await startWithInstance();
     b.membership.setMetadata({ 'service/api/7': '{"address":7}', 'service/api/8': 'text' });
     expect(await listed()).toEqual([plain]);
   });
 
   it('rejects an instance that exceeds the metadata limit, and can drain one that just fits', async () => {
-    const { b, registration, listed } = await registered();
+    const { b, registration, listed } = await startWithInstance();
     const room = 512 - 'service/api/0'.length - JSON.stringify({ ...plain, version: '' }).length;
     const tooLarge = { code: 'too-large', message: expect.stringContaining('"api"') as string };
     await expect(registration.update({ version: 'v'.repeat(room + 1) })).rejects.toMatchObject(tooLarge);
@@ -176,7 +176,7 @@ describe('MemberRegistry', () => {
   });
 
   it('rejects `drain` but allows `deregister` after the member closes', async () => {
-    const { b, registration } = await registered();
+    const { b, registration } = await startWithInstance();
     await b.membership.close();
     await expect(registration.drain()).rejects.toMatchObject({ code: 'closed' });
     await Promise.all([registration.deregister(), registration.deregister()]);
@@ -184,13 +184,13 @@ describe('MemberRegistry', () => {
   });
 
   it('sets `isRegistered` to false once the member is closed', async () => {
-    const { b, registration } = await registered();
+    const { b, registration } = await startWithInstance();
     await b.membership.close();
     expect(registration.isRegistered).toBe(false);
   });
 
   it('publishes an instance registered after `leave` when the member rejoins', async () => {
-    const { fleet, b, listed } = await registered();
+    const { fleet, b, listed } = await startWithInstance();
     await fleet.settled(b.membership.leave());
     await fleet.settled(b.registry.register('api', { address: 'b:81' }));
     await fleet.settled(b.membership.join(['first']));
@@ -198,7 +198,7 @@ describe('MemberRegistry', () => {
   });
 
   it('reports the needed and free bytes when an instance does not fit', async () => {
-    const { b } = await registered();
+    const { b } = await startWithInstance();
     const instance = { address: 'b:81', version: 'v'.repeat(500) };
     const bytes = (of: object): number => 'service/api/0'.length + JSON.stringify({ ...of, isDraining: false }).length;
     const figures = `it needs ${bytes(instance)} bytes, and ${512 - bytes(plain)} of 512 are free`;
@@ -206,32 +206,32 @@ describe('MemberRegistry', () => {
   });
 
   it('reports entry counts instead of bytes when the metadata has no free entries', async () => {
-    const { first } = await registered();
+    const { first } = await startWithInstance();
     first.membership.setMetadata(Object.fromEntries(Array.from({ length: 32 }, (_, i) => [`k${i}`, ''])));
     await expect(first.registry.register('api', plain)).rejects.toThrow('it needs 1 entries, and 0 of 32 are free');
   });
 
   it('is mentioned in the error when `setMetadata` runs out of space', async () => {
-    const { b } = await registered();
+    const { b } = await startWithInstance();
     expect(() => b.membership.setMetadata({ x: 'x'.repeat(499) })).toThrow(
       /it needs 500 bytes, and 4\d\d of 512 are free.* MemberRegistry/,
     );
   });
 
   it("deregisters even after the application has copied the member's metadata", async () => {
-    const { b, registration, listed } = await registered();
+    const { b, registration, listed } = await startWithInstance();
     b.membership.setMetadata({ ...b.membership.member('b')!.metadata, role: 'web' });
     await registration.deregister();
     expect(await listed()).toEqual([]);
   });
 
   it('is suggested in the error when a `Membership` is passed to `Registry`', async () => {
-    const { b } = await registered();
+    const { b } = await startWithInstance();
     expect(() => new Registry(b.membership as never)).toThrow(/^store is .*MemberRegistry/);
   });
 
   it('names the invalid argument in its errors', async () => {
-    const { b } = await registered();
+    const { b } = await startWithInstance();
     expect(() => new MemberRegistry({} as Membership)).toThrow(/^membership is/);
     await expect(b.registry.register('', { address: 'b:80' })).rejects.toMatchObject({ option: 'name' });
     await expect(b.registry.register('api', { address: '' })).rejects.toMatchObject({ option: 'address' });

@@ -40,7 +40,7 @@ describe('a mutex', () => {
 
   it('is lost by an owner that pauses past its TTL, and `requireHeld` then throws', async () => {
     const owners = new Owners();
-    const paused = owners.openPausing();
+    const paused = owners.openPausable();
     const grant = await new Mutex(paused.store, 'job', { ttlMs: 1000 }).lock();
     paused.pause();
     const next = await owners.settled(new Mutex(owners.open(), 'job').lock());
@@ -50,7 +50,7 @@ describe('a mutex', () => {
 
   it('rejects guarded writes from a former owner', async () => {
     const owners = new Owners();
-    const { store, pause } = owners.openPausing();
+    const { store, pause } = owners.openPausable();
     const guard = await new Mutex(store, 'job', { ttlMs: 1000 }).lock();
     await store.put('report', 'first', { guard });
     pause();

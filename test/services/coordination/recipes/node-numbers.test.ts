@@ -34,7 +34,7 @@ describe('node numbers', () => {
 
   it('are lost by a paused owner, whose late release does not affect the next owner', async () => {
     const owners = new Owners();
-    const paused = owners.openPausing();
+    const paused = owners.openPausable();
     const lost = await new NodeNumbers(paused.store, 'shop', { ttlMs: 1000 }).take();
     paused.pause();
     await owners.clock.run(1001);

@@ -94,7 +94,7 @@ it.each([
   const owners = new Owners();
   const other = owners.open();
   const first = await new Mutex(other, 'job').lock();
-  const { store, pause, resume } = owners.openPausing();
+  const { store, pause, resume } = owners.openPausable();
   const waiting = new Mutex(store, 'job', { ttlMs: 1000 }).lock(options);
   await owners.run(50);
   pause();

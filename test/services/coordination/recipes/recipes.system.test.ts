@@ -21,19 +21,21 @@ import { startPostgres } from '../../../support/servers/postgres.js';
 import { startRedis } from '../../../support/servers/redis.js';
 import { startZooKeeper } from '../../../support/servers/zookeeper.js';
 import { until } from '../../../support/until.js';
-import { embeddedPlace } from '../embedded/place.js';
+import { embeddedFixture } from '../embedded/store-fixture.js';
 
-interface Place {
+interface EngineFixture {
   /** Opens a new client of the store. */
   open(): CoordinationStore | Promise<CoordinationStore>;
   stop(): unknown;
 }
 
-const engines: Readonly<Record<string, { readonly engine?: EngineName; readonly start: () => Promise<Place> }>> = {
+const engines: Readonly<
+  Record<string, { readonly engine?: EngineName; readonly start: () => Promise<EngineFixture> }>
+> = {
   'an embedded store': {
     async start() {
-      const place = await embeddedPlace(['a', 'b', 'c']);
-      return { open: () => place.open(), stop: () => place.remove!() };
+      const fixture = await embeddedFixture(['a', 'b', 'c']);
+      return { open: () => fixture.open(), stop: () => fixture.remove!() };
     },
   },
   etcd: {
@@ -82,8 +84,8 @@ const engines: Readonly<Record<string, { readonly engine?: EngineName; readonly 
 };
 
 /** Resolves with the first value from `source` that satisfies `matches`. */
-async function first<Value>(source: AsyncIterable<Value>, isIt: (value: Value) => boolean): Promise<Value> {
-  for await (const value of source) if (isIt(value)) return value;
+async function firstMatch<Value>(source: AsyncIterable<Value>, matches: (value: Value) => boolean): Promise<Value> {
+  for await (const value of source) if (matches(value)) return value;
   throw new Error('the source has ended');
 }
 
@@ -92,27 +94,27 @@ const quick = ['an embedded store'];
 describe.each(Object.entries(engines).filter(([name]) => isThorough || quick.includes(name)))(
   'recipes on %s',
   (_, { engine, start }) => {
-    const isHere = engine === undefined || isInstalled(engine);
-    let place: Place;
+    const isAvailable = engine === undefined || isInstalled(engine);
+    let fixture: EngineFixture;
     let stores: readonly [CoordinationStore, CoordinationStore];
     beforeAll(async () => {
-      if (!isHere) return;
-      place = await start();
-      stores = [await place.open(), await place.open()];
+      if (!isAvailable) return;
+      fixture = await start();
+      stores = [await fixture.open(), await fixture.open()];
     });
     afterAll(async () => {
-      if (!isHere) return;
+      if (!isAvailable) return;
       for (const store of [...stores].reverse()) await store.close(); // the first store may be the cluster member
-      await place.stop();
+      await fixture.stop();
     });
 
-    describe.runIf(isHere)('two processes', () => {
+    describe.runIf(isAvailable)('two processes', () => {
       it.concurrent('discover a service, and see it removed when it deregisters', async () => {
         const [a, b] = stores;
         const registration = await new Registry(a).register('api', { address: 'a:1' });
-        await first(new Registry(b).endpoints('api'), ([endpoint]) => endpoint?.node === 'a:1');
+        await firstMatch(new Registry(b).endpoints('api'), ([endpoint]) => endpoint?.node === 'a:1');
         await registration.deregister();
-        await first(new Registry(b).watch('api'), (list) => list.length === 0);
+        await firstMatch(new Registry(b).watch('api'), (list) => list.length === 0);
       });
 
       it.concurrent('get distinct node numbers and ids', async () => {
@@ -129,7 +131,7 @@ describe.each(Object.entries(engines).filter(([name]) => isThorough || quick.inc
         const [a, b] = stores.map((store) => new Settings(store, 'shop', { initial: { limit: 1 } }));
         for (const limit of [2, 3, 4]) await a!.set({ limit });
         await a!.rollback(2);
-        expect(await first(b!.watch(), ({ version }) => version === 4)).toMatchObject({ value: { limit: 3 } });
+        expect(await firstMatch(b!.watch(), ({ version }) => version === 4)).toMatchObject({ value: { limit: 3 } });
         expect((await b!.history()).map(({ version }) => version)).toEqual([4, 3, 2, 1]);
       });
 

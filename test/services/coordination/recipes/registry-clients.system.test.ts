@@ -25,7 +25,7 @@ import { catchWarnings } from '../../../support/warnings.js';
 import { Owners } from '../owners.js';
 
 const names = defineService('names', { who: method({ output: type<string>() }) });
-const BAD = '127.0.0.1:undefined';
+const BAD_ADDRESS = '127.0.0.1:undefined';
 
 function onMembers({ clock }: Owners): ServiceRegistry {
   const gpid = { ip: '10.0.0.1', port: 1, startTimeUs: 1, pid: 1 };
@@ -36,7 +36,7 @@ describe.each([
   ['Registry', (time: Owners): ServiceRegistry => new Registry(time.open())],
   ['MemberRegistry', onMembers],
 ])('clients of a %s', (_, open) => {
-  function scene() {
+  function setUp() {
     const time = new Owners();
     const { clock } = time;
     const registry = open(time);
@@ -59,11 +59,11 @@ describe.each([
   }
 
   it('`balancedFetch` reports a malformed address and keeps tracking the valid servers', async () => {
-    const { time, clock, register, http } = scene();
+    const { time, clock, register, http } = setUp();
     const a = await register('a:80');
     const errors: unknown[] = [];
     const api = http({ onError: (error) => errors.push(error) });
-    await register(BAD);
+    await register(BAD_ADDRESS);
     await register('b:80');
     await time.settled(a.drain());
     await clock.run(1);
@@ -71,13 +71,13 @@ describe.each([
       { url: 'http://a', weight: 0 },
       { url: 'http://b', weight: 1 },
     ]);
-    expect(String(errors[0])).toContain(BAD);
+    expect(String(errors[0])).toContain(BAD_ADDRESS);
   });
 
   it('`reverseProxy` skips a malformed address', async () => {
     catchWarnings();
-    const { clock, registry, register } = scene();
-    await register(BAD);
+    const { clock, registry, register } = setUp();
+    await register(BAD_ADDRESS);
     await register('a:80');
     const proxy = reverseProxy({ servers: registry.endpoints('api'), clock });
     onTestFinished(() => proxy.close());
@@ -85,11 +85,11 @@ describe.each([
     expect(proxy.status()).toMatchObject([{ url: 'http://a' }]);
   });
 
-  it.each([BAD, 'http://a/b', 'x'.repeat(129), 'constructor'])(
+  it.each([BAD_ADDRESS, 'http://a/b', 'x'.repeat(129), 'constructor'])(
     '`rpcClient` over TCP routes around an invalid address (%#)',
     async (bad) => {
       catchWarnings();
-      const { clock, registry, register } = scene();
+      const { clock, registry, register } = setUp();
       const probe = createServer().listen(0, '127.0.0.1');
       await once(probe, 'listening');
       const listen = { host: '127.0.0.1', port: (probe.address() as AddressInfo).port };
@@ -108,7 +108,7 @@ describe.each([
   );
 
   it('a balancer reports a server with an unsupported weight and keeps the other servers', async () => {
-    const { clock, registry, register } = scene();
+    const { clock, registry, register } = setUp();
     await register('a:80', 0.5);
     await register('b:80');
     const [balancer, errors] = [new StaticRoundRobin(), [] as unknown[]];
@@ -120,14 +120,14 @@ describe.each([
 
   it('`balancedFetch` names the malformed address in its error when no other server exists', async () => {
     catchWarnings();
-    const { time, register, http } = scene();
-    await register(BAD);
+    const { time, register, http } = setUp();
+    await register(BAD_ADDRESS);
     await expect(time.settled(http().fetch('/'))).rejects.toThrow(/there are no servers.*127.0.0.1:undefined/);
   });
 
   it('`rpcClient` explains why none of the listed servers is usable', async () => {
     catchWarnings();
-    const { time, register, rpc } = scene();
+    const { time, register, rpc } = setUp();
     await register('a:80', 0.5);
     expect(await time.rejection(rpc({ balancer: new StaticRoundRobin() }).who())).toMatchObject({
       code: 'no-node',
@@ -136,14 +136,14 @@ describe.each([
   });
 
   it('get an empty-server-list error for a service without instances', async () => {
-    const { time, http, rpc } = scene();
+    const { time, http, rpc } = setUp();
     await expect(time.settled(http().fetch('/'))).rejects.toThrow(/is empty, or has not come yet$/);
     await expect(time.settled(rpc().who())).rejects.toThrow('must be one that a server has registered');
   });
 
   it('get an error that suggests `endpoints()` when given `watch()`', async () => {
     catchWarnings();
-    const { time, registry, register, http, rpc } = scene();
+    const { time, registry, register, http, rpc } = setUp();
     await register('a:80');
     const watch = () => ({ servers: registry.watch('api') as never });
     await expect(time.settled(http(watch()).fetch('/'))).rejects.toThrow('endpoints(), not watch()');
@@ -151,7 +151,7 @@ describe.each([
   });
 
   it('get an error that mentions draining when all servers are draining', async () => {
-    const { time, clock, serve, http, rpc } = scene();
+    const { time, clock, serve, http, rpc } = setUp();
     await time.settled((await serve('a:80')).drain());
     const [api, client] = [http(), rpc()];
     await clock.run(1);
@@ -164,7 +164,7 @@ describe.each([
   });
 
   it('keep the last server after it has deregistered, with its last weight', async () => {
-    const { time, clock, register, http } = scene();
+    const { time, clock, register, http } = setUp();
     const a = await register('a:80');
     const api = http();
     await time.settled(a.drain());
@@ -177,7 +177,7 @@ describe.each([
   it.each([1.1, 3])(
     '`rpcClient` distributes sequential calls in proportion to the weights %d and 1',
     async (weight) => {
-      const { time, serve, rpc } = scene();
+      const { time, serve, rpc } = setUp();
       await serve('a', weight);
       await serve('b');
       const { who } = rpc();

@@ -50,7 +50,7 @@ describe('a registry', () => {
 
   it('removes an instance whose process died', async () => {
     const owners = new Owners();
-    const dying = owners.openPausing();
+    const dying = owners.openPausable();
     await new Registry(dying.store, { ttlMs: 1000 }).register('api', { address: 'a:1' });
     dying.pause();
     await owners.clock.run(1001);
@@ -83,7 +83,7 @@ describe('a registry', () => {
 
   it('re-registers an instance when its paused process resumes', async () => {
     const owners = new Owners();
-    const { store, pause, resume } = owners.openPausing();
+    const { store, pause, resume } = owners.openPausable();
     await new Registry(store, { ttlMs: 1000 }).register('api', { address: 'a:1' });
     pause();
     await owners.run(5000);
@@ -199,7 +199,7 @@ describe('Registry.endpoints', () => {
 
   it('drops a dead server after `graceMs`', async () => {
     const owners = new Owners();
-    const dying = owners.openPausing();
+    const dying = owners.openPausable();
     await new Registry(dying.store, { ttlMs: 1000 }).register('api', { address: 'a:1' });
     const lists = collect(new Registry(owners.open()).endpoints('api', { graceMs: 3000 }));
     dying.pause();

@@ -35,7 +35,7 @@ describe('a semaphore', () => {
 
   it('reclaims the permit of a dead owner', async () => {
     const owners = new Owners();
-    const dead = owners.openPausing();
+    const dead = owners.openPausable();
     await new Semaphore(dead.store, 'downloads', 1, { ttlMs: 1000 }).acquire();
     dead.pause();
     const next = new Semaphore(owners.open(), 'downloads', 1).acquire({ timeoutMs: 2000 });

@@ -30,7 +30,7 @@ describe.each([
   ['Registry', onStore, 'wieght', 'meta', { code: 'closed' }],
   ['MemberRegistry', onMembers, 'weigth', 'metadat', { done: true }], // different typos, because each name triggers only one warning per process
 ])('a %s', (_, open, weight, metadata, end) => {
-  async function scene() {
+  async function setUp() {
     const time = new Owners();
     const pair = await open(time);
     const listed = async () => {
@@ -41,7 +41,7 @@ describe.each([
   }
 
   it.each(['watch', 'endpoints'] as const)('ends %s when it is closed', async (method) => {
-    const { time, reader, closeReader } = await scene();
+    const { time, reader, closeReader } = await setUp();
     const lists = reader[method]('api');
     await time.settled<unknown>(lists.next());
     const ended = lists.next().catch((error: unknown) => error);
@@ -50,7 +50,7 @@ describe.each([
   });
 
   it('rejects `list` and ends new watches once it is closed', async () => {
-    const { time, reader, closeReader } = await scene();
+    const { time, reader, closeReader } = await setUp();
     await closeReader();
     expect(await time.rejection(reader.list('api'))).toMatchObject({ code: 'closed' });
     const first = reader.watch('api').next();
@@ -58,7 +58,7 @@ describe.each([
   });
 
   it('lists the most recently written non-draining registration for an address', async () => {
-    const { time, writer, listed } = await scene();
+    const { time, writer, listed } = await setUp();
     const first = await writer.register('api', { address: 'a:1', version: 'first' });
     await writer.register('api', { address: 'a:1', version: 'second' });
     expect(await listed()).toMatchObject([{ version: 'second' }]);
@@ -69,7 +69,7 @@ describe.each([
   });
 
   it('undoes a drain with `isDraining: false`', async () => {
-    const { time, writer, listed } = await scene();
+    const { time, writer, listed } = await setUp();
     const registration = await writer.register('api', { address: 'a:1' });
     await time.settled(registration.drain());
     await time.settled(registration.update({ isDraining: false }));
@@ -77,7 +77,7 @@ describe.each([
   });
 
   it('replaces metadata on update instead of merging it', async () => {
-    const { time, writer, listed } = await scene();
+    const { time, writer, listed } = await setUp();
     const registration = await writer.register('api', { address: 'a:1', metadata: { a: '1' } });
     await time.settled(registration.update({ metadata: { b: '2' } }));
     expect((await listed())[0]!.metadata).toEqual({ b: '2' });
@@ -86,7 +86,7 @@ describe.each([
   it('warns about unknown instance fields without failing', async () => {
     const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
     onTestFinished(() => warn.mockRestore());
-    const { time, writer } = await scene();
+    const { time, writer } = await setUp();
     const registration = await writer.register('api', { address: 'a:1', [weight]: 2 });
     await time.settled(registration.update({ ...registration.instance, [metadata]: {} }));
     expect(warn.mock.calls.map(([message]) => message)).toEqual([

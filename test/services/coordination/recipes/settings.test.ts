@@ -25,7 +25,7 @@ const open = (store: CoordinationStore, options: Partial<SettingsOptions<Shop>> 
   new Settings(store, 'shop', { initial, check, ...options });
 
 /** Collects the `[version, limit]` pairs that a watch yields. */
-function versionsOf(source: AsyncIterable<SettingsVersion<Shop>>): (readonly [number, number])[] {
+function collectVersions(source: AsyncIterable<SettingsVersion<Shop>>): (readonly [number, number])[] {
   const seen: (readonly [number, number])[] = [];
   const read = async (): Promise<void> => {
     for await (const { version, value } of source) seen.push([version, value.limit]);
@@ -57,7 +57,7 @@ describe('Settings', () => {
 
   it('delivers a change to watchers in all processes', async () => {
     const owners = new Owners();
-    const seen = [versionsOf(open(owners.open()).watch()), versionsOf(open(owners.open()).watch())];
+    const seen = [collectVersions(open(owners.open()).watch()), collectVersions(open(owners.open()).watch())];
     await owners.clock.run(1);
     await open(owners.open()).set({ limit: 2 });
     await owners.clock.run(1);
@@ -83,7 +83,7 @@ describe('Settings', () => {
   it('skips and reports a watched update that `check` rejects', async () => {
     const owners = new Owners();
     const errors: unknown[] = [];
-    const seen = versionsOf(open(owners.open(), { onError: (error) => errors.push(error) }).watch());
+    const seen = collectVersions(open(owners.open(), { onError: (error) => errors.push(error) }).watch());
     await owners.clock.run(1);
     const careless = new Settings<unknown>(owners.open(), 'shop', { initial });
     await careless.set({ limit: 'many' });
@@ -155,7 +155,7 @@ describe('Settings', () => {
     await open(owners.open()).set({ limit: 3 });
     const restarted = open(store, { cache });
     expect(await owners.settled(restarted.get())).toMatchObject({ version: 1, value: { limit: 2 } });
-    const seen = versionsOf(restarted.watch());
+    const seen = collectVersions(restarted.watch());
     await owners.clock.run(3000);
     mend();
     await owners.clock.run(10_000);
@@ -282,7 +282,7 @@ it('a settings watch ignores the cache when the store responds', async () => {
   const cache = memoryCache();
   cache.text = JSON.stringify(await open(store).set({ limit: 5 }));
   await open(store).set({ limit: 6 });
-  const seen = versionsOf(open(store, { cache }).watch());
+  const seen = collectVersions(open(store, { cache }).watch());
   await owners.run(20);
   expect(seen).toEqual([[2, 6]]);
 });

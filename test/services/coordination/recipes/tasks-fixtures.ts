@@ -39,7 +39,7 @@ function openLossy(owners: Owners, random: () => number, hasGuards: boolean) {
   const process = new SimulatedProcess(owners.clock);
   const { caps } = owners.open();
   let isDead = false;
-  const store = owners.openOver(
+  const store = owners.openIntercepted(
     async (call) => {
       const luck = random();
       if (isDead) return forever();

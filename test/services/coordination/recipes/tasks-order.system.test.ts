@@ -8,22 +8,22 @@ import { Owners } from '../owners.js';
 const upTo = (length: number): number[] => Array.from({ length }, (_, n) => n);
 
 /** Starts a worker, and returns an array that collects task inputs in start order. */
-function begunBy(store: CoordinationStore, concurrency = 1, begun: unknown[] = []): unknown[] {
-  const handler = ({ input }: Task): Promise<void> => (begun.push(input), pauseInBackground(store.clock, 5));
+function recordStarts(store: CoordinationStore, concurrency = 1, started: unknown[] = []): unknown[] {
+  const handler = ({ input }: Task): Promise<void> => (started.push(input), pauseInBackground(store.clock, 5));
   void new Tasks(store, 'jobs').work(handler, { concurrency });
-  return begun;
+  return started;
 }
 
 describe('task order', () => {
   it.each([1, 5])(
     'tasks added in one millisecond start in call order, not id order (concurrency %i)',
-    async (atOnce) => {
+    async (concurrency) => {
       const owners = new Owners();
       const tasks = new Tasks(owners.open(), 'jobs');
       await Promise.all(upTo(40).map((n) => tasks.add(`${1000 - n}`, n)));
-      const begun = begunBy(owners.open(), atOnce);
+      const started = recordStarts(owners.open(), concurrency);
       await owners.run(500);
-      expect(begun).toEqual(upTo(40));
+      expect(started).toEqual(upTo(40));
     },
   );
 
@@ -33,31 +33,31 @@ describe('task order', () => {
     const random = seededRandom(FIRST_SEED);
     const times = upTo(60).map(() => 100 * Math.floor(3 * random()));
     for (const [n, runAt] of times.entries()) await tasks.add(`${random()}`, n, { runAt });
-    const begun = begunBy(owners.open());
+    const started = recordStarts(owners.open());
     await owners.run(1000);
-    expect(begun).toEqual(upTo(60).sort((a, b) => times[a]! - times[b]!));
+    expect(started).toEqual(upTo(60).sort((a, b) => times[a]! - times[b]!));
   });
 
   it('with three workers, no task starts more than three positions out of order', async () => {
     const owners = new Owners();
     const tasks = new Tasks(owners.open(), 'jobs');
     for (const n of upTo(60)) await tasks.add(`${1000 - n}`, n);
-    const begun: number[] = [];
-    for (const _ of upTo(3)) begunBy(owners.open(), 1, begun);
+    const started: number[] = [];
+    for (const _ of upTo(3)) recordStarts(owners.open(), 1, started);
     await owners.run(1000);
-    expect([begun.length, begun.filter((n, at) => Math.abs(n - at) > 3)]).toEqual([60, []]);
+    expect([started.length, started.filter((n, at) => Math.abs(n - at) > 3)]).toEqual([60, []]);
   });
 
   it('a new task with an earlier `runAt` overtakes tasks that the worker has prefetched', async () => {
     const owners = new Owners();
     const tasks = new Tasks(owners.open(), 'jobs');
     for (const n of upTo(10)) await tasks.add(`${n}`, n, { runAt: 100 });
-    const begun = begunBy(owners.open());
+    const started = recordStarts(owners.open());
     await owners.run(112, 1);
-    const before = begun.length;
+    const before = started.length;
     await tasks.add('urgent', 'urgent', { runAt: 0 });
     await owners.run(100);
-    expect(begun.indexOf('urgent')).toBe(before);
+    expect(started.indexOf('urgent')).toBe(before);
   });
 
   it('a task that is removed and added again goes to the back of the queue', async () => {
@@ -67,9 +67,9 @@ describe('task order', () => {
     await owners.open().delete('tasks/jobs/tasks/a'); // its reminder stays, as after a crash
     await owners.run(10);
     await tasks.add('a', 'a');
-    const begun = begunBy(owners.open());
+    const started = recordStarts(owners.open());
     await owners.run(200);
-    expect(begun).toEqual(['b', 'a']);
+    expect(started).toEqual(['b', 'a']);
   });
 });
 
@@ -78,7 +78,7 @@ describe('store requests made by `Tasks`', () => {
   function openCounting(owners: Owners) {
     const engine = owners.client();
     const counted = { requests: 0, counts: 0 };
-    const store = owners.openOver((call) => (counted.requests++, call()), undefined, {
+    const store = owners.openIntercepted((call) => (counted.requests++, call()), undefined, {
       async list(prefix, _, limit = Infinity) {
         const listing = await engine.list(prefix);
         counted.requests += 1 + Math.min(listing.entries.length, limit);

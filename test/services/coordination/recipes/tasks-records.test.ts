@@ -4,7 +4,7 @@ import { Tasks, type CoordinationStore, type Task } from '../../../../src/entrie
 import { Owners } from '../owners.js';
 
 /** A task handler that returns a scalar input unchanged, and splits an array into parts. */
-async function collect(task: Task): Promise<unknown> {
+async function splitAndGather(task: Task): Promise<unknown> {
   if (!Array.isArray(task.input)) return task.input;
   const parts = await task.gather();
   if (parts === null) return task.split(task.input);
@@ -22,7 +22,7 @@ describe('the parts of a task', () => {
     const store = owners.open();
     const tasks = new Tasks(store, 'jobs');
     let day = 'Monday';
-    void tasks.work((task) => (task.input === 'day' ? day : collect(task)));
+    void tasks.work((task) => (task.input === 'day' ? day : splitAndGather(task)));
     await tasks.add('all', ['day', ['day']]);
     await owners.run(200);
     await store.delete('tasks/jobs/tasks/all'); // as if the parent had expired before its parts
@@ -38,7 +38,7 @@ describe('the parts of a task', () => {
     const run: unknown[] = [];
     void tasks.work(async (task) => {
       if (task.id !== 'all') return (run.push(task.input), task.input);
-      if ((await task.gather()) !== null) return collect(task);
+      if ((await task.gather()) !== null) return splitAndGather(task);
       await task.split(['same', task.attempt]);
       if (task.attempt === 1) throw new Error('no paper');
       return null;
@@ -55,7 +55,7 @@ describe('the parts of a task', () => {
     const handler = async (task: Task): Promise<unknown> => {
       if (`${task.input as string}` === 'old') await pauseInBackground(owners.clock, 100);
       if (task.id === 'all/1') await pauseInBackground(owners.clock, 200);
-      return collect(task);
+      return splitAndGather(task);
     };
     void tasks.work(handler, { concurrency: 4 });
     await tasks.add('all', ['old']);
@@ -72,7 +72,7 @@ describe('the parts of a task', () => {
     await tasks.add('all', [1, 2]);
     void tasks.work(async (task) => {
       if (task.id === 'all/1') await tasks.remove('all/0').then(() => tasks.add('all/0', 'other'));
-      return collect(task);
+      return splitAndGather(task);
     });
     await owners.run(200);
     expect((await tasks.get('all'))?.result).toEqual(['rejected', 2]);
@@ -84,7 +84,7 @@ describe('the parts of a task', () => {
     let isBroken = true;
     void tasks.work(async (task) => {
       if (isBroken && (await task.gather()) !== null) throw new Error('no paper');
-      return collect(task);
+      return splitAndGather(task);
     });
     await tasks.add('all', [1, 2]);
     await owners.run(3000, 50);
@@ -98,7 +98,7 @@ describe('the parts of a task', () => {
     const owners = new Owners();
     const store = owners.open();
     const tasks = new Tasks(store, 'jobs');
-    void tasks.work(collect);
+    void tasks.work(splitAndGather);
     await tasks.add('all', [1, [2, 3], 4]);
     await owners.run(200);
     await tasks.remove('all');

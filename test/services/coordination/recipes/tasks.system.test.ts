@@ -33,7 +33,7 @@ describe('a task whose worker is lost', () => {
     const random = seededRandom(3);
     let deaths = 0;
     for (let round = 0; round < 100; round++) {
-      const { store, pause } = owners.openPausing();
+      const { store, pause } = owners.openPausable();
       let isDead = false;
       const handler = async ({ id }: Task): Promise<unknown> => {
         if (id === 'bad') {

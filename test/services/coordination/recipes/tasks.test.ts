@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { pauseInBackground } from '../../../../src/base/waiting/index.js';
 import { Fence, type Fenced, type Task } from '../../../../src/entries/coordination.js';
 import { reasonOf, seededRandom } from '../../../../src/entries/core.js';
-import { wrongWall, YEAR_MS } from '../../../support/wrong-wall.js';
+import { skewedClock, YEAR_MS } from '../../../support/skewed-clock.js';
 import { Owners } from '../owners.js';
 import { forever, open, work } from './tasks-fixtures.js';
 
@@ -62,7 +62,7 @@ describe('tasks', () => {
 
   it('run even if the clock was a year ahead when they were added', async () => {
     const owners = new Owners();
-    const clock = wrongWall(owners.clock);
+    const clock = skewedClock(owners.clock);
     const tasks = open(owners.open({ clock }));
     await tasks.add('before', 1);
     clock.aheadMs = YEAR_MS;
@@ -75,7 +75,7 @@ describe('tasks', () => {
 
   it('run even if the clock was set back before they were added', async () => {
     const owners = new Owners();
-    const clock = wrongWall(owners.clock);
+    const clock = skewedClock(owners.clock);
     clock.aheadMs = YEAR_MS;
     const tasks = open(owners.open({ clock }));
     await tasks.add('before', 1);
@@ -88,7 +88,7 @@ describe('tasks', () => {
 
   it("run when the worker's clock permanently jumps forward to their `runAt`", async () => {
     const owners = new Owners();
-    const clock = wrongWall(owners.clock);
+    const clock = skewedClock(owners.clock);
     const tasks = open(owners.open());
     await tasks.add('a', 1, { runAt: YEAR_MS });
     work(owners.open({ clock }), () => {});
@@ -228,7 +228,7 @@ describe('a task whose worker is lost', () => {
     const owners = new Owners();
     const tokens: bigint[] = [];
     await open(owners.open()).add('a', 1);
-    const dying = owners.openPausing();
+    const dying = owners.openPausable();
     work(dying.store, async (task) => {
       tokens.push(task.token);
       await task.checkpoint({ page: 7 });
@@ -251,9 +251,9 @@ describe('a task whose worker is lost', () => {
     const errors: unknown[] = [];
     const tasks = open(owners.open());
     await tasks.add('a', 1);
-    let goOn = (): void => {};
+    let resume = (): void => {};
     work(store, async (task) => {
-      await new Promise<void>((resolve) => (goOn = resolve));
+      await new Promise<void>((resolve) => (resume = resolve));
       await task.checkpoint('late').catch((error: unknown) => errors.push(error));
       return 'late';
     });
@@ -262,7 +262,7 @@ describe('a task whose worker is lost', () => {
     work(owners.open(), () => 'in time');
     await owners.run(5000);
     mend();
-    goOn();
+    resume();
     await owners.run(5000);
     expect([await tasks.get('a'), errors]).toMatchObject([
       { result: 'in time', attempts: 2 },
@@ -274,7 +274,7 @@ describe('a task whose worker is lost', () => {
     const owners = new Owners();
     const tasks = open(owners.open());
     await tasks.add('a', 1);
-    const { store, pause, resume } = owners.openPausing();
+    const { store, pause, resume } = owners.openPausable();
     const stop = work(store, async () => {
       pause();
       await new Promise<void>((resolve) => void store.clock.after(1, resolve));
@@ -320,7 +320,7 @@ describe('a task whose worker is lost', () => {
 
 describe('a task with parts', () => {
   /** Splits an array into parts and gathers their results. A number returns itself, and a string fails. */
-  const addUp = async (task: Task): Promise<unknown> => {
+  const splitAndGather = async (task: Task): Promise<unknown> => {
     if (typeof task.input === 'number') return task.input;
     if (typeof task.input === 'string') throw new Error(`${task.input} is not a number`);
     const parts = await task.gather();
@@ -334,7 +334,7 @@ describe('a task with parts', () => {
     const inputs = Array.from({ length: 70 }, (_, input) => input);
     await tasks.add('sum', inputs);
     await tasks.add('nothing', []);
-    work(owners.open(), addUp);
+    work(owners.open(), splitAndGather);
     await owners.run(5000);
     expect((await tasks.get('sum'))?.result).toEqual(inputs);
     expect((await tasks.get('nothing'))?.result).toEqual([]);
@@ -344,7 +344,7 @@ describe('a task with parts', () => {
     const owners = new Owners();
     const tasks = open(owners.open());
     await tasks.add('sum', [1, 'two', 3]);
-    work(owners.open(), addUp, { maxAttempts: 2, concurrency: 2 });
+    work(owners.open(), splitAndGather, { maxAttempts: 2, concurrency: 2 });
     await owners.run(10_000);
     expect((await tasks.get('sum'))?.result).toEqual([1, 'the task sum/1 was given up: two is not a number', 3]);
   });
@@ -355,7 +355,7 @@ describe('a task with parts', () => {
     await tasks.add('sum', [1, 2]);
     const handler = async (task: Task): Promise<unknown> => {
       if (task.id === 'sum/1') await new Promise<void>((resolve) => void owners.clock.after(30_000, resolve));
-      return addUp(task);
+      return splitAndGather(task);
     };
     work(owners.open(), handler, { keepMs: 1000, concurrency: 2 });
     await owners.run(30_500);
@@ -367,7 +367,7 @@ describe('a task with parts', () => {
     const tasks = open(owners.open());
     await tasks.add('sum/0', 7);
     await tasks.add('sum', [1]);
-    work(owners.open(), addUp, { maxAttempts: 1 });
+    work(owners.open(), splitAndGather, { maxAttempts: 1 });
     await owners.run(1000);
     expect((await tasks.get('sum'))?.error).toContain('there is a task sum/0 already');
   });

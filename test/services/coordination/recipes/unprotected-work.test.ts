@@ -15,7 +15,7 @@ describe('Mutex.run', () => {
 
   it('reports a lock that expired while the action blocked the process', async () => {
     const owners = new Owners();
-    const { store, pause } = owners.openPausing();
+    const { store, pause } = owners.openPausable();
     const onError = vi.fn();
     await new Mutex(store, 'job', { ttlMs: 1000, onError }).run(() => {
       pause();

@@ -3,18 +3,18 @@ import { connectRedis } from '../../../../src/entries/coordination/redis.js';
 import type { Clock } from '../../../../src/entries/core.js';
 import { isThorough } from '../../../support/budget.js';
 import { isInstalled } from '../../../support/servers/installed.js';
-import { startRedis, startRedisCluster, startSentinels, untilCopied } from '../../../support/servers/redis.js';
+import { startRedis, startRedisCluster, startSentinels, untilReplicated } from '../../../support/servers/redis.js';
 import type { RedisServer } from '../../../support/servers/redis.js';
 import { until } from '../../../support/until.js';
 import { runCases } from '../../../tools/testing/conformance/run-cases.js';
-import { hasClusters, productionCasesOfRun } from '../production.js';
+import { hasClusters, selectProductionCases } from '../production.js';
 
 /** The ACL permissions listed in the guide, except the optional ones. */
-const RIGHTS =
+const PERMISSIONS =
   '~quorate:* +eval +evalsha +time +get +set +hget +hset +hdel +hexists +zadd +zrem +zscore +zrangebylex +zrangebyscore +zlexcount';
 
 const open = (url: string, clock?: Clock) => connectRedis({ url, onError: () => {}, ...(clock && { clock }) });
-const placeOf = (server: RedisServer, user = '') => ({
+const fixtureOn = (server: RedisServer, user = '') => ({
   open: (clock?: Clock) => open(`redis://${user}127.0.0.1:${server.port}`, clock),
   remove: () => server.stop(),
 });
@@ -23,7 +23,7 @@ async function load() {
   const server = await startRedis();
   const requests = async (): Promise<number> =>
     Number(/cmdstat_evalsha:calls=(\d+)/.exec(String(await server.call('INFO', 'commandstats')))?.[1] ?? 0);
-  return { ...placeOf(server), requests };
+  return { ...fixtureOn(server), requests };
 }
 
 async function absentStandby() {
@@ -31,7 +31,7 @@ async function absentStandby() {
   const replica = await startRedis(`replicaof 127.0.0.1 ${primary.port}`);
   await until(async () => (await primary.call('SET', 'ready', '')) === 'OK');
   return {
-    ...placeOf(primary),
+    ...fixtureOn(primary),
     disrupt: async () => void (await replica.call('REPLICAOF', 'NO', 'ONE')),
     heal: async () => void (await replica.call('REPLICAOF', '127.0.0.1', primary.port)),
     remove: async () => void (await Promise.all([primary.stop(), replica.stop()])),
@@ -40,7 +40,7 @@ async function absentStandby() {
 
 async function promotedStandby() {
   const { primary, replica, hosts, stop } = await startSentinels();
-  const disrupt = () => untilCopied(primary, replica).then(() => primary.stop());
+  const disrupt = () => untilReplicated(primary, replica).then(() => primary.stop());
   return { open: () => open(`redis+sentinel://${hosts}/main/2`), disrupt, remove: stop };
 }
 
@@ -48,7 +48,7 @@ async function promotedStandby() {
 async function killedLeader() {
   const { primary, replica, stop } = await startRedisCluster();
   let first = primary;
-  const disrupt = () => untilCopied(primary, (first = replica)).then(() => primary.stop());
+  const disrupt = () => untilReplicated(primary, (first = replica)).then(() => primary.stop());
   return { open: () => open(`redis+cluster://127.0.0.1:${first.port}`), disrupt, remove: stop };
 }
 
@@ -66,14 +66,14 @@ describe.runIf(isInstalled('redis'))(
   { timeout: hasClusters ? 1_800_000 : 120_000 },
   () => {
     const settings = ['maxmemory 100mb', 'appendonly yes', 'timeout 1'];
-    const cases = productionCasesOfRun({
+    const cases = selectProductionCases({
       cutFollower,
       killedLeader,
       absentStandby,
       promotedStandby,
-      lostData: () => startRedis().then((server) => ({ ...placeOf(server), disrupt: () => server.restart() })),
-      leastRights: async () => placeOf(await startRedis(`user app on >secret ${RIGHTS}`), 'app:secret@'),
-      operatorSettings: async () => placeOf(await startRedis(...settings)),
+      lostData: () => startRedis().then((server) => ({ ...fixtureOn(server), disrupt: () => server.restart() })),
+      leastRights: async () => fixtureOn(await startRedis(`user app on >secret ${PERMISSIONS}`), 'app:secret@'),
+      operatorSettings: async () => fixtureOn(await startRedis(...settings)),
       load,
       ttlMs: 2000,
       maxExpiryDelayMs: 2000,

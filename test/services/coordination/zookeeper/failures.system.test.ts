@@ -98,12 +98,12 @@ describe.runIf(isInstalled('zookeeper'))('a store on ZooKeeper', () => {
   it('rejects a conditional put if the key is deleted and recreated just before the commit', async () => {
     const { other, root } = await connect();
     const old = await other.put('a', 'old');
-    let meddle = async (): Promise<void> => {
-      meddle = async () => {};
+    let beforeCommit = async (): Promise<void> => {
+      beforeCommit = async () => {};
       await other.delete('a');
       await other.put('a', 'new'); // the new node has the same version as the old node
     };
-    const library = meddling(await loadZooKeeper(), () => meddle());
+    const library = withCommitHook(await loadZooKeeper(), () => beforeCommit());
     const servers = `127.0.0.1:${server.port}`;
     const common = {
       paths: new Paths(root),
@@ -156,7 +156,7 @@ describe.runIf(isInstalled('zookeeper'))('a store on ZooKeeper', () => {
 });
 
 /** Wraps the driver so that `beforeCommit` runs before each transaction commits. */
-function meddling(library: ZooKeeperPackage, meddle: () => Promise<void>): ZooKeeperPackage {
+function withCommitHook(library: ZooKeeperPackage, beforeCommit: () => Promise<void>): ZooKeeperPackage {
   return {
     ...library,
     createClient(...options) {
@@ -165,7 +165,7 @@ function meddling(library: ZooKeeperPackage, meddle: () => Promise<void>): ZooKe
       client.transaction = () => {
         const transaction = begin();
         const commit = transaction.commit.bind(transaction);
-        transaction.commit = (done) => void meddle().then(() => commit(done));
+        transaction.commit = (done) => void beforeCommit().then(() => commit(done));
         return transaction;
       };
       return client;

@@ -13,7 +13,7 @@ import { Authority } from '../../../io/transport/certificates.js';
 import { freePorts } from '../../../e2e/process/free-ports.js';
 import { until } from '../../../support/until.js';
 import { runCases } from '../../../tools/testing/conformance/run-cases.js';
-import { hasClusters, productionCasesOfRun } from '../production.js';
+import { hasClusters, selectProductionCases } from '../production.js';
 
 const addressOf = (...servers: readonly ZooKeeper[]): string => servers.map(({ port }) => `127.0.0.1:${port}`).join();
 
@@ -113,7 +113,7 @@ describe.runIf(isInstalled('zookeeper'))('ZooKeeper', { timeout: hasClusters ? 1
     });
 
   runCases(
-    productionCasesOfRun({
+    selectProductionCases({
       cutFollower,
       killedLeader,
       lostData,

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { claimOf, newJob, newJobs } from './drafts.js';
+import { claimOf, newJob, newJobs } from './job-builders.js';
 import { open } from './open.js';
 
 describe('the embedded engine', () => {

@@ -5,7 +5,7 @@ import { openTestCluster, openTestState } from '../../../../src/entries/state/te
 import { EmbeddedEngine } from '../../../../src/services/jobs/embedded/engine.js';
 import { jobsState } from '../../../../src/services/jobs/embedded/state.js';
 import { budget, seedsFor } from '../../../support/budget.js';
-import { claimOf, newJob } from './drafts.js';
+import { claimOf, newJob } from './job-builders.js';
 
 it.each(seedsFor(1, 10))(
   'loses no job and keeps each key in order through crashes and partitions: seed %d',

@@ -9,7 +9,7 @@ import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
 import { EmbeddedEngine } from '../../../../src/services/jobs/embedded/engine.js';
 import { jobsState } from '../../../../src/services/jobs/embedded/state.js';
 import { drive } from '../drive.js';
-import { claimOf, newJob, newJobs } from './drafts.js';
+import { claimOf, newJob, newJobs } from './job-builders.js';
 
 it.each(['log', 'snapshot'])('keeps leases, key order and delays after a restart from the %s', async (source) => {
   await using before = await openTestState(jobsState());

@@ -1,7 +1,7 @@
 import { describe, it } from 'vitest';
 import { budget } from '../../../support/budget.js';
 import { runCases } from '../../../tools/testing/conformance/run-cases.js';
-import { compareWithModel } from '../twin.js';
+import { compareWithModel } from '../model-comparison.js';
 import { open } from './open.js';
 import { casesInMemory, isLarge } from './conformance-fixtures.js';
 

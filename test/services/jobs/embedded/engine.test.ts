@@ -6,8 +6,8 @@ import { EmbeddedEngine } from '../../../../src/services/jobs/embedded/engine.js
 import { MemoryAccess } from '../../../../src/services/jobs/embedded/memory.js';
 import { outcomesOf } from '../../../../src/services/jobs/embedded/read.js';
 import { jobsState } from '../../../../src/services/jobs/embedded/state.js';
-import { away } from '../world.js';
-import { claimOf, newJobs } from './drafts.js';
+import { unavailable } from '../world.js';
+import { claimOf, newJobs } from './job-builders.js';
 
 /** Creates an engine with three jobs that together exceed the size limit for command results. */
 async function open() {
@@ -32,7 +32,7 @@ it('fetches large jobs after claiming them, omitting jobs removed or reclaimed m
 
 it('reports outcome `unknown` when claimed jobs cannot be fetched', async () => {
   const { engine, calls } = await open();
-  vi.spyOn(calls, 'claimed').mockRejectedValue(away('failed'));
+  vi.spyOn(calls, 'claimed').mockRejectedValue(unavailable('failed'));
   await expect(engine.claim('q', claimOf('c', { maxJobs: 3 }))).rejects.toMatchObject({ outcome: 'unknown' });
 });
 
@@ -76,7 +76,7 @@ it('retries a watch with exponential backoff, which resets after a response', as
   const times: number[] = [];
   vi.spyOn(access, 'watch').mockImplementation(async function* () {
     if (times.push(clock.now()) === 4) yield 1;
-    throw away('failed');
+    throw unavailable('failed');
   });
   const stop = new EmbeddedEngine(access, clock, () => 0.5).watch('q', 'ready', () => {});
   await clock.run(500);
@@ -128,7 +128,7 @@ it('falls back to `settle` and `claim` for one second when the leader lacks `exc
   await end(1);
   expect(exchange).toHaveBeenCalledTimes(1);
   clock.advance(1);
-  exchange.mockRejectedValueOnce(away('unknown'));
+  exchange.mockRejectedValueOnce(unavailable('unknown'));
   await expect(end(2)).rejects.toMatchObject({ outcome: 'unknown' });
 });
 

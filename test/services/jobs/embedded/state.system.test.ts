@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
 import type { KeyOrderedMap } from '../../../../src/replication/state/collections/ordered-map.js';
-import { claimOf, newJob, newJobs } from './drafts.js';
+import { claimOf, newJob, newJobs } from './job-builders.js';
 import { open } from './open.js';
 
 it.each([

@@ -8,7 +8,7 @@ import { isEmpty } from '../../../../src/replication/state/store.js';
 import { budget, seedsFor } from '../../../support/budget.js';
 import { KEPT_WHEN_FULL, keptWhenFull } from '../full-engine.js';
 import { ModelEngine } from '../model-engine.js';
-import { claimOf, newJob, newJobs } from './drafts.js';
+import { claimOf, newJob, newJobs } from './job-builders.js';
 import { open } from './open.js';
 
 it('`memoryJobs` runs a delayed job on a virtual clock', async () => {

@@ -5,7 +5,7 @@ import type { Claim, Jobs, JobLimits } from '../../../../src/entries/jobs.js';
 import { connectRedisJobs, type RedisJobsOptions } from '../../../../src/entries/jobs/redis.js';
 import { isThorough } from '../../../support/budget.js';
 import { isInstalled } from '../../../support/servers/installed.js';
-import { startRedis, startRedisCluster, startSentinels, untilCopied } from '../../../support/servers/redis.js';
+import { startRedis, startRedisCluster, startSentinels, untilReplicated } from '../../../support/servers/redis.js';
 import { writeTlsFiles } from '../../../support/servers/tls-files.js';
 import { bundledForTests } from '../../../e2e/process/bundle.js';
 import { freePorts } from '../../../e2e/process/free-ports.js';
@@ -280,7 +280,7 @@ describe.runIf(isInstalled('redis'))('the Redis job engine', () => {
     const jobs = await open(`redis+sentinel://${hosts}/main`);
     jobs.queue('q').work(() => {});
     await roundTrip(jobs);
-    await untilCopied(primary, replica);
+    await untilReplicated(primary, replica);
     await until(async () => (await sentinels[0]!.call('SENTINEL', 'FAILOVER', 'main')) === 'OK');
     await until(async () => String(await replica.call('PUBSUB', 'CHANNELS')).includes('quorate:'));
     await roundTrip(jobs);

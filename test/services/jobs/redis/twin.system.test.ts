@@ -3,7 +3,7 @@ import { connectRedisJobs } from '../../../../src/entries/jobs/redis.js';
 import { budget } from '../../../support/budget.js';
 import { isInstalled } from '../../../support/servers/installed.js';
 import { startRedis } from '../../../support/servers/redis.js';
-import { compareWithModel } from '../twin.js';
+import { compareWithModel } from '../model-comparison.js';
 
 it.runIf(isInstalled('redis'))('the Redis engine matches the model for random calls', async () => {
   const server = await startRedis();

@@ -9,12 +9,12 @@ const EACH_SECOND = { everyMs: SECOND, runBy: 'workers' } as const;
 const DAILY = { everyMs: DAY, runBy: 'workers' } as const;
 
 /** Creates a world with worker-run daily schedules: one named `s`, and `count` more from `n1000` upward. */
-async function crowded(count: number) {
-  const made = world(inMemory);
-  await made.replica().schedule('s', DAILY);
-  const change = { expected: null, text: await made.text(), jobs: [], dueAt: START + DAY };
-  for (let at = 0; at < count; at++) await made.engine.changeSchedule('q', { ...change, name: `n${1000 + at}` });
-  return made;
+async function withManySchedules(count: number) {
+  const fixture = world(inMemory);
+  await fixture.replica().schedule('s', DAILY);
+  const change = { expected: null, text: await fixture.text(), jobs: [], dueAt: START + DAY };
+  for (let at = 0; at < count; at++) await fixture.engine.changeSchedule('q', { ...change, name: `n${1000 + at}` });
+  return fixture;
 }
 
 describe('a worker-run schedule', () => {
@@ -35,7 +35,7 @@ describe('a worker-run schedule', () => {
   });
 
   it('is dispatched with a few reads, even when 70 schedules are due', async () => {
-    const { clock, replica, slots, engine, jump } = await crowded(69);
+    const { clock, replica, slots, engine, jump } = await withManySchedules(69);
     const reads = vi.spyOn(engine, 'dueSchedules');
     await replica().pause();
     jump(DAY);
@@ -162,7 +162,7 @@ describe('a schedule whose defining processes have all stopped', () => {
   });
 
   it('is reported even if a thousand other schedules precede it', async () => {
-    const { clock, replica, codes, jump } = await crowded(1000);
+    const { clock, replica, codes, jump } = await withManySchedules(1000);
     await (await replica().schedule('z', { everyMs: HOUR })).close();
     jump(2 * HOUR);
     replica().work(() => {});
@@ -176,7 +176,7 @@ it.each([
   ['lacks pagination', { listSchedules: undefined }],
   ['has an old server', { listSchedules: () => Promise.reject(new QuorateError('not-supported', '')) }],
 ])('`schedules()` lists all schedules or one page if the engine %s', async (_, methods) => {
-  const { replica, engine } = await crowded(1002);
+  const { replica, engine } = await withManySchedules(1002);
   Object.assign(engine, methods);
   expect(await replica().schedules()).toHaveLength(1003);
   expect(await replica().schedules({ after: 'n1003', limit: 2 })).toMatchObject([{ name: 'n1004' }, { name: 'n1005' }]);

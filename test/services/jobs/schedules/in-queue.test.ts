@@ -496,23 +496,23 @@ describe('a stored schedule record', () => {
     '{"format":1,"definition":{"everyMs":1000,"missed":"latest","overlap":"wait","maxBacklog":100,"version":0},' +
     '"since":1798761600000,"next":1798761601000,"last":null,"missed":0,"skipped":0,"open":[],"replaced":[]}';
 
-  async function overwritten(text: string) {
-    const made = world();
-    await made.replica().schedule('s', { everyMs: SECOND });
-    await made.engine.changeSchedule('q', { name: 's', expected: FIRST, text, jobs: [] });
-    await made.clock.run(MINUTE);
-    return made;
+  async function withStoredRecord(text: string) {
+    const fixture = world();
+    await fixture.replica().schedule('s', { everyMs: SECOND });
+    await fixture.engine.changeSchedule('q', { name: 's', expected: FIRST, text, jobs: [] });
+    await fixture.clock.run(MINUTE);
+    return fixture;
   }
 
   it('keeps unknown fields when it is rewritten', async () => {
-    const { text } = await overwritten(FIRST.replace('{', '{"more":1,'));
+    const { text } = await withStoredRecord(FIRST.replace('{', '{"more":1,'));
     expect(JSON.parse(await text())).toMatchObject({ more: 1, last: START + MINUTE });
   });
 
   it.each(['', 'null', '{"format":1}', FIRST.slice(0, 50), FIRST.replace('1000', '0'), FIRST.replace('[]', '[1]')])(
     'is reported once if corrupt, and replaced by the next definition (%#)',
     async (text) => {
-      const { replica, errors, info, warnings, clock, slots } = await overwritten(text);
+      const { replica, errors, info, warnings, clock, slots } = await withStoredRecord(text);
       expect(errors).toMatchObject([{ code: 'malformed' }]);
       expect(await info()).toMatchObject({ definition: null, problem: expect.stringContaining('damaged') });
       await replica().schedule('s', { everyMs: SECOND });
@@ -522,7 +522,7 @@ describe('a stored schedule record', () => {
   );
 
   it('is not overwritten if it has a newer format, but can be removed', async () => {
-    const { replica, text, codes, warnings } = await overwritten('{"format":2}');
+    const { replica, text, codes, warnings } = await withStoredRecord('{"format":2}');
     await replica().schedule('s', { everyMs: SECOND });
     expect([await text(), codes()]).toEqual(['{"format":2}', ['unknown-format']]);
     expect(warnings[0]).toContain('upgrade quorate');

@@ -21,7 +21,7 @@ function world(definition: ScheduleDefinition, runMs = 0, guards = true) {
   const replica = async (options: StoreScheduleOptions = {}, reach = <Value>(call: () => Promise<Value>) => call()) => {
     const process = new SimulatedProcess(owners.clock);
     const caps = { ...owners.client().caps, guards };
-    const by = { process, store: owners.openOver(reach, undefined, { clock: process, caps }) };
+    const by = { process, store: owners.openIntercepted(reach, undefined, { clock: process, caps }) };
     const handler = async (run: SlotRun) => {
       runs.push({ ...run, slot: run.slot - start, by });
       await new Promise<void>((end) => process.after(runMs, end));
@@ -81,28 +81,28 @@ describe.each([true, false])('a store-backed schedule with `guards: %s`', (guard
 
 it("does not rerun a slot that finished during a store outage longer than the lock's TTL", async () => {
   const { owners, replica, runs } = world({ everyMs: 10_000 }, 100);
-  let isAway = false;
-  await replica({}, (call) => (isAway ? Promise.reject(unavailableError('memory', 'it is away')) : call()));
+  let isDown = false;
+  await replica({}, (call) => (isDown ? Promise.reject(unavailableError('memory', 'it is away')) : call()));
   await owners.run(10_050, 50);
-  isAway = true;
+  isDown = true;
   await owners.run(3000, 50);
-  isAway = false;
+  isDown = false;
   await owners.run(5000, 50);
   expect(runs).toHaveLength(1);
 });
 
 it('ignores a run that finished during an outage if another replica has restarted its slot', async () => {
   const { owners, replica, runs } = world({ everyMs: 10_000 }, 100);
-  let isAway = false;
+  let isDown = false;
   const { store } = await replica({}, (call) =>
-    isAway ? Promise.reject(unavailableError('memory', 'it is away')) : call(),
+    isDown ? Promise.reject(unavailableError('memory', 'it is away')) : call(),
   );
   await owners.run(10_050, 50);
-  isAway = true;
+  isDown = true;
   const other = await replica({ ttlMs: 60_000 });
   while (runs.length < 2) await owners.run(10);
   other.process.pause();
-  isAway = false;
+  isDown = false;
   await owners.run(3000, 50);
   expect(JSON.parse((await store.get('schedules/s'))!.text).open).toHaveLength(1);
 });

@@ -11,13 +11,13 @@ export const START = Date.parse('2027-01-01T00:00Z');
 /** Sets up one engine, whose clock can jump, and a factory for replicas that share it. */
 export function world(engineOf = (clock: Clock): JobEngine => new ModelEngine(clock)) {
   const clock = new VirtualClock(0, START);
-  const like = (more: Partial<Clock>): Clock => ({
+  const clockWith = (more: Partial<Clock>): Clock => ({
     ...{ now: () => clock.now(), wall: () => clock.wall(), after: (ms, call) => clock.after(ms, call) },
     ...more,
   });
   let offset = 0;
   let writeMs = 0;
-  const engine = engineOf(like({ wall: () => clock.wall() + offset })) as Required<JobEngine>;
+  const engine = engineOf(clockWith({ wall: () => clock.wall() + offset })) as Required<JobEngine>;
   engine.close = async () => {};
   const [errors, warnings, slots] = [[] as QuorateError[], [] as string[], [] as number[]];
   const change = engine.changeSchedule.bind(engine);
@@ -28,10 +28,10 @@ export function world(engineOf = (clock: Clock): JobEngine => new ModelEngine(cl
     return isStored;
   });
   const random = seededRandom(1);
-  const replica = (options: QueueOptions = {}, own: Partial<Clock> = {}) => {
+  const replica = (options: QueueOptions = {}, clockOverrides: Partial<Clock> = {}) => {
     const log = (_: string, message: string) => void warnings.push(message);
     const jobs = new Jobs(engine, {
-      clock: like(own),
+      clock: clockWith(clockOverrides),
       random,
       log,
       onError: (error) => errors.push(error as QuorateError),

@@ -3,7 +3,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import type { NewJob } from '../../../../src/entries/jobs.js';
 import { postgresDatabase, type Database } from '../../../../src/entries/sql.js';
 import { onEachServer } from '../../transaction/databases.js';
-import { benchOn } from './bench.js';
+import { jobFixtureOn } from './fixtures.js';
 
 /** Large enough that PostgreSQL does not prefer a sequential scan. */
 const BACKLOGS = process.env['TEST_LOAD'] === 'full' ? [200_000, 200_000] : [12_000, 3000];
@@ -35,7 +35,7 @@ onEachServer('a backlog', (here) => {
     const pool = new pg.Pool({ connectionString: here.address, max: 1 }); // each connection has its own statistics
     onTestFinished(() => pool.end());
     const database = here.dialect === 'postgres' ? postgresDatabase(pool) : here.database;
-    const bench = await benchOn(database, database, `${shape}_jobs`);
+    const bench = await jobFixtureOn(database, database, `${shape}_jobs`);
     const analyze = () =>
       database.connection((query) => query(`ANALYZE ${here.dialect === 'mysql' ? 'TABLE' : ''} ${shape}_jobs_jobs`));
     await bench.withQueue('-other').add('a');

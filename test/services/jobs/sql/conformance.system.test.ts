@@ -6,8 +6,8 @@ import { isInstalled } from '../../../support/servers/installed.js';
 import { postgresUrl, startPgbouncer, startPostgres, type PostgresServer } from '../../../support/servers/postgres.js';
 import { runCases, sampleOf } from '../../../tools/testing/conformance/run-cases.js';
 import { onEachServer, onSqlite } from '../../transaction/databases.js';
-import { compareWithModel } from '../twin.js';
-import { isHeavy } from './bench.js';
+import { compareWithModel } from '../model-comparison.js';
+import { isHeavy } from './fixtures.js';
 
 onSqlite('the SQL job engine', (here) => {
   const open = () => sqlJobs({ database: here.database }).engine;

@@ -4,8 +4,8 @@ import { jobEngineCases } from '../../../../src/entries/testing.js';
 import { budget } from '../../../support/budget.js';
 import { runCases } from '../../../tools/testing/conformance/run-cases.js';
 import { onSqlite } from '../../transaction/databases.js';
-import { compareWithModel } from '../twin.js';
-import { isHeavy } from './bench.js';
+import { compareWithModel } from '../model-comparison.js';
+import { isHeavy } from './fixtures.js';
 
 onSqlite('the SQL job engine', (here) => {
   const open = () => sqlJobs({ database: here.database }).engine;

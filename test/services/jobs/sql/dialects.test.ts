@@ -6,7 +6,7 @@ import { reclaim, start } from '../../../../src/services/jobs/sql/claim.js';
 import { Session } from '../../../../src/services/jobs/sql/session.js';
 import { SqlEngine } from '../../../../src/services/jobs/sql/sql-engine.js';
 import { DELAYED, DONE, READY, RUNNING, schemaOf } from '../../../../src/services/jobs/sql/tables.js';
-import { claimOf, newJob, newJobs } from '../embedded/drafts.js';
+import { claimOf, newJob, newJobs } from '../embedded/job-builders.js';
 
 type Answer = readonly [statement: RegExp, rows: object[] | ((values: readonly unknown[]) => object[])];
 
@@ -21,8 +21,8 @@ const HEAD = {
   lease: null,
   running: 0,
 };
-const ADDING = { inUserTransaction: false, lastSizes: new Map<string, number>(), onNeedsCompaction: () => {} };
-const FAMILY = newJob('p', { children: { group: 'g', jobs: [newJob('c')] } });
+const ADD_OPTIONS = { inUserTransaction: false, lastSizes: new Map<string, number>(), onNeedsCompaction: () => {} };
+const PARENT_JOB = newJob('p', { children: { group: 'g', jobs: [newJob('c')] } });
 
 const rowOf = (id: string, seq: number, more: object = {}) => ({
   path: `q/${id}`,
@@ -72,13 +72,13 @@ describe('adding jobs on PostgreSQL', () => {
     const { engine, transaction } = open('postgres', [/added AS/, [rowOf('j1', 1)]]);
     expect(await engine.add(newJobs(3))).toEqual([false, true, false]);
     expect(transaction).not.toHaveBeenCalled();
-    await engine.add([newJob('a'), FAMILY]);
+    await engine.add([newJob('a'), PARENT_JOB]);
     expect(transaction).toHaveBeenCalledOnce();
   });
 
   it('deletes the inserted children if their parent already existed', async () => {
     const { engine, sent } = open('postgres', [/^WITH added|WHERE path IN/, [rowOf('c', 7)]]);
-    expect(await engine.add([FAMILY])).toEqual([false]);
+    expect(await engine.add([PARENT_JOB])).toEqual([false]);
     expect(sent(/^DELETE +FROM t_jobs WHERE seq IN \(7\)/)).toHaveLength(1);
     expect(sent(/^INSERT INTO t_sizes.*\(-1\)/)).toMatchObject([{ values: ['q'] }]);
     expect(sent(/^INSERT INTO t_children/)).toEqual([]);
@@ -93,7 +93,7 @@ describe('adding jobs on PostgreSQL', () => {
     'sets `lock_timeout` only in its own transaction (`inUserTransaction: %s`)',
     async (isForeign) => {
       const { session, sent } = open('postgres');
-      await add(session, newJobs(1), { ...ADDING, inUserTransaction: isForeign });
+      await add(session, newJobs(1), { ...ADD_OPTIONS, inUserTransaction: isForeign });
       expect(sent(/lock_timeout/)).toHaveLength(isForeign ? 0 : 1);
       expect(sent(/serializable/)).toHaveLength(isForeign ? 1 : 0);
     },

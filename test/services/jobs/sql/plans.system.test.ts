@@ -10,7 +10,7 @@ import type { SqlEngine } from '../../../../src/services/jobs/sql/sql-engine.js'
 import { JobFixture } from '../../../../src/tools/testing/conformance/job-fixture.js';
 import { isInstalled } from '../../../support/servers/installed.js';
 import { postgresUrl, startPgbouncer, startPostgres, type PostgresServer } from '../../../support/servers/postgres.js';
-import { claimOf } from '../embedded/drafts.js';
+import { claimOf } from '../embedded/job-builders.js';
 import { range } from '../world.js';
 
 describe.runIf(isInstalled('postgres'))("the job engine's prepared statements", () => {
@@ -45,7 +45,7 @@ describe.runIf(isInstalled('postgres'))("the job engine's prepared statements", 
     await ask('CREATE EXTENSION IF NOT EXISTS pg_stat_statements');
 
     /** Adds, claims and finishes jobs one by one. */
-    async function pass(count: number): Promise<void> {
+    async function runJobs(count: number): Promise<void> {
       for (const at of range(count)) {
         await bench.add(`j${serial++}`);
         const { id, claim } = (await bench.claim({ maxJobs: 1 + at })).jobs[0]!;
@@ -54,35 +54,35 @@ describe.runIf(isInstalled('postgres'))("the job engine's prepared statements", 
     }
     async function costOf(count: number) {
       await ask('SELECT pg_stat_statements_reset()');
-      await pass(count);
+      await runJobs(count);
       const [cost] = await ask(`SELECT sum(calls)::int AS statements, sum(plans)::int AS plans,
         sum(shared_blks_hit + shared_blks_read)::int AS blocks FROM pg_stat_statements WHERE query ~ '${prefix}_jobs|amount'`);
       return cost!;
     }
-    return { jobs, database, prefix, ask, pass, costOf };
+    return { jobs, database, prefix, ask, pass: runJobs, costOf };
   }
 
   it.each(DRIVERS)('adds, claims and completes a job in three statements without replanning (%s)', async (driver) => {
-    const { pass, costOf } = await open(driver);
-    await pass(8);
+    const { pass: runJobs, costOf } = await open(driver);
+    await runJobs(8);
     expect(await costOf(3)).toMatchObject({ statements: 9, plans: 0 });
   });
 
   it('avoids table scans after a burst, even if VACUUM shrank the table beforehand', async () => {
-    const { jobs, prefix, ask, pass, costOf } = await open('url');
+    const { jobs, prefix, ask, pass: runJobs, costOf } = await open('url');
     const burst = range(1000).map(() => ({ input: 'x'.repeat(1800) }));
     for (let round = 0; round < 2; round++) {
       await ask(`TRUNCATE ${prefix}_jobs, ${prefix}_sizes`);
       await ask(`VACUUM ANALYZE ${prefix}_jobs`);
-      await pass(8);
+      await runJobs(8);
       for (let part = 0; part < 3; part++) await jobs.queue('q').addMany(burst);
-      await pass(8);
+      await runJobs(8);
       expect((await costOf(1))['blocks']).toBeLessThan(500); // the table has 750 blocks
     }
   });
 
   it.each(DRIVERS)('works when PgBouncer loses prepared statements, even inside transactions (%s)', async (driver) => {
-    const { jobs, database, ask, pass } = await open(driver, pooler);
+    const { jobs, database, ask, pass: runJobs } = await open(driver, pooler);
     for (const input of range(3)) {
       await database.transaction(async (query) => {
         await query('DEALLOCATE ALL'); // as if the pooler had chosen another session
@@ -92,9 +92,9 @@ describe.runIf(isInstalled('postgres'))("the job engine's prepared statements", 
       });
     }
     expect(await jobs.queue('other').counts()).toMatchObject({ waiting: 3 });
-    await pass(2);
+    await runJobs(2);
     await ask('DEALLOCATE ALL');
-    await pass(2);
+    await runJobs(2);
     expect(await ask('SELECT name FROM pg_prepared_statements')).toHaveLength(0);
   });
 

@@ -7,7 +7,7 @@ import { VirtualClock } from '../../../../src/entries/testing.js';
 import { isInstalled } from '../../../support/servers/installed.js';
 import { administer, postgresUrl, startPostgres, type PostgresServer } from '../../../support/servers/postgres.js';
 import { until } from '../../../support/until.js';
-import { begin, benchOn } from './bench.js';
+import { begin, jobFixtureOn } from './fixtures.js';
 
 describe.runIf(isInstalled('postgres'))('the PostgreSQL job engine', () => {
   let server: PostgresServer;
@@ -26,7 +26,7 @@ describe.runIf(isInstalled('postgres'))('the PostgreSQL job engine', () => {
     'wakes watchers by NOTIFY on a one-connection %s pool, even after a disconnect',
     async (driver) => {
       const clock = new VirtualClock(); // so nothing polls
-      const bench = await benchOn(open(driver, 1), open(driver, 1, { clock }));
+      const bench = await jobFixtureOn(open(driver, 1), open(driver, 1, { clock }));
       const listeners = "FROM pg_stat_activity WHERE query ILIKE 'listen%'";
       let wakes = 0;
       expect(bench.other.caps.wakes).toBe(true);
@@ -45,7 +45,7 @@ describe.runIf(isInstalled('postgres'))('the PostgreSQL job engine', () => {
 
   it('lets two serializable transactions add jobs with the same key', async () => {
     const database = open('pg', 4);
-    const bench = await benchOn(database);
+    const bench = await jobFixtureOn(database);
     const both = [await begin(database), await begin(database)];
     for (const { query } of both) await query('SET TRANSACTION ISOLATION LEVEL SERIALIZABLE');
     for (const [at, { query }] of [...both, ...both].entries())
@@ -56,7 +56,7 @@ describe.runIf(isInstalled('postgres'))('the PostgreSQL job engine', () => {
 
   it('does not deadlock with a transaction that adds the same ids in a different order', async () => {
     const database = open('pg', 4, { maxRetries: 0 });
-    const bench = await benchOn(database);
+    const bench = await jobFixtureOn(database);
     const { query, commit } = await begin(database);
     await bench.engine.add(bench.jobs('a'), { query });
     const adding = bench.add('b', 'a').catch((error: unknown) => error);
@@ -93,7 +93,7 @@ describe.runIf(isInstalled('postgres'))('the PostgreSQL job engine', () => {
 
   it('reports outcome `failed` for an add only if it never got a connection', async () => {
     const pool = new pg.Pool({ connectionString: postgresUrl(server.port) });
-    const bench = await benchOn(postgresDatabase(pool));
+    const bench = await jobFixtureOn(postgresDatabase(pool));
     const reset = Object.assign(new Error('reset'), { code: 'ECONNRESET' });
     const broken = { query: () => Promise.reject(reset), release() {} };
     await pool.end();

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { claimInPostgres } from '../../../../src/services/jobs/sql/postgres-claim.js';
 import { Session } from '../../../../src/services/jobs/sql/session.js';
-import { claimOf } from '../embedded/drafts.js';
+import { claimOf } from '../embedded/job-builders.js';
 
 const rows = [1, 2, 3].map((seq) => ({ seq, path: `q/${seq}`, input: '1', meta: '{}' }));
 

@@ -4,7 +4,7 @@ import { sqlJobs } from '../../../../src/entries/jobs/sql.js';
 import { isThorough } from '../../../support/budget.js';
 import { until } from '../../../support/until.js';
 import { onEachServer } from '../../transaction/databases.js';
-import { begin, benchOn, intercepted } from './bench.js';
+import { begin, jobFixtureOn, intercepted } from './fixtures.js';
 
 onEachServer('the SQL job engine', (here) => {
   const keyed = (...ids: string[]) => ids.map((id) => ({ id, key: 'k' }));
@@ -19,7 +19,7 @@ onEachServer('the SQL job engine', (here) => {
   });
 
   it('does not block other operations while a transaction that added jobs is open', async () => {
-    const bench = await benchOn(here.database, here.database, 'small');
+    const bench = await jobFixtureOn(here.database, here.database, 'small');
     const { engine, queue } = bench;
     await bench.add(...keyed('a'), 'known');
     const open = await begin(here.database);
@@ -41,7 +41,7 @@ onEachServer('the SQL job engine', (here) => {
   it.each(['before it starts', 'while it runs', 'after it ended'])(
     "still runs a key's earlier jobs that commit after a later job (%s)",
     async (when) => {
-      const bench = await benchOn(here.database);
+      const bench = await jobFixtureOn(here.database);
       const open = await begin(here.database);
       await bench.engine.add(bench.jobs(...keyed('a', 'b')), { query: open.query });
       await bench.add(...keyed('c'));
@@ -73,7 +73,7 @@ onEachServer('the SQL job engine', (here) => {
   it.each(['commit', 'rollBack'] as const)(
     "makes an add of the same id wait for the open transaction's %s",
     async (end) => {
-      const bench = await benchOn(here.database);
+      const bench = await jobFixtureOn(here.database);
       const open = await begin(here.database);
       await bench.engine.add(bench.jobs('same'), { query: open.query });
       const adding = bench.add('before', { id: 'same', children: { group: bench.queue, jobs: bench.jobs('child') } });
@@ -89,7 +89,7 @@ onEachServer('the SQL job engine', (here) => {
   );
 
   it.each([null, 'k'])('returns the same job to racing requests with the same claim id (key: %s)', async (key) => {
-    const bench = await benchOn(here.database);
+    const bench = await jobFixtureOn(here.database);
     await bench.add(...Array.from({ length: 12 }, (_, at) => ({ id: `${at}`, key: key && `${at}` })));
     for (const id of ['x', 'y', 'z'])
       await Promise.all([true, false, true].map((isRepeat) => bench.claim({ id, isRepeat, maxJobs: 1 })));
@@ -104,7 +104,7 @@ onEachServer('the SQL job engine', (here) => {
       if (isArmed && text.startsWith('UPDATE')) await (frozen.resolve(), thawed.promise);
       return send();
     });
-    const bench = await benchOn(here.database, freezing);
+    const bench = await jobFixtureOn(here.database, freezing);
     const limits = { concurrency: 5 };
     await bench.add('a', 'b');
     await bench.other.queues();

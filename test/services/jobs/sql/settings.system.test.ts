@@ -4,7 +4,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { sqlJobs } from '../../../../src/entries/jobs/sql.js';
 import { mysqlDatabase, postgresDatabase, type Database } from '../../../../src/entries/sql.js';
 import { onDatabases } from '../../transaction/databases.js';
-import { benchOn } from './bench.js';
+import { jobFixtureOn } from './fixtures.js';
 
 const createTables = (database: Database) => sqlJobs({ database, prefix: 'refused' }).createTables();
 const refusal = (code: string, words: string) => ({ code, message: expect.stringContaining(words) as string });
@@ -19,7 +19,7 @@ onDatabases(['mariadb', 'mysql'], 'the settings of jobs', (here) => {
   }
 
   it.each(['latin1', 'utf8_general_ci'])('preserves all Unicode characters on a %s connection', async (charset) => {
-    const bench = await benchOn(open({ charset }), here.database);
+    const bench = await jobFixtureOn(open({ charset }), here.database);
     const ids = ['é😀', 'é😁'];
     expect(await bench.add(...ids.map((id) => ({ id, input: id })))).toEqual([true, true]);
     for (const job of await bench.claimOnly(ids)) await bench.settle(job, { type: 'done', outcome: job.input });
@@ -29,7 +29,7 @@ onDatabases(['mariadb', 'mysql'], 'the settings of jobs', (here) => {
 
   it('works with `sql_safe_updates`, and leaves it enabled', async () => {
     const database = open({ connectionLimit: 1 }, 'sql_safe_updates = 1');
-    const bench = await benchOn(database, database, 'safe');
+    const bench = await jobFixtureOn(database, database, 'safe');
     await bench.add('a', 'b', 'c');
     for (const job of await bench.claimOnly(['a', 'b', 'c'])) await bench.settle(job, { type: 'done' });
     expect(await bench.engine.sweep(bench.queue, { state: 'done', maxAgeMs: 0, maxCount: 0 })).toBe(3);
@@ -48,7 +48,7 @@ onDatabases(['mariadb', 'mysql'], 'the settings of jobs', (here) => {
     await administer(`SET GLOBAL max_allowed_packet = ${2 ** 24 - 1024}`);
     await expect(createTables(open({}))).rejects.toMatchObject(refusal('wrong-server', 'max_allowed_packet'));
     await administer(`SET GLOBAL max_allowed_packet = ${2 ** 24}`);
-    const bench = await benchOn(open({}));
+    const bench = await jobFixtureOn(open({}));
     const jobs = ['a', 'b', 'c', 'd'].map((id) => ({ id, input: 'é'.repeat(2 ** 19) }));
     expect(await bench.add(...jobs)).toEqual([true, true, true, true]);
   });

@@ -3,8 +3,8 @@ import { describe, expect, it, vi } from 'vitest';
 import { sqlJobs } from '../../../../src/entries/jobs/sql.js';
 import { sqliteDatabase } from '../../../../src/entries/sql.js';
 import { until } from '../../../support/until.js';
-import { cut } from '../../transaction/intercept.js';
-import { begin, benchOn, intercepted } from './bench.js';
+import { connectionReset } from '../../transaction/intercept.js';
+import { begin, jobFixtureOn, intercepted } from './fixtures.js';
 
 const inMemory = () => sqliteDatabase(new Sqlite(':memory:'));
 const run = (database: ReturnType<typeof inMemory>, text: string) => database.connection((query) => query(text));
@@ -26,7 +26,7 @@ describe('the SQLite job engine', () => {
 
   it('wakes watchers on commit, and discards a job on rollback', async () => {
     const database = inMemory();
-    const bench = await benchOn(database);
+    const bench = await jobFixtureOn(database);
     const wake = vi.fn();
     bench.engine.watch(bench.queue, 'ready', wake);
     for (const [id, end, wakes] of [['a', 'rollBack', 0] as const, ['b', 'commit', 1] as const]) {
@@ -56,7 +56,7 @@ describe('the SQLite job engine', () => {
   });
 
   it("blocks a key's next job behind a running job when `keyConcurrency` is lowered", async () => {
-    const bench = await benchOn(inMemory());
+    const bench = await jobFixtureOn(inMemory());
     await bench.add(...['a', 'b'].map((id) => ({ id, key: 'k' })));
     const job = await bench.claimNext('a', { limits: { keyConcurrency: 2 } });
     await bench.add({ id: 'first', priority: 1 });
@@ -68,7 +68,7 @@ describe('the SQLite job engine', () => {
   });
 
   it('starts nothing when the original claim arrives after its retry', async () => {
-    const bench = await benchOn(inMemory());
+    const bench = await jobFixtureOn(inMemory());
     await bench.add('a', 'b', 'c');
     await bench.settle(await bench.claimNext('a', { id: 'slow', isRepeat: true }), { type: 'done' });
     await bench.add({ id: 'later', key: 'k', delayMs: 3_600_000 });
@@ -79,7 +79,7 @@ describe('the SQLite job engine', () => {
 
   it('lets tokens grow beyond the range of their 32-bit column', async () => {
     const database = inMemory();
-    const bench = await benchOn(database);
+    const bench = await jobFixtureOn(database);
     await bench.add(...['a', 'b', 'c'].map((id) => ({ id, key: 'k' })));
     let last = 2 ** 32;
     await run(database, `UPDATE sqlite_sequence SET seq = ${last} WHERE name = 'quorate_jobs_notes'`);
@@ -98,14 +98,14 @@ describe('the SQLite job engine', () => {
     [100, 0],
   ])('an add with %i keys leaves %i wake-up rows for claims to process', async (length, notes) => {
     const database = inMemory();
-    const bench = await benchOn(database);
+    const bench = await jobFixtureOn(database);
     await bench.add(...Array.from({ length }, (_, at) => ({ id: `${at}`, key: `${at}` })));
     expect(await count(database, 'notes')).toBe(notes);
   });
 
   it('starts a high-priority job before processing the wake-up rows of a bulk add', async () => {
     const database = inMemory();
-    const bench = await benchOn(database);
+    const bench = await jobFixtureOn(database);
     await run(
       database,
       `INSERT INTO quorate_jobs_notes (queue, line, moment) VALUES ${Array(1000).fill(`('${bench.queue}', 'k', 0)`).join()}`,
@@ -116,7 +116,7 @@ describe('the SQLite job engine', () => {
 
   it('uses one statement for a sweep that has nothing to remove', async () => {
     let statements = 0;
-    const bench = await benchOn(intercepted(inMemory(), (_, send) => (statements++, send())));
+    const bench = await jobFixtureOn(intercepted(inMemory(), (_, send) => (statements++, send())));
     await bench.add('a');
     await bench.settle(await bench.claimNext('a'), { type: 'done' });
     statements = 0;
@@ -126,7 +126,7 @@ describe('the SQLite job engine', () => {
 
   it('skips the due-time entry of a schedule that release 0.2.0 removed', async () => {
     const database = inMemory();
-    const { engine, queue } = await benchOn(database);
+    const { engine, queue } = await jobFixtureOn(database);
     for (const [dueAt, name] of ['a', 'b', 'c'].entries())
       await engine.changeSchedule(queue, { name, expected: null, text: name, jobs: [], dueAt });
     await run(database, "DELETE FROM quorate_jobs_schedules WHERE name = 'a'");
@@ -135,7 +135,7 @@ describe('the SQLite job engine', () => {
 
   it('compacts size and wake-up rows even when no worker is running', async () => {
     const database = inMemory();
-    const bench = await benchOn(database);
+    const bench = await jobFixtureOn(database);
     for (let at = 0; at < 120; at++) await bench.add({ id: `${at}`, key: 'hot', maxJobs: 120 });
     expect(await count(database, 'sizes')).toBeLessThan(60);
     expect(await count(database, 'notes')).toBeLessThan(60);
@@ -144,7 +144,7 @@ describe('the SQLite job engine', () => {
 
   it('leaves no rows for keys, rate buckets or children after their jobs are swept', async () => {
     const database = inMemory();
-    const bench = await benchOn(database);
+    const bench = await jobFixtureOn(database);
     const limits = { keyRate: { limit: 1, windowMs: 1 } };
     await bench.add({ id: 'parent', key: 'p', children: { group: 'g', jobs: bench.jobs({ id: 'child', key: 'c' }) } });
     for (const id of ['child', 'parent']) await bench.settle(await bench.claimNext(id, { limits }), { type: 'done' });
@@ -165,7 +165,7 @@ describe('the SQLite job engine', () => {
   ])('reports the correct outcome when the connection is reset at %s', async (at, outcome) => {
     let isCut = false;
     const reset = Object.assign(new Error('reset'), { code: 'ECONNRESET' });
-    const bench = await benchOn(
+    const bench = await jobFixtureOn(
       intercepted(inMemory(), (text, send) => (isCut && at.test(text) ? Promise.reject(reset) : send())),
     );
     isCut = true;
@@ -173,12 +173,12 @@ describe('the SQLite job engine', () => {
   });
 
   it('creates its tables on a later call if the database was unavailable at first', async () => {
-    let isAway = true;
+    let isDown = true;
     const { engine } = sqlJobs({
-      database: intercepted(inMemory(), (_, send) => (isAway ? Promise.reject(cut()) : send())),
+      database: intercepted(inMemory(), (_, send) => (isDown ? Promise.reject(connectionReset()) : send())),
     });
     await expect(engine.queues()).rejects.toMatchObject({ code: 'unavailable', outcome: 'failed' });
-    isAway = false;
+    isDown = false;
     expect(await engine.queues()).toEqual([]);
   });
 });

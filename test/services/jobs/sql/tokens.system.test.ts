@@ -2,11 +2,11 @@ import Sqlite from 'libsql';
 import { describe, expect, it } from 'vitest';
 import { sqliteDatabase, type Database } from '../../../../src/entries/sql.js';
 import { onEachServer } from '../../transaction/databases.js';
-import { benchOn } from './bench.js';
+import { jobFixtureOn } from './fixtures.js';
 
 function testTokens(here: { readonly database: Database }): void {
   it.each(['removed', 'swept'])('increase when the id of a %s job is reused immediately', async (how) => {
-    const bench = await benchOn(here.database);
+    const bench = await jobFixtureOn(here.database);
     const id = 'x'.repeat(200);
     let last = 0;
     for (let round = 0; round < 4; round++) {
@@ -23,7 +23,7 @@ function testTokens(here: { readonly database: Database }): void {
   it.each(['k', null])('increase on fresh tables, as after a restore (key: %s)', async (key) => {
     const tokens: number[] = [];
     for (const prefix of ['lost', 'restored']) {
-      const bench = await benchOn(here.database, here.database, `${prefix}_${key}`);
+      const bench = await jobFixtureOn(here.database, here.database, `${prefix}_${key}`);
       await bench.add({ id: 'a', key });
       tokens.push((await bench.claimNext('a')).token);
       if (prefix === 'lost') await bench.pass(1000);

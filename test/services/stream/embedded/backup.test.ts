@@ -13,7 +13,7 @@ import { freePorts } from '../../../e2e/process/free-ports.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'quorate-records-'));
 const original = join(folder, 'original');
-const empty = () => mkdtempSync(join(folder, 'copy-'));
+const emptyDirectory = () => mkdtempSync(join(folder, 'copy-'));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 beforeAll(async () => {
@@ -24,8 +24,8 @@ beforeAll(async () => {
   await streams.member.node.snapshot();
 });
 
-function copy(): string {
-  const directory = empty();
+function copyOriginal(): string {
+  const directory = emptyDirectory();
   cpSync(original, directory, { recursive: true });
   return directory;
 }
@@ -35,26 +35,26 @@ function fileWith(directory: string, text: string): string {
   return paths.find((path) => path.endsWith('.records') && readFileSync(path).includes(text))!;
 }
 
-function change(path: string, text: string): void {
+function corrupt(path: string, text: string): void {
   writeFileSync(path, readFileSync(path, 'latin1').replace(text, text.toUpperCase()), 'latin1');
 }
 
 it.each([
   ['a missing segment file', 'record 3', 'journal-missing-file', (path: string) => rmSync(path)],
   ['a truncated segment file', 'record 3', 'journal-corrupt', (path: string) => truncateSync(path, 1500)],
-  ['a corrupted record', 'record 5', 'journal-corrupt', change],
-  ['a corrupted manifest', 'headBytes', 'journal-corrupt', change],
+  ['a corrupted record', 'record 5', 'journal-corrupt', corrupt],
+  ['a corrupted manifest', 'headBytes', 'journal-corrupt', corrupt],
 ])('journal inspection and backup reject %s', async (_, text, code, harm) => {
-  const directory = copy();
+  const directory = copyOriginal();
   const path = fileWith(directory, text);
   harm(path, text);
   await expect(inspectFileJournal(directory)).rejects.toMatchObject({ code, path });
-  await expect(backupFileJournal(directory, empty())).rejects.toMatchObject({ code, path });
+  await expect(backupFileJournal(directory, emptyDirectory())).rejects.toMatchObject({ code, path });
 });
 
 it('journal inspection tolerates a corrupted trimmed record and an unfinished manifest', async () => {
-  const directory = copy();
-  change(fileWith(directory, 'record 0'), 'record 0');
+  const directory = copyOriginal();
+  corrupt(fileWith(directory, 'record 0'), 'record 0');
   writeFileSync(join(directory, 'synced-99.records'), '');
   const { records } = await inspectFileJournal(directory);
   expect(records!.isVerified).toBe(true);
@@ -69,18 +69,18 @@ it('`manifestsIn` sorts manifests from newest to oldest', () => {
 it('restores a backup with a missing file only after the data loss is accepted', async () => {
   const command = { type: 'restore', cluster: 'new', members: { a: null }, keys: null, json: true } as const;
   const restore = (backup: string) =>
-    runJournalCommand({ ...command, backup, target: empty() }, { out() {}, error() {} });
-  const { directory } = await backupFileJournal(original, empty());
+    runJournalCommand({ ...command, backup, target: emptyDirectory() }, { out() {}, error() {} });
+  const { directory } = await backupFileJournal(original, emptyDirectory());
   rmSync(fileWith(directory, 'record 3'));
   await expect(restore(directory)).rejects.toThrow('--accept-truncated');
-  const rest = await backUpTruncated(directory, empty());
+  const rest = await backUpTruncated(directory, emptyDirectory());
   expect(reportText(rest)).toContain('not verified');
   await restore(rest.directory);
 });
 
 it('keeps the last verified backup when newer backups are unverified', async () => {
-  const directory = copy();
-  const target = empty();
+  const directory = copyOriginal();
+  const target = emptyDirectory();
   const stop = new AbortController();
   const made: string[] = [];
   const onBackup = (report: { directory: string }) => {
@@ -92,7 +92,7 @@ it('keeps the last verified backup when newer backups are unverified', async () 
 });
 
 it('`DirectoryFiles.list` drops the open handle of a file that was deleted externally', async () => {
-  const directory = empty();
+  const directory = emptyDirectory();
   const files = new DirectoryFiles(directory);
   await files.truncate('a', 1);
   rmSync(join(directory, 'a'));

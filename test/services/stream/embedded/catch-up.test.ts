@@ -7,10 +7,10 @@ import {
 } from '../../../../src/services/stream/embedded/catch-up.js';
 import { Disk } from '../../../../src/services/stream/embedded/disk.js';
 import { memorySegmentFiles } from '../../../../src/services/stream/embedded/files.js';
-import { away } from '../../jobs/world.js';
+import { unavailable } from '../../jobs/world.js';
 import { bareMember } from './bare-member.js';
 
-const PIECE = 256 * 1024;
+const CHUNK_BYTES = 256 * 1024;
 
 it.each([
   { size: 100, trusted: 1100, gaps: [], cuts: [] },
@@ -34,12 +34,12 @@ it.each([
 
 describe('FetchRound', () => {
   /** Fetches a file from members a and b. Its second record is larger than one chunk. */
-  async function fetched(
-    answer: (member: string, piece: Uint8Array, position: number) => unknown,
+  async function fetchFile(
+    answer: (member: string, chunk: Uint8Array, position: number) => unknown,
     maxBytes = Infinity,
   ) {
     const { machine, append } = await bareMember();
-    for (const size of [100, PIECE + 100, 100]) await append(0, 'k', '1'.repeat(size));
+    for (const size of [100, CHUNK_BYTES + 100, 100]) await append(0, 'k', '1'.repeat(size));
     const file = [...machine.state.segments().values()][0]!;
     const ask = vi.fn(async (member: string, request: FileChunkRequest) =>
       answer(member, (await machine.serveChunk(request)) as Uint8Array, request.position),
@@ -52,9 +52,9 @@ describe('FetchRound', () => {
   it.each(['fails', 'sends too little'])(
     'fetches the rest of a file from the next member when the first %s',
     async (how) => {
-      const { left, round, ask } = await fetched((member, piece, position) => {
-        if (member === 'b' || position === 0) return piece;
-        return how === 'fails' ? Promise.reject(away()) : piece.subarray(0, 1);
+      const { left, round, ask } = await fetchFile((member, chunk, position) => {
+        if (member === 'b' || position === 0) return chunk;
+        return how === 'fails' ? Promise.reject(unavailable()) : chunk.subarray(0, 1);
       });
       expect([left, round.hasFetched, round.someAnswered, round.allAnswered]).toEqual([
         [],
@@ -67,26 +67,26 @@ describe('FetchRound', () => {
   );
 
   it('does not ask a failed member again in the same round', async () => {
-    const { round, ask, fetch } = await fetched(() => Promise.reject(away()));
+    const { round, ask, fetch } = await fetchFile(() => Promise.reject(unavailable()));
     expect(await fetch()).toHaveLength(1);
     expect([ask.mock.calls.length, round.hasFetched, round.someAnswered]).toEqual([2, false, false]);
   });
 
   it('skips a file that another member has already dropped', async () => {
-    expect((await fetched(() => null)).left).toEqual([]);
+    expect((await fetchFile(() => null)).left).toEqual([]);
   });
 
   it('requests chunks no larger than the message size limit', async () => {
-    const { left, ask } = await fetched((_, piece) => piece, 50_000);
+    const { left, ask } = await fetchFile((_, chunk) => chunk, 50_000);
     expect([left, Math.max(...ask.mock.calls.map(([, { length }]) => length))]).toEqual([[], 50_000]);
   });
 });
 
 describe('parseChunkRequest', () => {
-  const request = { index: 1, name: '1-0-0.records', position: 0, length: PIECE + 1, relay: 0 };
+  const request = { index: 1, name: '1-0-0.records', position: 0, length: CHUNK_BYTES + 1, relay: 0 };
 
   it('caps the requested length at one chunk', () => {
-    expect(parseChunkRequest(request)).toEqual({ ...request, length: PIECE });
+    expect(parseChunkRequest(request)).toEqual({ ...request, length: CHUNK_BYTES });
   });
 
   it.each([{ name: '../1-0-0.records' }, { name: '1-0-0.records.old' }, { position: -1 }, { length: 0.5 }])(

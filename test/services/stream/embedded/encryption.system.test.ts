@@ -12,14 +12,14 @@ import { append, definition, readAll, record } from './world.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'quorate-streams-'));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
-const place = (name: string) => join(folder, name);
+const pathOf = (name: string) => join(folder, name);
 
 it('keeps records encrypted through key rotation, a restore, and a join with a different key', async () => {
   const [a, b] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`) as [string, string];
   const [oldKey, newKey, ownKey] = Array.from({ length: 3 }, () => randomBytes(32));
   const small = { segmentBytes: 500, trailingEntries: 0, maxTrailingEntries: 0 };
   const open = (name: string, key: Uint8Array, more = {}) =>
-    openStreams({ id: 'a', members: { a }, directory: place(name), encryption: { keys: [key] }, ...small, ...more });
+    openStreams({ id: 'a', members: { a }, directory: pathOf(name), encryption: { keys: [key] }, ...small, ...more });
   const records = Array.from({ length: 12 }, (_, n) => record(`secret${n}`, `secret${n % 3}`));
 
   await using first = await open('old', oldKey!);
@@ -30,12 +30,12 @@ it('keeps records encrypted through key rotation, a restore, and a join with a d
   await first.engine.erase(stream, 0, 'secret0');
   await first.member.node.snapshot();
   await append(first.engine, stream, records.slice(10));
-  await backupFileJournal(place('old'), place('backup'));
+  await backupFileJournal(pathOf('old'), pathOf('backup'));
   await first.close();
 
-  writeFileSync(place('keys'), newKey!.toString('hex'), { mode: 0o600 });
-  const keys = { file: place('keys'), acceptPlain: false };
-  const restore = { backup: place('backup'), target: place('new'), cluster: 'new', members: { a }, keys };
+  writeFileSync(pathOf('keys'), newKey!.toString('hex'), { mode: 0o600 });
+  const keys = { file: pathOf('keys'), acceptPlain: false };
+  const restore = { backup: pathOf('backup'), target: pathOf('new'), cluster: 'new', members: { a }, keys };
   await runJournalCommand({ type: 'restore', json: true, ...restore }, { out() {}, error() {} });
   await using restored = await open('new/a', newKey!, { cluster: 'new' });
   await using joined = await open('new/b', ownKey!, { cluster: 'new', id: 'b', members: { b }, join: true });
@@ -44,7 +44,7 @@ it('keeps records encrypted through key rotation, a restore, and a join with a d
   expect(await readAll(joined.engine, stream)).toMatchObject(records.filter(({ key }) => key !== 'secret0'));
 
   await joined.close();
-  for (const directory of ['old', 'backup', 'new/b'].map(place))
+  for (const directory of ['old', 'backup', 'new/b'].map(pathOf))
     for (const entry of readdirSync(directory, { withFileTypes: true }).filter((one) => one.isFile()))
       expect(readFileSync(join(directory, entry.name)).includes('secret'), entry.name).toBe(false);
 });

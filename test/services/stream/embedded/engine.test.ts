@@ -4,7 +4,7 @@ import { drive } from '../../jobs/drive.js';
 import { bareMember } from './bare-member.js';
 
 describe('EmbeddedEngine.watch', () => {
-  async function watching() {
+  async function startWatch() {
     const member = await bareMember();
     const woken: (number | null)[] = [];
     const stop = member.engine.watch(member.info, (partition) => woken.push(partition));
@@ -13,7 +13,7 @@ describe('EmbeddedEngine.watch', () => {
   }
 
   it('wakes all partitions on start and on the first response, then once per append', async () => {
-    const { clock, append, woken, atStart } = await watching();
+    const { clock, append, woken, atStart } = await startWatch();
     for (const partition of [2, 0, 2]) {
       await append(partition);
       await clock.run(1);
@@ -23,7 +23,7 @@ describe('EmbeddedEngine.watch', () => {
   });
 
   it('reports appends that happened while there was no leader', async () => {
-    const { clock, service, ask, append, woken } = await watching();
+    const { clock, service, ask, append, woken } = await startWatch();
     ask.mockRejectedValueOnce(new NotLeaderError(null));
     service.releaseWatches();
     await clock.run(1);
@@ -33,7 +33,7 @@ describe('EmbeddedEngine.watch', () => {
   });
 
   it.each(['stop', 'close'])('sends no more requests after %s', async (end) => {
-    const { clock, engine, info, ask, stop } = await watching();
+    const { clock, engine, info, ask, stop } = await startWatch();
     ask.mockClear();
     if (end === 'stop') stop();
     else await engine.close().then(() => engine.watch(info, () => {}));

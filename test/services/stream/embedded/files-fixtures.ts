@@ -5,10 +5,10 @@ export const SMALL = { segmentBytes: 300, trailingEntries: 0, maxTrailingEntries
 
 export const ids = (from: number, to: number) => Array.from({ length: to - from }, (_, n) => `r${from + n}`);
 
-export async function opened(members: string[], more: Partial<StreamInfo> = {}) {
+export async function openClusterStream(members: string[], overrides: Partial<StreamInfo> = {}) {
   const world = await World.open(members, SMALL);
   const { engine } = world.client();
-  const stream = await world.run(engine.open(definition('s', more)));
+  const stream = await world.run(engine.open(definition('s', overrides)));
   const add = (from: number, to: number, key = 'k') =>
     world.run(
       append(
@@ -17,6 +17,6 @@ export async function opened(members: string[], more: Partial<StreamInfo> = {}) 
         ids(from, to).map((id) => record(id, key)),
       ),
     );
-  const read = async (of: StreamEngine = engine) => (await world.run(readAll(of, stream))).map(({ id }) => id);
+  const read = async (source: StreamEngine = engine) => (await world.run(readAll(source, stream))).map(({ id }) => id);
   return { world, engine, stream, add, read, [Symbol.asyncDispose]: () => world[Symbol.asyncDispose]() };
 }

@@ -3,7 +3,7 @@ import { pause } from '../../../../src/base/waiting/index.js';
 import type { StreamInfo } from '../../../../src/entries/stream.js';
 import { RECLAIM_MS } from '../../../../src/services/stream/embedded/service.js';
 import { append, definition, readAll, record, World } from './world.js';
-import { ids, opened, SMALL } from './files-fixtures.js';
+import { ids, openClusterStream, SMALL } from './files-fixtures.js';
 
 describe('segment files on a single member', () => {
   it('restores the records, versions, ids and sizes of every partition from a snapshot', async () => {
@@ -67,8 +67,8 @@ describe('segment files on a single member', () => {
 
 describe('a three-member stream cluster', () => {
   it("fetches a deleted file from a peer that needs this member's vote first", async () => {
-    await using scene = await opened(['a', 'b', 'c']);
-    const { world, add, read } = scene;
+    await using fixture = await openClusterStream(['a', 'b', 'c']);
+    const { world, add, read } = fixture;
     await add(0, 20);
     await world.clock.run(500);
     await world.snapshot('c');
@@ -79,8 +79,8 @@ describe('a three-member stream cluster', () => {
   });
 
   it('recovers without a missing file that the other members have trimmed', async () => {
-    await using scene = await opened(['a', 'b', 'c']);
-    const { world, engine, stream, add, read } = scene;
+    await using fixture = await openClusterStream(['a', 'b', 'c']);
+    const { world, engine, stream, add, read } = fixture;
     await add(0, 20);
     await world.clock.run(500);
     await world.snapshot('c');
@@ -93,8 +93,8 @@ describe('a three-member stream cluster', () => {
   });
 
   it('notifies a watching client of appends after the leader has crashed', async () => {
-    await using scene = await opened(['a', 'b', 'c']);
-    const { world, engine, stream, add } = scene;
+    await using fixture = await openClusterStream(['a', 'b', 'c']);
+    const { world, engine, stream, add } = fixture;
     const woken: unknown[] = [];
     await world.lead('a');
     engine.watch(stream, (partition) => woken.push(partition));
@@ -109,8 +109,8 @@ describe('a three-member stream cluster', () => {
 
 describe('a leader whose disk fails', () => {
   it('fails over to another member when a read finds the disk full', async () => {
-    await using scene = await opened(['a', 'b', 'c']);
-    const { world, add, read } = scene;
+    await using fixture = await openClusterStream(['a', 'b', 'c']);
+    const { world, add, read } = fixture;
     await world.lead('a');
     await add(0, 5);
     world.volume('a').before = () => Promise.reject(Object.assign(new Error('no space left'), { code: 'ENOSPC' }));
@@ -119,8 +119,8 @@ describe('a leader whose disk fails', () => {
   });
 
   it("relays a follower's copy of a damaged file to a joining member", async () => {
-    await using scene = await opened(['a', 'b', 'c']);
-    const { world, add, read } = scene;
+    await using fixture = await openClusterStream(['a', 'b', 'c']);
+    const { world, add, read } = fixture;
     await world.lead('a');
     await add(0, 20);
     await world.snapshot('a');

@@ -3,12 +3,12 @@ import { deferred, pause } from '../../../../src/base/waiting/index.js';
 import { RECLAIM_MS } from '../../../../src/services/stream/embedded/service.js';
 import { budget } from '../../../support/budget.js';
 import { append, record } from './world.js';
-import { ids, opened } from './files-fixtures.js';
+import { ids, openClusterStream } from './files-fixtures.js';
 
 describe('segment files on a single member', () => {
   it.each([0, 1, 2, 3, 4, 5, 6])('loses no records after a power failure at step %d of a snapshot', async (step) => {
-    await using scene = await opened(['a']);
-    const { world, add, read } = scene;
+    await using fixture = await openClusterStream(['a']);
+    const { world, add, read } = fixture;
     await add(0, 8);
     await world.snapshot('a');
     await add(8, 20);
@@ -30,8 +30,8 @@ describe('segment files on a single member', () => {
   });
 
   it('truncates data beyond the snapshot at startup, without reading any records', async () => {
-    await using scene = await opened(['a']);
-    const { world, add } = scene;
+    await using fixture = await openClusterStream(['a']);
+    const { world, add } = fixture;
     await add(0, 18);
     await world.snapshot('a');
     await world.crash('a');
@@ -47,8 +47,8 @@ describe('segment files on a single member', () => {
   });
 
   it('takes a snapshot before deleting trimmed files', async () => {
-    await using scene = await opened(['a']);
-    const { world, engine, stream, add, read } = scene;
+    await using fixture = await openClusterStream(['a']);
+    const { world, engine, stream, add, read } = fixture;
     await add(0, 20);
     await world.snapshot('a');
     const all = await world.volume('a').segments();
@@ -65,8 +65,8 @@ describe('segment files on a single member', () => {
   });
 
   it('keeps a file that is trimmed while a snapshot that references it is being stored', async () => {
-    await using scene = await opened(['a']);
-    const { world, engine, stream, add, read } = scene;
+    await using fixture = await openClusterStream(['a']);
+    const { world, engine, stream, add, read } = fixture;
     await add(0, 20);
     const held = deferred();
     world.volume('a').before = (call) => call === 'sync' && held.promise;
@@ -81,8 +81,8 @@ describe('segment files on a single member', () => {
   });
 
   it('rejects reads with `journal-corrupt`, whichever byte of a record is damaged', async () => {
-    await using scene = await opened(['a'], { versioned: true });
-    const { world, stream, add } = scene;
+    await using fixture = await openClusterStream(['a'], { versioned: true });
+    const { world, stream, add } = fixture;
     await add(0, 1);
     await world.snapshot('a');
     const { engine } = world.running.get('a')!;
@@ -101,8 +101,8 @@ describe('segment files on a single member', () => {
   });
 
   it('refuses to start when all its segment files are missing', async () => {
-    await using scene = await opened(['a']);
-    const { world, add } = scene;
+    await using fixture = await openClusterStream(['a']);
+    const { world, add } = fixture;
     await add(0, 20);
     await world.snapshot('a');
     await world.crash('a');
@@ -114,8 +114,8 @@ describe('segment files on a single member', () => {
   });
 
   it('stops when the disk is full, and has every record after a restart with free space', async () => {
-    await using scene = await opened(['a']);
-    const { world, engine, stream, add, read } = scene;
+    await using fixture = await openClusterStream(['a']);
+    const { world, engine, stream, add, read } = fixture;
     await add(0, 5);
     world.volume('a').before = () => Promise.reject(Object.assign(new Error('no space left'), { code: 'ENOSPC' }));
     await expect(world.snapshot('a')).rejects.toMatchObject({ code: 'journal-full' });
@@ -129,8 +129,8 @@ describe('segment files on a single member', () => {
   });
 
   it("erases a key's bytes from disk, even after a crash before the sync", async () => {
-    await using scene = await opened(['a'], { versioned: true });
-    const { world, engine, stream, add, read } = scene;
+    await using fixture = await openClusterStream(['a'], { versioned: true });
+    const { world, engine, stream, add, read } = fixture;
     await add(0, 9, 'secret');
     await add(9, 10);
     await world.snapshot('a');
@@ -145,9 +145,9 @@ describe('segment files on a single member', () => {
 
 describe('a stream cluster with several members', () => {
   /** Opens a cluster in which c was down while the others appended, erased a key and took a snapshot. */
-  async function behind() {
-    const scene = await opened(['a', 'b', 'c'], { versioned: true });
-    const { world, engine, stream, add } = scene;
+  async function withLaggingMember() {
+    const fixture = await openClusterStream(['a', 'b', 'c'], { versioned: true });
+    const { world, engine, stream, add } = fixture;
     await add(0, 7, 'secret');
     await world.clock.run(500);
     await world.snapshot('c');
@@ -156,14 +156,14 @@ describe('a stream cluster with several members', () => {
     await world.run(engine.erase(stream, 0, 'secret'));
     await world.clock.run(500);
     for (const id of ['a', 'b']) await world.snapshot(id);
-    return scene;
+    return fixture;
   }
 
   it.each(budget([5], [1, 3, 5, 8, 12, Infinity]))(
     'a lagging member catches up despite a power failure after %d writes',
     async (most) => {
-      await using scene = await behind();
-      const { world, read } = scene;
+      await using fixture = await withLaggingMember();
+      const { world, read } = fixture;
       const volume = world.volume('c');
       await world.start('c');
       let writes = 0;
@@ -179,8 +179,8 @@ describe('a stream cluster with several members', () => {
   );
 
   it('a joining member becomes a voter only after it has fetched all files', async () => {
-    await using scene = await opened(['a']);
-    const { world, add, read } = scene;
+    await using fixture = await openClusterStream(['a']);
+    const { world, add, read } = fixture;
     await add(0, 40);
     await world.snapshot('a');
     const { member } = world.running.get('a')!;
@@ -199,8 +199,8 @@ describe('a stream cluster with several members', () => {
   });
 
   it('a lagging member does not copy damaged bytes from a peer', async () => {
-    await using scene = await behind();
-    const { world, read } = scene;
+    await using fixture = await withLaggingMember();
+    const { world, read } = fixture;
     const names = (await world.volume('a').segments()).filter((name) => name.split('-')[2]!.length > 11);
     await world.volume('a').files.write(names[0]!, 70, Uint8Array.of(255));
     await world.volume('b').files.write(names[1]!, 70, Uint8Array.of(255));
@@ -209,8 +209,8 @@ describe('a stream cluster with several members', () => {
   });
 
   it('a partitioned leader does not return stale bounds', async () => {
-    await using scene = await opened(['a', 'b', 'c']);
-    const { world, stream } = scene;
+    await using fixture = await openClusterStream(['a', 'b', 'c']);
+    const { world, stream } = fixture;
     const former = await world.lead('a');
     for (const id of ['b', 'c']) world.network.disconnect('a', id);
     const bounds = former.bounds(stream);

@@ -4,20 +4,20 @@ import type { SegmentFiles } from '../../../../src/services/stream/embedded/file
 import { REPAIR_INTERVAL_MS } from '../../../../src/services/stream/embedded/repairs.js';
 import type { StreamDefinition } from '../../../../src/services/stream/engine.js';
 import { toArray } from '../../../support/to-array.js';
-import { away } from '../../jobs/world.js';
+import { unavailable } from '../../jobs/world.js';
 import { bareMember } from './bare-member.js';
-import { ids, opened } from './files-fixtures.js';
+import { ids, openClusterStream } from './files-fixtures.js';
 
 const FILE = '1-0-0.records';
 const HEAD = 5;
 const BODY = 60;
 
-async function flip(files: SegmentFiles, name: string, at: number): Promise<void> {
+async function flipBit(files: SegmentFiles, name: string, at: number): Promise<void> {
   await files.write(name, at, Uint8Array.of((await files.read(name, at, 1))[0]! ^ 1));
 }
 
 /** Starts a member with nine equal-sized records at times 0, 10, 20 and so on. Its peers initially have no copy. */
-async function filled(definition: Partial<StreamDefinition> = {}) {
+async function memberWithRecords(definition: Partial<StreamDefinition> = {}) {
   const member = await bareMember(definition);
   const { machine, files, sources, stamp, engine, info } = member;
   for (; stamp.time < 90; stamp.time += 10) await member.append(0, 'k', `"${'secret'.repeat(5)}"`);
@@ -28,7 +28,7 @@ async function filled(definition: Partial<StreamDefinition> = {}) {
   const offer = (copy: Uint8Array) =>
     sources.ask.mockImplementation(async (_, { position, length }) => copy.slice(position, position + length));
   offer(new Uint8Array(0));
-  const damage = (offset: number, at: number) => flip(files, FILE, offset * size + at);
+  const damage = (offset: number, at: number) => flipBit(files, FILE, offset * size + at);
   const page = async (from: number) => (await engine.read(info, 0, from)).records.map(({ offset }) => offset);
   return { ...member, good, size, offer, damage, page };
 }
@@ -37,7 +37,7 @@ describe('file damage with no intact copy on any member', () => {
   it.each([HEAD, BODY])(
     'fails reads only of records damaged at byte %d, and names the next good offset',
     async (at) => {
-      const { damage, page, report } = await filled();
+      const { damage, page, report } = await memberWithRecords();
       for (const offset of [2, 3, 6, 8]) await damage(offset, at);
       expect([await page(0), await page(4), await page(5), await page(7)]).toEqual([[0, 1], [4, 5], [5], [7]]);
       for (const [from, next] of Object.entries({ 2: 4, 3: 4, 6: 7, 8: 9 })) {
@@ -49,14 +49,14 @@ describe('file damage with no intact copy on any member', () => {
   );
 
   it('fails a search by time whose result may lie in the damaged range', async () => {
-    const { damage, engine, info } = await filled();
+    const { damage, engine, info } = await memberWithRecords();
     await damage(3, HEAD);
     await expect(engine.offsetAt(info, 0, 25)).rejects.toMatchObject({ code: 'journal-corrupt' });
     expect(await engine.offsetAt(info, 0, 45)).toBe(5);
   });
 
   it('reports the loss once, and lists it as a problem until it is trimmed', async () => {
-    const { damage, engine, info, machine, clock, report, size } = await filled();
+    const { damage, engine, info, machine, clock, report, size } = await memberWithRecords();
     const { bytes } = (await engine.bounds(info))[0]!;
     await damage(3, HEAD);
     await clock.run(4 * REPAIR_INTERVAL_MS);
@@ -69,7 +69,7 @@ describe('file damage with no intact copy on any member', () => {
   });
 
   it('delays retention only until the age limit has passed the damaged record', async () => {
-    const { damage, engine, info, stamp } = await filled({ maxAgeMs: 100 });
+    const { damage, engine, info, stamp } = await memberWithRecords({ maxAgeMs: 100 });
     await damage(3, HEAD);
     for (const [time, start] of [
       [125, 0],
@@ -82,18 +82,18 @@ describe('file damage with no intact copy on any member', () => {
   });
 
   it('rejects reads with `unavailable` while a peer does not respond', async () => {
-    const { damage, service, info, sources } = await filled();
+    const { damage, service, info, sources } = await memberWithRecords();
     await damage(0, BODY);
-    sources.ask.mockRejectedValueOnce(away());
+    sources.ask.mockRejectedValueOnce(unavailable());
     await expect(service.answer({ $stream: 'read', ...info, partition: 0, from: 0 }, undefined)).rejects.toMatchObject({
       code: 'unavailable',
     });
   });
 
   it('does not report data loss while a peer that may have a copy is unavailable', async () => {
-    const { damage, sources, clock, report, offer } = await filled();
+    const { damage, sources, clock, report, offer } = await memberWithRecords();
     await damage(0, BODY);
-    sources.ask.mockRejectedValue(away());
+    sources.ask.mockRejectedValue(unavailable());
     await clock.run(4 * REPAIR_INTERVAL_MS);
     expect(report.mock.calls).toMatchObject([[{ code: 'journal-corrupt' }]]);
     offer(new Uint8Array(0));
@@ -102,8 +102,8 @@ describe('file damage with no intact copy on any member', () => {
   });
 
   it('shows the damage in the cluster status even if only a follower has found it', async () => {
-    await using scene = await opened(['a', 'b', 'c']);
-    const { world, add } = scene;
+    await using fixture = await openClusterStream(['a', 'b', 'c']);
+    const { world, add } = fixture;
     await world.lead('a');
     await add(0, 20);
     await world.clock.run(500);
@@ -117,8 +117,8 @@ describe('file damage with no intact copy on any member', () => {
   });
 
   it.each([[['a']], [['a', 'b', 'c']]])('still lets members %j start, append and add a new member', async (members) => {
-    await using scene = await opened(members);
-    const { world, engine, stream, add, read } = scene;
+    await using fixture = await openClusterStream(members);
+    const { world, engine, stream, add, read } = fixture;
     await add(0, 20);
     await world.clock.run(500);
     for (const id of members) await world.snapshot(id);
@@ -138,7 +138,7 @@ describe('file damage with no intact copy on any member', () => {
 
 describe('repairing a segment file', () => {
   it('fetches only the damaged records, while the read waits', async () => {
-    const { damage, offer, good, page, sources, size } = await filled();
+    const { damage, offer, good, page, sources, size } = await memberWithRecords();
     for (const offset of [0, 4, 8]) await damage(offset, HEAD);
     offer(good);
     expect(await page(0)).toHaveLength(9);
@@ -148,7 +148,7 @@ describe('repairing a segment file', () => {
   });
 
   it('rebuilds an intact file from two damaged copies', async () => {
-    const { files, good, page, sources, size } = await filled();
+    const { files, good, page, sources, size } = await memberWithRecords();
     await files.remove(FILE);
     sources.ask.mockImplementation(async (member, { position, length }) => {
       const at = (member === 'b' ? 5 : 2) * size;
@@ -162,14 +162,14 @@ describe('repairing a segment file', () => {
   });
 
   it('treats an EIO read error as repairable damage', async () => {
-    const { files, offer, good, page } = await filled();
+    const { files, offer, good, page } = await memberWithRecords();
     offer(good);
     vi.spyOn(files, 'read').mockRejectedValueOnce({ code: 'EIO' }).mockRejectedValueOnce({ code: 'EIO' });
     expect(await page(0)).toHaveLength(9);
   });
 
   it('finishes an erasure that the damage interrupted', async () => {
-    const { damage, offer, good, engine, info, files, machine } = await filled({ versioned: true });
+    const { damage, offer, good, engine, info, files, machine } = await memberWithRecords({ versioned: true });
     await damage(4, HEAD);
     await engine.erase(info, 0, 'k');
     offer(good);
@@ -178,13 +178,13 @@ describe('repairing a segment file', () => {
   });
 
   it('repairs records and the manifest in a periodic scan, without any read', async () => {
-    const { damage, offer, good, files, clock } = await filled();
+    const { damage, offer, good, files, clock } = await memberWithRecords();
     const manifests = manifestsIn([...(await files.list()).keys()]);
     expect(manifests).toEqual(['synced-10.records']);
     const contents = () => Promise.all([FILE, ...manifests].map((name) => files.read(name, 0, Infinity)));
     const before = await contents();
     offer(good);
-    for (const harm of [() => damage(8, BODY), () => files.remove(FILE), () => flip(files, manifests[0]!, 9)]) {
+    for (const harm of [() => damage(8, BODY), () => files.remove(FILE), () => flipBit(files, manifests[0]!, 9)]) {
       await harm();
       await clock.run(REPAIR_INTERVAL_MS + 100);
       expect(await contents()).toEqual(before);

@@ -16,7 +16,7 @@ class History {
 
 const keyOf = ({ name }: StreamInfo, n: number) => `${name}-${Math.floor(n / 20)}-${n % 2}.`;
 
-async function repeated<Result>(world: World, call: () => Promise<Result>): Promise<Result> {
+async function retry<Result>(world: World, call: () => Promise<Result>): Promise<Result> {
   for (;;) {
     try {
       return await call();
@@ -31,29 +31,29 @@ async function repeated<Result>(world: World, call: () => Promise<Result>): Prom
 async function write(world: World, engine: StreamEngine, stream: StreamInfo, history: History): Promise<void> {
   for (let n = 0; !history.isOver; n++) {
     const key = keyOf(stream, n);
-    const answer = await repeated(world, () => append(engine, stream, [record(`${n}`, key)]));
+    const answer = await retry(world, () => append(engine, stream, [record(`${n}`, key)]));
     if ('refused' in answer) throw answer.refused;
     history.offsets.set(`${n}`, answer.added === 1 ? answer.next! - 1 : null);
-    if (n % 20 === 19 && stream.versioned) await repeated(world, () => engine.erase(stream, 0, key));
+    if (n % 20 === 19 && stream.versioned) await retry(world, () => engine.erase(stream, 0, key));
     if (n % 20 === 19 && stream.versioned) history.erased.add(key);
-    if (n % 30 === 29 && !stream.versioned) await repeated(world, () => engine.trim(stream, 0, (history.start += 20)));
+    if (n % 30 === 29 && !stream.versioned) await retry(world, () => engine.trim(stream, 0, (history.start += 20)));
     await pause(world.clock, 150);
   }
 }
 
-async function disturb(world: World, random: () => number): Promise<void> {
+async function injectFault(world: World, random: () => number): Promise<void> {
   const pick = () => world.ids[Math.floor(random() * 3)]!;
   const [id, kind] = [pick(), random()];
   const others = world.ids.filter((other) => other !== id);
-  const away = () => world.clock.run(500 + random() * 5000);
+  const waitDowntime = () => world.clock.run(500 + random() * 5000);
   if (kind < 0.25) {
     for (const other of others) world.network.disconnect(id, other);
-    await away();
+    await waitDowntime();
     for (const other of others) world.network.connect(id, other);
   } else {
     const victims = kind < 0.4 ? world.ids : [id];
     for (const victim of victims) await world.crash(victim, random);
-    await away();
+    await waitDowntime();
     for (const victim of victims) await world.start(victim);
   }
   await world.clock.run(random() < 0.4 ? random() * 300 : 3000);
@@ -75,7 +75,7 @@ it.each(SEEDS)(
     for (const id of world.ids) world.volume(id).delay = () => pause(world.clock, random() * 10);
     const histories = streams.map(() => new History());
     const writers = Promise.all(streams.map((stream, at) => write(world, engine, stream, histories[at]!)));
-    for (let fault = 0; fault < budget(4, 14); fault++) await disturb(world, random);
+    for (let fault = 0; fault < budget(4, 14); fault++) await injectFault(world, random);
     for (const history of histories) history.isOver = true;
     await world.run(writers);
 

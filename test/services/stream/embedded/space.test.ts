@@ -7,7 +7,7 @@ import { bareMember } from './bare-member.js';
 const MB = 1e6;
 
 /** A `DiskGuard` for 100 MB disks with a 20 MB reserve. Each append uses 2 MB. */
-function guarded(usedMb: Record<string, number>) {
+function createGuard(usedMb: Record<string, number>) {
   const diskOf = (member: string) => ({ member, used: usedMb[member]! * MB, limit: 100 * MB });
   const machine = { sizes: { snapshot: 5 * MB, log: 0, growth: 0 } };
   const guard = new DiskGuard({ id: 'a', clock: new VirtualClock(), machine, measure: () => diskOf('a') });
@@ -23,7 +23,7 @@ function guarded(usedMb: Record<string, number>) {
 
 it.each(['a', 'c'])('refuses appends until the disk of %s has space again', async (member) => {
   const used = { a: 0, b: 0, c: 0, [member]: 79 };
-  const { append, propose } = guarded(used);
+  const { append, propose } = createGuard(used);
   await expect(append()).rejects.toThrow(`the disk of the member ${member} is nearly full`);
   used[member] = 77;
   await append();
@@ -31,7 +31,7 @@ it.each(['a', 'c'])('refuses appends until the disk of %s has space again', asyn
 });
 
 it('counts in-flight appends against the free disk space', async () => {
-  const { append, propose } = guarded({ a: 0, b: 73 });
+  const { append, propose } = createGuard({ a: 0, b: 73 });
   await Promise.allSettled(Array.from({ length: 9 }, append));
   expect(propose).toHaveBeenCalledTimes(3);
 });

@@ -16,24 +16,24 @@ class Volume {
   delay: () => unknown = () => {};
   files = Embedded.memorySegmentFiles();
   readonly #durable = new Map<string, Uint8Array>();
-  #run = 0;
+  #incarnation = 0;
 
   /** Opens the files for one incarnation of a member. */
   open(): Embedded.SegmentFiles {
-    const run = this.#run;
-    const made = async <Result>(call: Call, name: string, work: () => Promise<Result>): Promise<Result> => {
+    const incarnation = this.#incarnation;
+    const perform = async <Result>(call: Call, name: string, work: () => Promise<Result>): Promise<Result> => {
       await this.delay();
-      if (run === this.#run) await this.before(call, name);
-      if (run !== this.#run) throw new Error('the machine has crashed');
+      if (incarnation === this.#incarnation) await this.before(call, name);
+      if (incarnation !== this.#incarnation) throw new Error('the machine has crashed');
       return work();
     };
     return {
-      list: () => made('list', '', () => this.files.list()),
-      read: (name, ...more) => made('read', name, () => this.files.read(name, ...more)),
-      write: (name, ...more) => made('write', name, () => this.files.write(name, ...more)),
-      truncate: (name, size) => made('truncate', name, () => this.files.truncate(name, size)),
-      remove: (name) => made('remove', name, () => this.files.remove(name)),
-      sync: (names) => made('sync', names.join(), () => this.#sync(names)),
+      list: () => perform('list', '', () => this.files.list()),
+      read: (name, ...more) => perform('read', name, () => this.files.read(name, ...more)),
+      write: (name, ...more) => perform('write', name, () => this.files.write(name, ...more)),
+      truncate: (name, size) => perform('truncate', name, () => this.files.truncate(name, size)),
+      remove: (name) => perform('remove', name, () => this.files.remove(name)),
+      sync: (names) => perform('sync', names.join(), () => this.#sync(names)),
     };
   }
 
@@ -45,7 +45,7 @@ class Volume {
 
   /** Makes all further file operations of the current incarnation fail. */
   halt(): void {
-    this.#run++;
+    this.#incarnation++;
     this.before = () => {};
   }
 

@@ -1,7 +1,7 @@
 import { Aggregate, type AggregateOptions, type StreamEngine, type Streams } from '../../../../src/entries/stream.js';
 import type { World } from '../world.js';
 
-export interface Moved {
+export interface BalanceChanged {
   readonly by: number;
 }
 
@@ -9,10 +9,14 @@ export interface Account {
   balance: number;
 }
 
-export const accountsIn = (streams: Streams) => streams.stream<Moved>('accounts', { versioned: true, partitions: 4 });
+export const accountsIn = (streams: Streams) =>
+  streams.stream<BalanceChanged>('accounts', { versioned: true, partitions: 4 });
 
 /** A bank account aggregate. A command is a list of amounts, and `evolve` mutates the state in place. */
-export function bankOf(streams: Streams, more: Partial<AggregateOptions<Account, readonly number[], Moved>> = {}) {
+export function bankOf(
+  streams: Streams,
+  more: Partial<AggregateOptions<Account, readonly number[], BalanceChanged>> = {},
+) {
   return new Aggregate(accountsIn(streams), {
     initial: (): Account => ({ balance: 0 }),
     decide(amounts: readonly number[], { balance }) {
@@ -28,10 +32,10 @@ export function bankOf(streams: Streams, more: Partial<AggregateOptions<Account,
 }
 
 /** Opens streams that count the records read by key. `take` returns the count and resets it. */
-export function counting(world: World): { readonly streams: Streams; readonly take: () => number } {
+export function withReadCounter(world: World): { readonly streams: Streams; readonly take: () => number } {
   let count = 0;
-  const readKey: StreamEngine['readKey'] = async (stream, place) => {
-    const page = await world.engine.readKey(stream, place);
+  const readKey: StreamEngine['readKey'] = async (stream, request) => {
+    const page = await world.engine.readKey(stream, request);
     count += page.records.length;
     return page;
   };

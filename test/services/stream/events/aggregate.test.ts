@@ -3,9 +3,9 @@ import { deferred } from '../../../../src/base/waiting/index.js';
 import { Aggregate, type StreamEngine } from '../../../../src/entries/stream.js';
 import { toArray } from '../../../support/to-array.js';
 import { catchWarnings } from '../../../support/warnings.js';
-import { away, never, range } from '../../jobs/world.js';
+import { unavailable, never, range } from '../../jobs/world.js';
 import { dataIn, World } from '../world.js';
-import { accountsIn, bankOf, type Account, type Moved } from './accounts.js';
+import { accountsIn, bankOf, type Account, type BalanceChanged } from './accounts.js';
 
 describe('an aggregate', () => {
   it('infers literal event types from the stream', () => {
@@ -29,7 +29,7 @@ describe('an aggregate', () => {
     expect(await world.end(bank.load('a'))).toMatchObject({ state: { balance: 0 }, version: 0 });
     const result = await world.end(bank.execute('a', [5, -2], { headers: { user: 'ann' } }));
     expectTypeOf(result.state).toEqualTypeOf<Account>();
-    expectTypeOf(result.events).toEqualTypeOf<readonly Moved[]>();
+    expectTypeOf(result.events).toEqualTypeOf<readonly BalanceChanged[]>();
     expectTypeOf(result.position).toEqualTypeOf<string>();
     const { events, isRepeat, ...rest } = result;
     expect([events, isRepeat]).toEqual([[{ by: 5 }, { by: -2 }], false]);
@@ -41,7 +41,7 @@ describe('an aggregate', () => {
   });
 
   it.each([
-    ['decide throws', { decide: () => JSON.parse('{') as Moved }, SyntaxError],
+    ['decide throws', { decide: () => JSON.parse('{') as BalanceChanged }, SyntaxError],
     ['decide returns nothing', { decide: () => undefined as never }, 'the result of decide is undefined'],
     ['decide returns null', { decide: () => null as never }, 'the result of decide is null'],
     ['evolve rejects', { evolve: () => Promise.reject(new Error('a bug')) as never }, 'not a promise'],
@@ -236,10 +236,10 @@ describe('a command with an id', () => {
 });
 
 describe('a lost append response', () => {
-  const losing = (world: World, isLost: () => boolean): StreamEngine['append'] => {
+  const dropResponses = (world: World, isLost: () => boolean): StreamEngine['append'] => {
     return async (stream, appends) => {
       const answers = await world.engine.append(stream, appends);
-      if (isLost()) throw away();
+      if (isLost()) throw unavailable();
       return answers;
     };
   };
@@ -248,7 +248,7 @@ describe('a lost append response', () => {
     const world = new World();
     const rival = bankOf(world.open());
     let answers = 0;
-    const append = losing(world, () => answers++ === 0 && (void rival.execute('a', [10]), true));
+    const append = dropResponses(world, () => answers++ === 0 && (void rival.execute('a', [10]), true));
     const bank = bankOf(world.open({ append }));
     expect(await world.end(bank.execute('a', [1]))).toMatchObject({ state: { balance: 1 }, version: 1 });
     expect((await world.end(bank.load('a'))).state).toEqual({ balance: 11 });
@@ -257,7 +257,7 @@ describe('a lost append response', () => {
   it('reports outcome `unknown`, and detects a retry with the same id as a duplicate', async () => {
     const world = new World();
     let isAway = true;
-    const bank = bankOf(world.open({ append: losing(world, () => isAway) }));
+    const bank = bankOf(world.open({ append: dropResponses(world, () => isAway) }));
     await expect(world.end(bank.execute('a', [1], { id: 'c' }), 1000)).rejects.toMatchObject({ outcome: 'unknown' });
     isAway = false;
     expect(await world.end(bank.execute('a', [1], { id: 'c' }))).toMatchObject({ isRepeat: true, version: 1 });
@@ -265,7 +265,7 @@ describe('a lost append response', () => {
 
   it('reports outcome `unknown` if the outage outlasts the deduplication window', async () => {
     const world = new World();
-    const append = losing(world, () => world.clock.now() < 130_000);
+    const append = dropResponses(world, () => world.clock.now() < 130_000);
     const bank = bankOf(world.open({ append }, { timeoutMs: Infinity }));
     const error = { code: 'conflict', outcome: 'unknown' };
     await expect(world.end(bank.execute('a', [1]), 1000)).rejects.toMatchObject(error);
@@ -285,7 +285,7 @@ describe('a command in a transaction', () => {
   const query = () => [];
 
   /** Routes calls with `query` to the `inside` engine, to simulate uncommitted writes. */
-  function transacting(world: World, inside: World): Partial<StreamEngine> {
+  function fakeTransactions(world: World, inside: World): Partial<StreamEngine> {
     const engineOf = (options?: { query?: unknown }) => (options?.query === query ? inside : world).engine;
     return {
       caps: { ...world.engine.caps, transactions: true },
@@ -298,7 +298,9 @@ describe('a command in a transaction', () => {
   it('sees earlier commands of the same transaction, and stores no snapshot', async () => {
     const [world, inside] = [new World(), new World()];
     const store = { get: never, set: never, delete: never };
-    const bank = bankOf(world.open(transacting(world, inside)), { snapshots: { store, schemaVersion: 1, every: 1 } });
+    const bank = bankOf(world.open(fakeTransactions(world, inside)), {
+      snapshots: { store, schemaVersion: 1, every: 1 },
+    });
     await bank.execute('a', [5], { query });
     const result = await bank.execute('a', [-5], { query });
     expectTypeOf(result.position).toEqualTypeOf<null>();
@@ -346,7 +348,7 @@ describe('Aggregate.erase', () => {
 
   it("rejects if the key's snapshot cannot be deleted", async () => {
     const world = new World();
-    const store = { get: () => null, set: () => {}, delete: () => Promise.reject(away('failed')) };
+    const store = { get: () => null, set: () => {}, delete: () => Promise.reject(unavailable('failed')) };
     const bank = bankOf(world.open(), { snapshots: { store, schemaVersion: 1 } });
     await expect(world.end(bank.erase('a'))).rejects.toMatchObject({ code: 'unavailable', outcome: 'unknown' });
   });

@@ -3,11 +3,11 @@ import { describe, expect, it } from 'vitest';
 import { deferred } from '../../../../src/base/waiting/index.js';
 import { sqliteDatabase } from '../../../../src/entries/sql.js';
 import { FinalError, openMemoryProjection, Projection, type StreamEngine } from '../../../../src/entries/stream.js';
-import { away, range } from '../../jobs/world.js';
+import { unavailable, range } from '../../jobs/world.js';
 import { World } from '../world.js';
-import { accountsIn, bankOf, type Moved } from './accounts.js';
+import { accountsIn, bankOf, type BalanceChanged } from './accounts.js';
 
-const SUM = { initial: () => 0, evolve: (sum: number, { by }: Moved) => sum + by };
+const SUM = { initial: () => 0, evolve: (sum: number, { by }: BalanceChanged) => sum + by };
 const ones = (count: number) => range(count).map((at) => ({ key: `k${at % 7}`, data: { by: 1 } }));
 
 describe('an in-memory projection', () => {
@@ -29,7 +29,7 @@ describe('an in-memory projection', () => {
     const projection = await world.end(openMemoryProjection(accountsIn(world.open(changes, { pollMs: 1e9 })), SUM));
     expect(await world.end(projection.waitFor((await world.end(bank.load('a'))).position))).toBe(0);
     expect(await world.end(projection.waitFor((await world.end(bank.execute('a', [2]))).position))).toBe(2);
-    changes.read = () => Promise.reject(away());
+    changes.read = () => Promise.reject(unavailable());
     const { position } = await world.end(bank.execute('a', [3]));
     await expect(world.end(projection.waitFor(position, { timeoutMs: 500 }))).rejects.toMatchObject({
       code: 'timeout',
@@ -165,7 +165,7 @@ describe('a durable projection', () => {
   it('does not fall back to a stuck older version while the newer version is stopped', async () => {
     const world = new World();
     const totals = totalsIn(world);
-    await world.end(totals.run(1, () => Promise.reject(away())).then(() => totals.untilReady(1)));
+    await world.end(totals.run(1, () => Promise.reject(unavailable())).then(() => totals.untilReady(1)));
     const second = await world.end(totals.run(2, () => {}));
     await world.end(totals.waitFor((await world.end(accountsIn(world.open()).append(ones(5)))).position));
     await world.end(second.close());
@@ -193,7 +193,7 @@ describe('a durable projection', () => {
     await world.end(stream.append(ones(3)));
     const totals = new Projection(stream, 'totals');
     await world.end(
-      totals.run(1, ({ offset }) => seen.push(offset) <= 4 && Promise.reject(away()), {
+      totals.run(1, ({ offset }) => seen.push(offset) <= 4 && Promise.reject(unavailable()), {
         concurrency: 1,
         backoffMs: 10,
       }),
@@ -204,7 +204,7 @@ describe('a durable projection', () => {
 
   it('becomes ready after an outage', async () => {
     const world = new World();
-    const changes: Partial<StreamEngine> = { append: () => Promise.reject(away()) };
+    const changes: Partial<StreamEngine> = { append: () => Promise.reject(unavailable()) };
     const totals = new Projection(accountsIn(world.open(changes)), 'totals');
     await world.end(totals.run(1, () => {}));
     await world.run(40_000);
@@ -259,7 +259,7 @@ describe('a durable projection', () => {
   it('reports a failure to store the ready marker to its own `onError`', async () => {
     const world = new World();
     const totals = new Projection(
-      accountsIn(world.open({ append: () => Promise.reject(away()) }, { timeoutMs: 100 })),
+      accountsIn(world.open({ append: () => Promise.reject(unavailable()) }, { timeoutMs: 100 })),
       'totals',
     );
     const reported = deferred<unknown>();

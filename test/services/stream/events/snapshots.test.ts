@@ -6,26 +6,26 @@ import { StateCopy } from '../../../../src/services/stream/events/state-copy.js'
 import { parseState, serializeState } from '../../../../src/services/stream/events/state-text.js';
 import { never, range } from '../../jobs/world.js';
 import { World } from '../world.js';
-import { accountsIn, bankOf, counting } from './accounts.js';
+import { accountsIn, bankOf, withReadCounter } from './accounts.js';
 
-const TEN = range(10).map(() => 1);
+const TEN_DEPOSITS = range(10).map(() => 1);
 
 /** A key with ten events, and its snapshot. */
-async function prepared() {
+async function withSnapshot() {
   const world = new World();
   const store = new Map<string, string>();
   const snapshots = { store, schemaVersion: 1, every: 10 };
   const bank = bankOf(world.open(), { snapshots });
-  await world.end(bank.execute('a', TEN));
+  await world.end(bank.execute('a', TEN_DEPOSITS));
   return { world, store, snapshots, bank };
 }
 
 describe('aggregate snapshots', () => {
   it('caches states in memory up to `cacheBytes`, to avoid rereading events', async () => {
     const world = new World();
-    const { streams, take } = counting(world);
+    const { streams, take } = withReadCounter(world);
     const bank = bankOf(streams, { cacheBytes: 800 });
-    for (const key of ['a', 'b', 'c']) await world.end(bank.execute(key, TEN));
+    for (const key of ['a', 'b', 'c']) await world.end(bank.execute(key, TEN_DEPOSITS));
     const readFor = async (key: string) => (await world.end(bank.load(key)), take());
     const counts = [];
     for (const key of 'cbabc') counts.push(await readFor(key));
@@ -37,7 +37,7 @@ describe('aggregate snapshots', () => {
     const snapshots = { store: storeSnapshots(world.store), schemaVersion: 1, every: 10 };
     const bank = bankOf(world.open(), { snapshots });
     for (let count = 0; count < 23; count++) await world.end(bank.execute('a', [1]));
-    const { streams, take } = counting(world);
+    const { streams, take } = withReadCounter(world);
     const other = bankOf(streams, { snapshots });
     expect((await world.end(other.load('a'))).state).toEqual({ balance: 23 });
     expect(take()).toBe(4);
@@ -53,7 +53,7 @@ describe('aggregate snapshots', () => {
     ['in a store that fails', () => Promise.reject(new Error('down')), ['other']],
     ['in a store that hangs', never, ['timeout']],
   ])('computes the correct state when the snapshot is %s', async (_, change, reports) => {
-    const { world, store, snapshots } = await prepared();
+    const { world, store, snapshots } = await withSnapshot();
     const faulty = { get: (key: string) => change(store.get(key)!), set: () => {}, delete: () => {} };
     const bank = bankOf(world.open(), { snapshots: { ...snapshots, store: faulty } });
     expect((await world.end(bank.execute('a', [1]))).state).toEqual({ balance: 11 });
@@ -61,7 +61,7 @@ describe('aggregate snapshots', () => {
   });
 
   it('ignores a snapshot whose state has different fields, even with the same `schemaVersion`', async () => {
-    const { world, snapshots } = await prepared();
+    const { world, snapshots } = await withSnapshot();
     const counts = new Aggregate(accountsIn(world.open()), {
       initial: () => ({ count: 0 }),
       decide: () => [],
@@ -79,7 +79,7 @@ describe('aggregate snapshots', () => {
   });
 
   it('ignores a snapshot from another `schemaVersion` or another key', async () => {
-    const { world, store, snapshots, bank } = await prepared();
+    const { world, store, snapshots, bank } = await withSnapshot();
     await world.end(bank.execute('b', range(10)));
     store.set('accounts/b', store.get('accounts/a')!);
     expect((await world.end(bankOf(world.open(), { snapshots }).load('b'))).state).toEqual({ balance: 45 });
@@ -91,11 +91,11 @@ describe('aggregate snapshots', () => {
   });
 
   it('supports rolling back and redeploying a release with a new `schemaVersion`', async () => {
-    const { world, snapshots } = await prepared();
+    const { world, snapshots } = await withSnapshot();
     const newer = { initial: () => ({ balance: 100 }), snapshots: { ...snapshots, schemaVersion: 2 } };
     const balances = [];
     for (const release of [newer, { snapshots }, newer])
-      balances.push((await world.end(bankOf(world.open(), release).execute('a', TEN))).state.balance);
+      balances.push((await world.end(bankOf(world.open(), release).execute('a', TEN_DEPOSITS))).state.balance);
     expect(balances).toEqual([120, 30, 140]);
     expect(world.reports).toEqual([]);
   });
@@ -105,7 +105,7 @@ describe('aggregate snapshots', () => {
     async (count) => {
       forgetWarnings();
       using warning = vi.spyOn(process, 'emitWarning').mockReturnValue();
-      const { world, snapshots, bank } = await prepared();
+      const { world, snapshots, bank } = await withSnapshot();
       const stream = accountsIn(world.open());
       const ids = [];
       for await (const { id } of stream.readKey('a')) ids.push(id);
@@ -120,7 +120,7 @@ describe('aggregate snapshots', () => {
   );
 
   it('reports and ignores a snapshot of events that the server has lost', async () => {
-    const { world, snapshots } = await prepared();
+    const { world, snapshots } = await withSnapshot();
     const restored = new World();
     await restored.engine.open((await world.engine.list())[0] as never);
     await restored.end(bankOf(restored.open()).execute('a', range(10)));
@@ -149,16 +149,16 @@ describe('aggregate snapshots', () => {
 
   it('does not evict cached states for a snapshot larger than `cacheBytes`', async () => {
     const world = new World();
-    const { streams, take } = counting(world);
+    const { streams, take } = withReadCounter(world);
     const bank = bankOf(streams, { cacheBytes: 500 });
-    await world.end(bank.execute('a', TEN));
-    await world.end(bank.execute('b', TEN, { id: 'x'.repeat(250) }));
+    await world.end(bank.execute('a', TEN_DEPOSITS));
+    await world.end(bank.execute('b', TEN_DEPOSITS, { id: 'x'.repeat(250) }));
     await world.end(bank.load('a'));
     expect(take()).toBe(1);
   });
 
   it('ignores a snapshot in a newer format', async () => {
-    const { world, store, snapshots } = await prepared();
+    const { world, store, snapshots } = await withSnapshot();
     const body = JSON.stringify({ format: 2, schemaVersion: 1, snapshot: {} });
     store.set('accounts/a', `${crc32(Buffer.from(body))} ${body}`);
     expect((await world.end(bankOf(world.open(), { snapshots }).load('a'))).state).toEqual({ balance: 10 });

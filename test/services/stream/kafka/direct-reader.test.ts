@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { committedMessagesOf, nextOffsetOf } from '../../../../src/services/stream/kafka/cluster.js';
 import { range } from '../../jobs/world.js';
 import { test } from './engine-fixtures.js';
-import { refusal, type FakeKafka } from './fake-kafka.js';
+import { protocolError, type FakeKafka } from './fake-kafka.js';
 
 /** Three partitions, each with `count` records. */
 function fill(kafka: FakeKafka, count = 3, topic = 'orders') {
@@ -69,14 +69,15 @@ test("finds a partition's new leader while another partition is leaderless", asy
   fill(world.kafka);
   await offsetsOf(world.orders.read());
   world.kafka.cluster.leaders = [-1, 2, 1];
-  for (const call of ['fetchTopicMetadata', 'fetchTopicOffsets']) world.failOnce(call, refusal('LEADER_NOT_AVAILABLE'));
+  for (const call of ['fetchTopicMetadata', 'fetchTopicOffsets'])
+    world.failOnce(call, protocolError('LEADER_NOT_AVAILABLE'));
   world.kafka.calls.length = 0;
   expect(await offsetsOf(world.orders.read({ partition: 1 }))).toEqual([0, 1, 2]);
   expect([world.kafka.callsOf('fetchTopicMetadata').length, world.kafka.callsOf('fetchTopicOffsets')]).toEqual([1, []]);
 });
 
 /** Builds a fetch response. Each letter is a record from that producer, and a capital letter ends its transaction. */
-function fetched(letters: string, lastOffsetDelta = 0) {
+function fetchResponse(letters: string, lastOffsetDelta = 0) {
   const messages = Array.from(letters, (letter, at) => ({
     offset: `${10 + at}`,
     timestamp: '0',
@@ -95,10 +96,10 @@ it('omits aborted records, even if a fetch starts inside two transactions', () =
     { producerId: 'b', firstOffset: '2' },
   ];
   const from = (first: number) =>
-    committedMessagesOf({ ...fetched('bacABaAa'), abortedTransactions }, first).map(({ offset }) => +offset);
+    committedMessagesOf({ ...fetchResponse('bacABaAa'), abortedTransactions }, first).map(({ offset }) => +offset);
   expect([from(10), from(13)]).toEqual([[12, 15], [15]]);
 });
 
 it('advances past a batch whose last records were compacted', () => {
-  expect([nextOffsetOf(fetched('ab', 3), 10), nextOffsetOf(fetched('ab'), 20)]).toEqual([15, 21]);
+  expect([nextOffsetOf(fetchResponse('ab', 3), 10), nextOffsetOf(fetchResponse('ab'), 20)]).toEqual([15, 21]);
 });

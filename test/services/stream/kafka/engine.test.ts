@@ -3,7 +3,7 @@ import { ClosedError } from '../../../../src/entries/core.js';
 import type { Stream, StreamRecord } from '../../../../src/entries/stream.js';
 import { kafkaStreams } from '../../../../src/entries/stream/kafka.js';
 import { infoOf } from '../samples.js';
-import { refusal } from './fake-kafka.js';
+import { protocolError } from './fake-kafka.js';
 import { test } from './engine-fixtures.js';
 
 async function dataOf(records: AsyncIterable<StreamRecord>): Promise<unknown[]> {
@@ -42,7 +42,7 @@ describe('Kafka topics', () => {
   });
 
   test('names the missing permission when topic creation is denied', async (world) => {
-    const errors = [refusal('TOPIC_AUTHORIZATION_FAILED')];
+    const errors = [protocolError('TOPIC_AUTHORIZATION_FAILED')];
     world.failOnce('createTopics', Object.assign(new Error('Topic creation errors'), { errors }));
     await expect(world.append(1)).rejects.toEqual(withCode('unauthorized', /TOPIC_AUTH/));
   });
@@ -134,7 +134,7 @@ describe('Kafka topics', () => {
 describe('appending to Kafka', () => {
   test('creates a new idempotent producer after a failed send', async (world) => {
     await world.append(1);
-    world.failOnce('send', refusal('NOT_ENOUGH_REPLICAS'));
+    world.failOnce('send', protocolError('NOT_ENOUGH_REPLICAS'));
     await world.append(2);
     expect(world.kafka.callsOf('producer')).toMatchObject([{ idempotent: true }, { idempotent: true }]);
     expect(await dataOf(world.orders.read())).toEqual([1, 2]);
@@ -164,7 +164,7 @@ describe('appending to Kafka', () => {
 
   test('falls back to a non-idempotent producer if the cluster denies a producer id', async (world) => {
     await world.orders.status();
-    world.failOnce('connect', refusal('CLUSTER_AUTHORIZATION_FAILED'));
+    world.failOnce('connect', protocolError('CLUSTER_AUTHORIZATION_FAILED'));
     await world.append(1);
     expect(world.kafka.callsOf('producer')).toMatchObject(
       [true, false].map((idempotent) => ({ idempotent, allowAutoTopicCreation: false })),
@@ -253,7 +253,7 @@ describe('a Kafka group member', () => {
     consumer.emit('rebalancing');
     expect([first.releasing.aborted, first.signal.aborted]).toEqual([true, false]);
     await first.commit(1);
-    world.failOnce('commitOffsets', refusal('ILLEGAL_GENERATION'));
+    world.failOnce('commitOffsets', protocolError('ILLEGAL_GENERATION'));
     const committing = first.commit(2);
     await world.wait(10);
     consumer.assign([0]);
@@ -486,7 +486,7 @@ describe('a Kafka consumer group', () => {
   ] as const)
     test(`fails a seek on ${type}, and leaves no temporary member behind`, async (world) => {
       await world.orders.status();
-      world.failOnce(call, refusal(type));
+      world.failOnce(call, protocolError(type));
       await expect(world.streams.engine.groups.seek(infoOf(1), 'g', new Map([[0, 0]]))).rejects.toEqual(withCode(code));
       expect(world.kafka.membersOf('orders.g')).toEqual([]);
     });

@@ -4,7 +4,7 @@ import type * as Kafka from '../../../../src/entries/stream/kafka.js';
 import { FakeCluster } from './fake-cluster.js';
 
 /** The error that kafkajs throws for a protocol error code. */
-export function refusal(type: string): Error {
+export function protocolError(type: string): Error {
   return Object.assign(new Error(`the broker says ${type}`), { name: 'KafkaJSProtocolError', type });
 }
 
@@ -47,7 +47,7 @@ export class FakeKafka implements Kafka.KafkaClient {
 
   partitionsOf(topic: string): Partition[] {
     const partitions = this.topics.get(topic);
-    if (partitions === undefined) throw refusal('UNKNOWN_TOPIC_OR_PARTITION');
+    if (partitions === undefined) throw protocolError('UNKNOWN_TOPIC_OR_PARTITION');
     return partitions;
   }
 
@@ -57,15 +57,15 @@ export class FakeKafka implements Kafka.KafkaClient {
   }
 
   admin(): Kafka.KafkaAdmin {
-    const each = <Result>(topic: string, answer: (of: Partition, partition: number) => Result) =>
-      this.partitionsOf(topic).map((of, partition) => ({ partition, ...answer(of, partition) }));
+    const each = <Result>(topic: string, answer: (log: Partition, partition: number) => Result) =>
+      this.partitionsOf(topic).map((log, partition) => ({ partition, ...answer(log, partition) }));
     return this.connection<Kafka.KafkaAdmin>({
       fetchTopicMetadata: async (options) => ({
         topics: (options?.topics ?? [...this.topics.keys()]).map((name) => ({ name, partitions: each(name, () => 0) })),
       }),
       fetchTopicOffsets: async (topic) => each(topic, ({ start, end }) => ({ low: `${start}`, high: `${end}` })),
       fetchTopicOffsetsByTimestamp: async (topic, time) =>
-        each(topic, (of) => ({ offset: of.messages.find((one) => +one.timestamp >= time)?.offset ?? `${of.end}` })),
+        each(topic, (log) => ({ offset: log.messages.find((one) => +one.timestamp >= time)?.offset ?? `${log.end}` })),
       fetchOffsets: async ({ groupId, topics }) => [
         {
           partitions: each(topics[0]!, (_, at) => this.offsets.get(groupId)?.get(at) ?? { offset: '-1', metadata: '' }),
@@ -81,7 +81,7 @@ export class FakeKafka implements Kafka.KafkaClient {
       deleteGroups: async ([id]) => {
         const type = this.membersOf(id!).length > 0 ? 'NON_EMPTY_GROUP' : 'GROUP_ID_NOT_FOUND';
         if (type === 'GROUP_ID_NOT_FOUND' && this.offsets.delete(id!)) return;
-        throw Object.assign(new Error('Error in DeleteGroups'), { groups: [{ error: refusal(type) }] });
+        throw Object.assign(new Error('Error in DeleteGroups'), { groups: [{ error: protocolError(type) }] });
       },
     });
   }
@@ -117,7 +117,7 @@ export class FakeKafka implements Kafka.KafkaClient {
       if (!(isConnected = to)) onEnd();
     };
     const all = { connect: () => set(true), disconnect: () => set(false), ...methods };
-    const noted = Object.entries(all as Record<string, (...values: unknown[]) => Promise<never>>).map(
+    const recorded = Object.entries(all as Record<string, (...values: unknown[]) => Promise<never>>).map(
       ([name, call]) => [
         name,
         (...values: unknown[]) => {
@@ -128,7 +128,7 @@ export class FakeKafka implements Kafka.KafkaClient {
         },
       ],
     );
-    return Object.fromEntries(noted) as Client;
+    return Object.fromEntries(recorded) as Client;
   }
 }
 
@@ -188,11 +188,11 @@ class FakeConsumer {
     const messages = all.filter(({ offset }) => from <= +offset && +offset < next);
     if (messages.length > 0) void this.#eachBatch({ batch: { partition, messages } });
     const [firstOffset, lastOffset] = [messages[0]?.offset ?? `${next - 1}`, `${next - 1}`];
-    this.#positions.set(partition, this.#positions.get(partition) === position ? next : this.#at(partition));
+    this.#positions.set(partition, this.#positions.get(partition) === position ? next : this.#positionOf(partition));
     this.emit('end_batch_process', { partition, firstOffset, lastOffset, highWatermark: `${end}` });
   }
 
-  #at(partition: number): number {
+  #positionOf(partition: number): number {
     return this.#positions.get(partition) ?? 0;
   }
 
@@ -202,7 +202,7 @@ class FakeConsumer {
     if (this.isCut || this.#isRebalancing) return;
     this.emit('heartbeat');
     for (const partition of this.kafka.topics.get(this.#topic)?.keys() ?? [])
-      if (!this.#paused.has(partition)) this.deliver(partition, this.#at(partition));
+      if (!this.#paused.has(partition)) this.deliver(partition, this.#positionOf(partition));
   }
 }
 

@@ -5,7 +5,7 @@ import { Topics } from '../../../../src/services/stream/kafka/topics.js';
 import { drive } from '../../jobs/drive.js';
 import { range } from '../../jobs/world.js';
 import { infoOf } from '../samples.js';
-import { FakeKafka, refusal } from './fake-kafka.js';
+import { FakeKafka, protocolError } from './fake-kafka.js';
 
 /** Three partitions, each with `count` records. */
 function open(count = 3, bytes = 1) {
@@ -69,7 +69,7 @@ it('seeks and resumes every active partition after a rejoin', async () => {
 it.each(['subscribe', 'seek'])('fails a read if %s fails, and replaces the consumer', async (call) => {
   const { kafka, read } = open();
   kafka.instead.set(call, () => {
-    throw refusal('GROUP_AUTHORIZATION_FAILED');
+    throw protocolError('GROUP_AUTHORIZATION_FAILED');
   });
   await expect(read(0)).rejects.toMatchObject({ code: 'unauthorized' });
   expect((await read(0)).records).toHaveLength(3);

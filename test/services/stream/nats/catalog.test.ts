@@ -1,20 +1,20 @@
 import { expect, it, vi } from 'vitest';
-import { away } from '../../jobs/world.js';
-import { answer, beforeNext, opened } from './fixtures.js';
+import { unavailable } from '../../jobs/world.js';
+import { jetStreamError, beforeNext, openFakeEngine } from './fixtures.js';
 
 const UNLIMITED = { max_bytes: -1, max_msgs: -1, max_msgs_per_subject: -1 };
 
 it.each([{ subjects: ['p.stream.s.0', 'other'] }, { no_ack: true }, { duplicate_window: 120e9 - 1 }])(
   'rejects a JetStream partition configured with %j',
   async (setting) => {
-    const { bench, first } = await opened();
+    const { bench, first } = await openFakeEngine();
     Object.assign(first.config, setting);
     await expect(bench.open()).rejects.toMatchObject({ code: 'not-supported' });
   },
 );
 
 it.each(['max_age', ...Object.keys(UNLIMITED)])('rejects a versioned partition that has a %s limit', async (limit) => {
-  const { bench, first } = await opened({ versioned: true });
+  const { bench, first } = await openFakeEngine({ versioned: true });
   Object.assign(first.config, UNLIMITED);
   await bench.open();
   Object.assign(first.config, { [limit]: 1 });
@@ -22,7 +22,7 @@ it.each(['max_age', ...Object.keys(UNLIMITED)])('rejects a versioned partition t
 });
 
 it('warns about too few replicas and in-memory storage', async () => {
-  const { bench, first, warn } = await opened({}, 3);
+  const { bench, first, warn } = await openFakeEngine({}, 3);
   Object.assign(first.config, { num_replicas: 2, storage: 'memory' });
   await bench.open();
   expect(warn.mock.calls).toEqual([[expect.stringContaining('2 of 3')], [expect.stringContaining('memory')]]);
@@ -33,21 +33,21 @@ it.each([
   [{ maxAgeMs: 8e12 + 1 }, 0],
   [{ maxAgeMs: 5, versioned: true }, 0],
 ])('maps %j to a JetStream max_age of %d', async (definition, nanos) => {
-  expect((await opened(definition)).first.config.max_age).toBe(nanos);
+  expect((await openFakeEngine(definition)).first.config.max_age).toBe(nanos);
 });
 
 it('creates each partition exactly once, even across several batches', async () => {
-  const { bench, admin } = await opened();
+  const { bench, admin } = await openFakeEngine();
   const add = vi.spyOn(admin, 'add');
   await bench.open({ name: 'wide', partitions: 33 });
   expect(add).toHaveBeenCalledTimes(33);
 });
 
 it.each([
-  [answer(10_027), 'stream-full'],
-  [away(), 'unavailable'],
+  [jetStreamError(10_027), 'stream-full'],
+  [unavailable(), 'unavailable'],
 ])('a creation that hits %s fails with %s, and the next open completes it', async (error, code) => {
-  const { bench, engine, admin, stream } = await opened();
+  const { bench, engine, admin, stream } = await openFakeEngine();
   vi.spyOn(admin, 'add').mockRejectedValueOnce(error);
   await expect(bench.open({ name: 't', id: 'begun' })).rejects.toMatchObject({ code });
   expect(await engine.list()).toEqual([stream]);
@@ -55,13 +55,13 @@ it.each([
 });
 
 it('accepts a partition that another process has just created', async () => {
-  const { bench, admin } = await opened();
-  beforeNext(admin, 'add', () => bench.open({ name: 't' }).then(() => Promise.reject(answer(10_058))));
+  const { bench, admin } = await openFakeEngine();
+  beforeNext(admin, 'add', () => bench.open({ name: 't' }).then(() => Promise.reject(jetStreamError(10_058))));
   expect(await bench.open({ name: 't', id: 'mine' })).toMatchObject({ id: 'mine' });
 });
 
 it('leaves no partitions behind when a stream is deleted during its creation', async () => {
-  const { bench, engine, admin, fake } = await opened();
+  const { bench, engine, admin, fake } = await openFakeEngine();
   beforeNext(admin, 'add', async () => {
     await engine.delete(await bench.open({ name: 't' }));
     await bench.open({ name: 't', id: 'new' });
@@ -71,8 +71,8 @@ it('leaves no partitions behind when a stream is deleted during its creation', a
 });
 
 it('finishes a failed deletion before reusing the stream name', async () => {
-  const { bench, engine, admin, fake, stream } = await opened();
-  vi.spyOn(admin, 'delete').mockRejectedValueOnce(away());
+  const { bench, engine, admin, fake, stream } = await openFakeEngine();
+  vi.spyOn(admin, 'delete').mockRejectedValueOnce(unavailable());
   await expect(engine.delete(stream)).rejects.toThrow('no route');
   expect(await engine.list()).toEqual([]);
   await bench.open({ id: 'new' });
@@ -80,42 +80,42 @@ it('finishes a failed deletion before reusing the stream name', async () => {
 });
 
 it('gives a new id to a stream that has lost all partitions', async () => {
-  const { bench, fake } = await opened();
+  const { bench, fake } = await openFakeEngine();
   fake.streams.clear();
   expect(await bench.open({ id: 'new' })).toMatchObject({ id: 'new' });
 });
 
 it('does not mistake a deletion during `open` for damage', async () => {
-  const { bench, engine, admin, stream } = await opened();
+  const { bench, engine, admin, stream } = await openFakeEngine();
   beforeNext(admin, 'info', () => engine.delete(stream));
   expect(await bench.open({ id: 'new' })).toMatchObject({ id: 'new' });
 });
 
 it('keeps a stream whose partitions have no leader', async () => {
-  const { bench, engine, admin, stream } = await opened();
-  vi.spyOn(admin, 'info').mockRejectedValue(answer(10_059));
+  const { bench, engine, admin, stream } = await openFakeEngine();
+  vi.spyOn(admin, 'info').mockRejectedValue(jetStreamError(10_059));
   await expect(bench.open()).rejects.toThrow('error 10059');
   expect(await engine.list()).toEqual([stream]);
 });
 
 it('does not mistake a store failure for a lost race', async () => {
-  const { bench, store } = await opened();
-  vi.spyOn(store, 'put').mockRejectedValueOnce(away());
+  const { bench, store } = await openFakeEngine();
+  vi.spyOn(store, 'put').mockRejectedValueOnce(unavailable());
   await expect(bench.open({ maxBytes: 9000 })).rejects.toThrow('no route');
 });
 
 it('rejects a catalog entry that is not JSON', async () => {
-  const { bench, store } = await opened();
+  const { bench, store } = await openFakeEngine();
   await store.put('streams/s', '{');
   await expect(bench.open()).rejects.toMatchObject({ code: 'state-damaged' });
 });
 
 it.each([true, false])('sets deny_purge only on versioned streams (versioned: %s)', async (versioned) => {
-  expect((await opened({ versioned })).first.config.deny_purge).toBe(versioned);
+  expect((await openFakeEngine({ versioned })).first.config.deny_purge).toBe(versioned);
 });
 
 it('warns about a versioned stream without deny_purge, and leaves the setting unchanged', async () => {
-  const { engine, stream, first, warn } = await opened({ versioned: true });
+  const { engine, stream, first, warn } = await openFakeEngine({ versioned: true });
   first.config.deny_purge = false;
   await engine.open(stream);
   expect(warn).toHaveBeenCalledWith(expect.stringContaining('deny_purge'));
@@ -123,7 +123,7 @@ it('warns about a versioned stream without deny_purge, and leaves the setting un
 });
 
 it("rejects appends once an operator's max_msgs limit has dropped events", async () => {
-  const { bench, stream, first } = await opened({ versioned: true });
+  const { bench, stream, first } = await openFakeEngine({ versioned: true });
   first.config.max_msgs = 2;
   for (const id of 'abc') await bench.append(stream, [{ id, key: id }]);
   first.messages.shift();

@@ -13,7 +13,7 @@ import { toArray } from '../../../support/to-array.js';
 import { until } from '../../../support/until.js';
 import { runCases } from '../../../tools/testing/conformance/run-cases.js';
 import { overlay } from '../world.js';
-import { bare, nameOf, open, urlOf } from './setup.js';
+import { connectRawClient, nameOf, open, urlOf } from './setup.js';
 
 describe.runIf(isInstalled('nats'))('streams on a NATS cluster', () => {
   let cluster: Awaited<ReturnType<typeof startNatsCluster>>;
@@ -66,7 +66,7 @@ describe.runIf(isInstalled('nats'))('streams on a NATS cluster', () => {
     const [plain, versioned] = [false, true].map((versioned) =>
       processes.map((streams) => streams.stream<string>(`killed-${versioned}`, { versioned })),
     ) as [Stream<string>[], Stream<string>[]];
-    const { connection, manager } = await bare(options().servers);
+    const { connection, manager } = await connectRawClient(options().servers);
     for (const [stream] of [plain, versioned]) {
       const name = nameOf(await stream!.status());
       await until(async () => {

@@ -13,14 +13,14 @@ import {
 } from '../../../../src/tools/testing/conformance/stream/fixture.js';
 import { runCases } from '../../../tools/testing/conformance/run-cases.js';
 import { drive } from '../../jobs/drive.js';
-import { away } from '../../jobs/world.js';
+import { unavailable } from '../../jobs/world.js';
 import { infoOf, recordOf } from '../samples.js';
 import { FakeJetStream } from './fake-jetstream.js';
-import { answer, beforeNext, opened } from './fixtures.js';
+import { jetStreamError, beforeNext, openFakeEngine } from './fixtures.js';
 
 const clock = new VirtualClock(0, 1.8e12);
 
-function place(replicas: number) {
+function createBackend(replicas: number) {
   const fake = new FakeJetStream(clock);
   const store = memoryStore({ clock });
   return {
@@ -30,12 +30,12 @@ function place(replicas: number) {
 }
 
 describe('streams on a fake JetStream', () => {
-  const cases = streamEngineCases({ place: () => place(1), clock });
+  const cases = streamEngineCases({ place: () => createBackend(1), clock });
   runCases(cases.map(({ name, run }) => ({ name, run: () => drive(clock, run(), 20) })));
 });
 
 it("reads one partition's bounds without querying the other partitions", async () => {
-  const { fake, open } = place(1);
+  const { fake, open } = createBackend(1);
   const engine = open();
   onTestFinished(() => engine.close());
   const info = await engine.open(infoOf());
@@ -46,20 +46,20 @@ it("reads one partition's bounds without querying the other partitions", async (
 
 describe.each([1, 3])('with %i replicas', (replicas) => {
   function setUp() {
-    const { fake, open } = place(replicas);
-    const bench = new StreamFixture(open(), open(), 's', { clock, timeoutMs: 0, partitions: 3 });
-    onTestFinished(() => bench.engine.close());
-    return { fake, bench, configs: () => Array.from(fake.streams.values(), ({ config }) => config) };
+    const { fake, open } = createBackend(replicas);
+    const fixture = new StreamFixture(open(), open(), 's', { clock, timeoutMs: 0, partitions: 3 });
+    onTestFinished(() => fixture.engine.close());
+    return { fake, bench: fixture, configs: () => Array.from(fake.streams.values(), ({ config }) => config) };
   }
 
   it('configures every partition with the replica count, duplicate window and latest max_age', async () => {
-    const { bench, configs } = setUp();
+    const { bench: fixture, configs } = setUp();
     for (const [maxAgeMs, nanos] of [
       [7_000_001, 7_000_001e6],
       [5, 120e9],
       [null, 0],
     ] as const) {
-      await bench.open({ maxAgeMs });
+      await fixture.open({ maxAgeMs });
       expect(configs()).toMatchObject(
         Array(3).fill({ num_replicas: replicas, duplicate_window: 120e9, allow_direct: false, max_age: nanos }),
       );
@@ -67,79 +67,79 @@ describe.each([1, 3])('with %i replicas', (replicas) => {
   });
 
   it('never stores a record ahead of a failed earlier record of the same key', async () => {
-    const { fake, bench } = setUp();
-    const stream = await bench.open();
+    const { fake, bench: fixture } = setUp();
+    const stream = await fixture.open();
     fake.beforePublish = (id) => {
-      if (id === 'b') throw away('failed');
+      if (id === 'b') throw unavailable('failed');
     };
-    await expect(bench.append(stream, [...'abcd'])).rejects.toMatchObject({ outcome: 'unknown' });
+    await expect(fixture.append(stream, [...'abcd'])).rejects.toMatchObject({ outcome: 'unknown' });
     fake.beforePublish = () => {};
-    await bench.append(stream, [...'abcd']);
-    await bench.has(stream, [...'abcd']);
+    await fixture.append(stream, [...'abcd']);
+    await fixture.has(stream, [...'abcd']);
   });
 
   it('gives two writers gapless versions of a key, and still deduplicates its old ids', async () => {
-    const { bench } = setUp();
-    const stream = await bench.open({ versioned: true });
+    const { bench: fixture } = setUp();
+    const stream = await fixture.open({ versioned: true });
     const headers = { 'Nats-Rollup': 'all', empty: '' };
     for (const round of numbered(10))
       await Promise.all([
-        bench.append(stream, [`${round}a`, { id: `${round}b`, headers }]),
-        bench.append(stream, [{ id: `${round}c`, headers }], {}, bench.other),
+        fixture.append(stream, [`${round}a`, { id: `${round}b`, headers }]),
+        fixture.append(stream, [{ id: `${round}c`, headers }], {}, fixture.other),
       ]);
-    const all = await bench.all(stream);
+    const all = await fixture.all(stream);
     expect(all.map(({ version }) => `r${version! - 1}`)).toEqual(numbered(30));
     expect(all.filter(({ id }) => !id.endsWith('a')).map((record) => record.headers)).toEqual(Array(20).fill(headers));
     for (const { id, version, offset } of all.slice(0, 4)) {
-      expect(await bench.append(stream, [id], { expected: 0 })).toMatchObject({ added: 0, version });
-      const { records } = await bench.other.readKey(stream, { partition: 0, key: 'k', afterVersion: version! });
-      expect([records, await bench.all(stream, 0, offset + 1)].map(idsOf)).toEqual(
+      expect(await fixture.append(stream, [id], { expected: 0 })).toMatchObject({ added: 0, version });
+      const { records } = await fixture.other.readKey(stream, { partition: 0, key: 'k', afterVersion: version! });
+      expect([records, await fixture.all(stream, 0, offset + 1)].map(idsOf)).toEqual(
         Array(2).fill(idsOf(all.slice(version!))),
       );
     }
   });
 
   it("reports `state-damaged` when a partition or one of a key's messages is missing", async () => {
-    const { fake, bench, configs } = setUp();
-    const stream = await bench.open({ versioned: true });
-    for (const id of 'abc') await bench.append(stream, [id]);
+    const { fake, bench: fixture, configs } = setUp();
+    const stream = await fixture.open({ versioned: true });
+    for (const id of 'abc') await fixture.append(stream, [id]);
     fake.streams.get(configs()[0]!.name)!.messages.splice(1, 1);
-    await expect(bench.other.readKey(stream, { partition: 0, key: 'k', afterVersion: 0 })).rejects.toMatchObject({
+    await expect(fixture.other.readKey(stream, { partition: 0, key: 'k', afterVersion: 0 })).rejects.toMatchObject({
       code: 'state-damaged',
     });
     fake.streams.delete(configs()[2]!.name);
-    await expect(bench.open()).rejects.toMatchObject({ code: 'state-damaged' });
+    await expect(fixture.open()).rejects.toMatchObject({ code: 'state-damaged' });
   });
 });
 
 describe('appending to NATS', () => {
   it.each([false, true])('rejects the whole append if one message is too large (versioned: %s)', async (versioned) => {
-    const { bench, server, stream } = await opened({ versioned });
+    const { bench: fixture, server, stream } = await openFakeEngine({ versioned });
     Object.assign(server, { maxPayloadBytes: 2000 });
-    await bench.refuse('too-large', stream, ['a', { id: 'b', key: 'other', data: dataOf(2000) }]);
-    await bench.has(stream, []);
+    await fixture.refuse('too-large', stream, ['a', { id: 'b', key: 'other', data: dataOf(2000) }]);
+    await fixture.has(stream, []);
   });
 
-  it.each([answer(10_023), new QuorateError('store-full', 'full')])(
+  it.each([jetStreamError(10_023), new QuorateError('store-full', 'full')])(
     'rejects with `stream-full` after %s',
     async (error) => {
-      const { bench, client, stream } = await opened();
+      const { bench: fixture, client, stream } = await openFakeEngine();
       vi.spyOn(client, 'publish').mockRejectedValueOnce(error);
-      await expect(bench.offer(stream, ['a'])).rejects.toMatchObject({ code: 'stream-full', outcome: 'unknown' });
+      await expect(fixture.offer(stream, ['a'])).rejects.toMatchObject({ code: 'stream-full', outcome: 'unknown' });
     },
   );
 
   it('detects a deleted stream from a NoResponders error', async () => {
-    const { bench, client, fake, stream } = await opened();
+    const { bench: fixture, client, fake, stream } = await openFakeEngine();
     fake.streams.clear();
     vi.spyOn(client, 'publish').mockRejectedValueOnce(Object.assign(new Error('503'), { name: 'NoResponders' }));
-    await expect(bench.offer(stream, ['a'])).rejects.toMatchObject({ code: 'stream-deleted' });
+    await expect(fixture.offer(stream, ['a'])).rejects.toMatchObject({ code: 'stream-deleted' });
   });
 
   it('rejects with the abort reason when its signal aborts', async () => {
-    const { engine, client, stream } = await opened();
+    const { engine, client, stream } = await openFakeEngine();
     const caller = new AbortController();
-    const reason = away('failed');
+    const reason = unavailable('failed');
     beforeNext(client, 'publish', () => {
       caller.abort(reason);
       throw reason;
@@ -153,8 +153,8 @@ describe('appending to NATS', () => {
     [1, ['', 'a', '', 'c']],
     [3, ['', '', '', '']],
   ])('with %i replica(s), sets the Nats-Expected-Last-Msg-Id headers to %j', async (replicas, links) => {
-    const { bench, stream, first } = await opened({}, replicas);
-    await bench.append(stream, ['a', 'b'.repeat(41), 'c', 'd']);
+    const { bench: fixture, stream, first } = await openFakeEngine({}, replicas);
+    await fixture.append(stream, ['a', 'b'.repeat(41), 'c', 'd']);
     expect(first.messages.map(({ header }) => header.get('Nats-Expected-Last-Msg-Id'))).toEqual(links);
   });
 });
@@ -163,12 +163,12 @@ it.each([
   [false, 1],
   [true, 1000],
 ])('with `versioned: %s`, each message spans %i offset(s)', async (versioned, stride) => {
-  const { engine, stream } = await opened({ versioned });
+  const { engine, stream } = await openFakeEngine({ versioned });
   expect(engine.strideOf(stream)).toBe(stride);
 });
 
 it("wakes only a stream's own watchers, and all watchers after a reconnect", async () => {
-  const { engine, stream, clock } = await opened();
+  const { engine, stream, clock } = await openFakeEngine();
   const woken = new Set<string>();
   const wokenBy = async (action: () => unknown) => {
     await clock.run(1);

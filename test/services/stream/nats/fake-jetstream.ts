@@ -3,7 +3,7 @@ import { headers, type MsgHdrs } from '@nats-io/transport-node';
 import { ClosedError, type Clock } from '../../../../src/entries/core.js';
 import { toMap, type Server } from '../../../../src/services/stream/nats/server.js';
 
-interface Stored {
+interface StoredMessage {
   readonly subject: string;
   readonly seq: number;
   readonly time: Date;
@@ -11,13 +11,13 @@ interface Stored {
   readonly data: Uint8Array;
 }
 
-const refusal = (code: number) => new JetStreamApiError({ code: 400, err_code: code, description: `error ${code}` });
+const apiError = (code: number) => new JetStreamApiError({ code: 400, err_code: code, description: `error ${code}` });
 
 const matches = (filter: string, subject: string): boolean =>
   filter.endsWith('*') ? subject.startsWith(filter.slice(0, -1)) : filter === subject;
 
 class FakeStream {
-  messages: Stored[] = [];
+  messages: StoredMessage[] = [];
   #last = 0;
   #lastId = '';
   readonly #ids = new Map<string, number>();
@@ -34,19 +34,19 @@ class FakeStream {
     return { messages: messages.length, bytes, first_seq: messages[0]?.seq ?? this.#last + 1, last_seq: this.#last };
   }
 
-  from(first: number, filter = '*'): Stored[] {
+  from(first: number, filter = '*'): StoredMessage[] {
     return this.messages.filter(({ seq, subject }) => seq >= first && matches(filter, subject));
   }
 
-  publish(message: Omit<Stored, 'seq'>) {
+  publish(message: Omit<StoredMessage, 'seq'>) {
     const { header, subject } = message;
     const differs = (name: string, actual: () => unknown) =>
       header.has(`Nats-Expected-${name}`) && header.get(`Nats-Expected-${name}`) !== String(actual());
-    if (differs('Stream', () => this.config.name)) throw refusal(10_060);
+    if (differs('Stream', () => this.config.name)) throw apiError(10_060);
     const id = header.get('Nats-Msg-Id');
     if (id !== '' && this.#ids.has(id)) return { seq: this.#ids.get(id), duplicate: true };
-    if (differs('Last-Subject-Sequence', () => this.from(0, subject).at(-1)?.seq ?? 0)) throw refusal(10_071);
-    if (differs('Last-Msg-Id', () => this.#lastId)) throw refusal(10_070);
+    if (differs('Last-Subject-Sequence', () => this.from(0, subject).at(-1)?.seq ?? 0)) throw apiError(10_071);
+    if (differs('Last-Msg-Id', () => this.#lastId)) throw apiError(10_070);
     const seq = ++this.#last;
     this.#lastId = id;
     this.#ids.set(id, seq);
@@ -83,7 +83,7 @@ export class FakeJetStream {
       run: (_signal, _outcome, action) =>
         isClosed ? Promise.reject(new ClosedError('NATS')) : action(jetStream as never),
       pull: async (_, name, { from, subject, count }) =>
-        this.#named(name)
+        this.#getStream(name)
           .from(from, subject)
           .slice(0, count)
           .map(({ subject, seq, time, header, data }) => ({
@@ -101,38 +101,39 @@ export class FakeJetStream {
   readonly #publish = async (subject: string, data: Uint8Array, options: { readonly headers: MsgHdrs }) => {
     this.beforePublish(options.headers.get('Nats-Msg-Id'));
     const stream = [...this.streams.values()].find(({ config }) => matches(config.subjects[0]!, subject));
-    if (stream === undefined) throw refusal(10_059);
+    if (stream === undefined) throw apiError(10_059);
     return stream.publish({ subject, data, header: options.headers, time: new Date(this.clock.wall()) });
   };
 
   readonly #manager = {
     add: async (config: StreamConfig) =>
       this.streams.has(config.name) || this.streams.set(config.name, new FakeStream(config)),
-    update: async (name: string, changes: Partial<StreamConfig>) => Object.assign(this.#named(name).config, changes),
-    delete: async (name: string) => this.streams.delete(this.#named(name).config.name),
+    update: async (name: string, changes: Partial<StreamConfig>) =>
+      Object.assign(this.#getStream(name).config, changes),
+    delete: async (name: string) => this.streams.delete(this.#getStream(name).config.name),
     names: () => ({ next: async () => [...this.streams.keys()] }),
     info: async (name: string) => ({
-      config: this.#named(name).config,
-      state: this.#named(name).state,
+      config: this.#getStream(name).config,
+      state: this.#getStream(name).state,
       cluster: { leader: 'a' },
     }),
     purge: async (name: string, { seq }: { seq: number }) => this.#keep(name, (other) => other >= seq),
     deleteMessage: async (name: string, seq: number) => this.#keep(name, (other) => other !== seq),
     getMessage: async (name: string, query: { seq?: number; next_by_subj?: string; last_by_subj?: string }) => {
-      const found = this.#named(name).from(query.seq ?? 0, query.next_by_subj ?? query.last_by_subj);
+      const found = this.#getStream(name).from(query.seq ?? 0, query.next_by_subj ?? query.last_by_subj);
       if (query.last_by_subj !== undefined) return found.at(-1) ?? null;
       return found.find(({ seq }) => query.next_by_subj !== undefined || seq === query.seq) ?? null;
     },
   };
 
   #keep(name: string, isKept: (seq: number) => boolean): void {
-    const stream = this.#named(name);
+    const stream = this.#getStream(name);
     stream.messages = stream.messages.filter(({ seq }) => isKept(seq));
   }
 
-  #named(name: string): FakeStream {
+  #getStream(name: string): FakeStream {
     const stream = this.streams.get(name);
-    if (stream === undefined) throw refusal(10_059);
+    if (stream === undefined) throw apiError(10_059);
     return stream;
   }
 }

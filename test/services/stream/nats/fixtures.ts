@@ -6,12 +6,12 @@ import { StreamFixture } from '../../../../src/tools/testing/conformance/stream/
 import { FakeJetStream } from './fake-jetstream.js';
 
 /** A JetStream API error with the given code. */
-export const answer = (code: number): Error => Object.assign(new Error(`error ${code}`), { code });
+export const jetStreamError = (code: number): Error => Object.assign(new Error(`error ${code}`), { code });
 
 /**
  * Opens an engine on a fake JetStream, with one three-partition stream. `first` is the server's view of partition 0.
  */
-export async function opened(definition: Parameters<StreamFixture['open']>[0] = {}, replicas = 1) {
+export async function openFakeEngine(definition: Parameters<StreamFixture['open']>[0] = {}, replicas = 1) {
   const clock = new VirtualClock(0, 1.8e12);
   const fake = new FakeJetStream(clock);
   const store = memoryStore({ clock });

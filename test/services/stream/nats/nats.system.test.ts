@@ -11,16 +11,16 @@ import { dataOf, idsOf, numbered } from '../../../../src/tools/testing/conforman
 import { isInstalled } from '../../../support/servers/installed.js';
 import { startNats, startNatsWith, type NatsServer } from '../../../support/servers/nats.js';
 import { toArray } from '../../../support/to-array.js';
-import { bare, benchOf, nameOf, open, urlOf } from './setup.js';
+import { connectRawClient, createFixture, nameOf, open, urlOf } from './setup.js';
 
 const hasNats = isInstalled('nats');
 let server: NatsServer;
 beforeAll(async () => void (hasNats && (server = await startNats())), 60_000);
 afterAll(() => (hasNats ? server.stop() : undefined));
 
-async function setUp(given: Parameters<Awaited<ReturnType<typeof benchOf>>['open']>[0] = {}) {
-  const bench = await benchOf({ servers: urlOf(server) });
-  return { bench, stream: await bench.open(given), ...(await bare(urlOf(server))) };
+async function setUp(given: Parameters<Awaited<ReturnType<typeof createFixture>>['open']>[0] = {}) {
+  const bench = await createFixture({ servers: urlOf(server) });
+  return { bench, stream: await bench.open(given), ...(await connectRawClient(urlOf(server))) };
 }
 
 async function ownServer(config = ''): Promise<NatsServer> {
@@ -42,7 +42,7 @@ it.runIf(hasNats).each([
 it.runIf(hasNats)('supports a maximum-length prefix, name and id, and isolates prefixes', async () => {
   const given = { name: 'n'.repeat(128), id: 'i'.repeat(64) };
   for (const prefix of ['p'.repeat(32), 'q']) {
-    const bench = await benchOf({ servers: urlOf(server), prefix });
+    const bench = await createFixture({ servers: urlOf(server), prefix });
     expect(await bench.append(await bench.open(given), ['a'])).toMatchObject({ added: 1 });
   }
 });

@@ -16,19 +16,19 @@ export async function open(options: NatsStreamsOptions) {
 }
 
 /** Connects a plain NATS client, without quorate. */
-export async function bare(servers: string | string[]) {
+export async function connectRawClient(servers: string | string[]) {
   const connection = await connect({ servers });
   onTestFinished(() => connection.close());
   const manager = await jetstreamManager(connection, { checkAPI: false, timeout: 2000 });
   return { connection, manager, client: manager.jetstream() };
 }
 
-let names = 0;
+let streamCount = 0;
 
 /** Creates a fixture with two engines and a fresh name for a single-partition stream. */
-export async function benchOf(options: NatsStreamsOptions): Promise<StreamFixture> {
+export async function createFixture(options: NatsStreamsOptions): Promise<StreamFixture> {
   const [one, two] = [await open(options), await open(options)];
-  return new StreamFixture(one.engine, two.engine, `s${names++}`, {
+  return new StreamFixture(one.engine, two.engine, `s${streamCount++}`, {
     clock: systemClock,
     timeoutMs: 30_000,
     partitions: 1,

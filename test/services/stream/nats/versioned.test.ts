@@ -1,12 +1,12 @@
 import { describe, expect, it, vi } from 'vitest';
 import { DEDUPE_WINDOW_MS } from '../../../../src/services/stream/engine.js';
 import { idsOf, numbered } from '../../../../src/tools/testing/conformance/stream/fixture.js';
-import { away } from '../../jobs/world.js';
-import { answer, beforeNext, opened } from './fixtures.js';
+import { unavailable } from '../../jobs/world.js';
+import { jetStreamError, beforeNext, openFakeEngine } from './fixtures.js';
 
 /** A versioned stream whose key `k` has one message for each id. */
 async function withKey(ids: Iterable<string> = 'abc', replicas = 1) {
-  const all = await opened({ versioned: true }, replicas);
+  const all = await openFakeEngine({ versioned: true }, replicas);
   const { bench, engine, stream } = all;
   for (const id of ids) await bench.append(stream, [id]);
   const read = (afterVersion = 0) => engine.readKey(stream, { partition: 0, key: 'k', afterVersion });
@@ -44,7 +44,7 @@ describe('a versioned append', () => {
 
   it('fails if the leader reports a sequence conflict but has no newer message', async () => {
     const { bench, stream, client } = await withKey();
-    vi.spyOn(client, 'publish').mockRejectedValueOnce(answer(10_071));
+    vi.spyOn(client, 'publish').mockRejectedValueOnce(jetStreamError(10_071));
     await expect(bench.offer(stream, ['d'])).rejects.toMatchObject({ code: 'unavailable' });
   });
 
@@ -130,7 +130,7 @@ describe('erasing a key', () => {
 
   it('fails if the leader rejects the erasure marker but has no newer message', async () => {
     const { client, erase } = await withKey();
-    vi.spyOn(client, 'publish').mockRejectedValueOnce(answer(10_071));
+    vi.spyOn(client, 'publish').mockRejectedValueOnce(jetStreamError(10_071));
     await expect(erase()).rejects.toMatchObject({ code: 'unavailable' });
   });
 
@@ -142,11 +142,11 @@ describe('erasing a key', () => {
 
   it('ignores a failed deletion only if the message is gone', async () => {
     const { admin, first, erase } = await withKey();
-    beforeNext(admin, 'deleteMessage', () => Promise.reject(away()));
+    beforeNext(admin, 'deleteMessage', () => Promise.reject(unavailable()));
     await expect(erase()).rejects.toThrow('no route');
     beforeNext(admin, 'deleteMessage', () => {
       first.messages.shift();
-      throw away();
+      throw unavailable();
     });
     await erase();
     expect(first.messages).toMatchObject([{ seq: 4 }]);

@@ -5,7 +5,7 @@ import type { Stream, StreamOptions, Streams } from '../../../../src/entries/str
 import { connectRedisStreams, type RedisStreamsOptions } from '../../../../src/entries/stream/redis.js';
 import { isThorough } from '../../../support/budget.js';
 import { isInstalled } from '../../../support/servers/installed.js';
-import { startRedis, startRedisCluster, startSentinels, untilCopied } from '../../../support/servers/redis.js';
+import { startRedis, startRedisCluster, startSentinels, untilReplicated } from '../../../support/servers/redis.js';
 import { writeTlsFiles } from '../../../support/servers/tls-files.js';
 import { bundledForTests } from '../../../e2e/process/bundle.js';
 import { freePorts } from '../../../e2e/process/free-ports.js';
@@ -54,7 +54,7 @@ async function fill(stream: Stream, thousands: number, key = 'k'): Promise<void>
  * Starts a consumer on a separate client. Returns a function that appends a record and waits until the group has
  * committed it.
  */
-async function consuming(url: string): Promise<() => Promise<void>> {
+async function startConsumer(url: string): Promise<() => Promise<void>> {
   (await open(url)).stream('s').consume('g', () => {});
   const streams = await open(url);
   const stream = streams.stream('s');
@@ -279,7 +279,7 @@ describe.runIf(isInstalled('redis'))('streams on Redis', () => {
 
   it('keeps records and wakes consumers after a server crash or SCRIPT FLUSH', async () => {
     const { server, url, stream } = await start({}, 'appendonly yes', 'appendfsync always');
-    const roundTrip = await consuming(url);
+    const roundTrip = await startConsumer(url);
     await roundTrip();
     await server.restart();
     await roundTrip();
@@ -318,9 +318,9 @@ describe.runIf(isInstalled('redis'))('streams on Redis', () => {
   it.runIf(isThorough)('follows a Sentinel failover', async () => {
     const { primary, replica, sentinels, hosts, stop } = await startSentinels();
     onTestFinished(stop);
-    const roundTrip = await consuming(`redis+sentinel://${hosts}/main`);
+    const roundTrip = await startConsumer(`redis+sentinel://${hosts}/main`);
     await roundTrip();
-    await untilCopied(primary, replica);
+    await untilReplicated(primary, replica);
     await until(async () => (await sentinels[0]!.call('SENTINEL', 'FAILOVER', 'main')) === 'OK');
     await until(async () => String(await replica.call('PUBSUB', 'CHANNELS')).includes('quorate:streams'));
     await roundTrip();
@@ -330,7 +330,7 @@ describe.runIf(isInstalled('redis'))('streams on Redis', () => {
   it('continues through a Redis Cluster slot migration', async () => {
     const { primary, second, stop } = await startRedisCluster();
     onTestFinished(stop);
-    const roundTrip = await consuming(`redis+cluster://127.0.0.1:${second.port}`);
+    const roundTrip = await startConsumer(`redis+cluster://127.0.0.1:${second.port}`);
     await roundTrip();
     const keys = (await primary.call('KEYS', '*')) as string[];
     const slot = Number(await primary.call('CLUSTER', 'KEYSLOT', keys[0]!));

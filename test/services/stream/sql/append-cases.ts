@@ -1,18 +1,18 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { sqlStreams } from '../../../../src/entries/stream/sql.js';
-import type { DatabasesHere } from '../../transaction/databases.js';
-import { dataOf, intercepted, newName, streamOn } from './bench.js';
+import type { DatabaseFixture } from '../../transaction/databases.js';
+import { dataOf, intercepted, newName, streamOn } from './fixtures.js';
 
 const versioned = { versioned: true };
 
-export function appendCases(here: DatabasesHere): void {
+export function appendCases(fixture: DatabaseFixture): void {
   it('keeps the transaction usable after a conflict or duplicate id, and reads its own writes', async () => {
-    const stream = await streamOn(here.database, newName(), versioned);
+    const stream = await streamOn(fixture.database, newName(), versioned);
     await stream.append({ id: 'a', key: 'k', data: 'a' });
-    const engine = sqlStreams({ database: here.database }).engine;
+    const engine = sqlStreams({ database: fixture.database }).engine;
     onTestFinished(() => engine.close());
     const info = (await engine.list()).find(({ name }) => name === stream.name)!;
-    await here.database.transaction(async (query) => {
+    await fixture.database.transaction(async (query) => {
       await expect(stream.append({ key: 'k', data: 'x' }, { query, expected: 0 })).rejects.toMatchObject({
         code: 'conflict',
       });
@@ -25,11 +25,11 @@ export function appendCases(here: DatabasesHere): void {
   });
 
   it('`erase` and `delete` also remove pending records that nobody has read yet', async () => {
-    const stream = await streamOn(here.database, newName(), versioned);
+    const stream = await streamOn(fixture.database, newName(), versioned);
     const append = (key: string) =>
-      here.database.transaction((query) => stream.append({ key, data: 'secret' }, { query }));
+      fixture.database.transaction((query) => stream.append({ key, data: 'secret' }, { query }));
     const left = () =>
-      here.database.connection((query) =>
+      fixture.database.connection((query) =>
         query(
           ['records', 'pending']
             .map((table) => `SELECT 1 FROM quorate_stream_${table} WHERE data = '"secret"'`)
@@ -48,22 +48,22 @@ export function appendCases(here: DatabasesHere): void {
   });
 
   it('fails a read that races with a trim, instead of returning emptied rows', async () => {
-    const stream = await streamOn(here.database);
+    const stream = await streamOn(fixture.database);
     await stream.append({ data: 'a' });
-    const overtaken = intercepted(here.open(), (text, send) =>
+    const overtaken = intercepted(fixture.open(), (text, send) =>
       text.includes('turns AS') ? stream.trim('end').then(send) : send(),
     );
     await expect(dataOf(await streamOn(overtaken, stream.name))).rejects.toMatchObject({ code: 'trimmed' });
   });
 
   it('keeps per-key order, and deduplicates against pending and stored records', async () => {
-    const stream = await streamOn(here.database, newName(), { partitions: 3 });
+    const stream = await streamOn(fixture.database, newName(), { partitions: 3 });
     const keys = [...'abcdefg'];
     const round = (n: number) => keys.map((key) => ({ id: key + n, key, data: key + n }));
     await stream.append(round(0));
     const added = [];
     for (const n of [1, 0, 2, 1])
-      added.push((await here.database.transaction((query) => stream.append(round(n), { query }))).added);
+      added.push((await fixture.database.transaction((query) => stream.append(round(n), { query }))).added);
     added.push((await stream.append([...round(2), ...round(3)])).added);
     expect(added).toEqual([7, 0, 7, 0, 7]);
     const all = await dataOf(stream);
@@ -72,35 +72,37 @@ export function appendCases(here: DatabasesHere): void {
   });
 
   it('counts the bytes of transactional appends, and frees them on `erase`', async () => {
-    const stream = await streamOn(here.database, newName(), versioned);
+    const stream = await streamOn(fixture.database, newName(), versioned);
     const bytes = async () => (await stream.status()).bounds[0]!.bytes!;
     await stream.append({ id: 'x', key: 'a', data: '' });
     const ofOne = await bytes();
     for (const id of 'yz')
-      await here.database.transaction((query) => stream.append({ id, key: 'b', data: '' }, { query }));
+      await fixture.database.transaction((query) => stream.append({ id, key: 'b', data: '' }, { query }));
     expect(await bytes()).toBe(3 * ofOne);
     await stream.erase('b');
     expect(await bytes()).toBe(ofOne);
   });
 
   it('rejects an append to a stream that was deleted and recreated', async () => {
-    const stream = await streamOn(here.database);
+    const stream = await streamOn(fixture.database);
     await stream.status();
-    const other = await streamOn(here.database, stream.name);
+    const other = await streamOn(fixture.database, stream.name);
     await other.delete();
     await other.status();
-    await expect(here.database.transaction((query) => stream.append({ data: 'a' }, { query }))).rejects.toMatchObject({
+    await expect(
+      fixture.database.transaction((query) => stream.append({ data: 'a' }, { query })),
+    ).rejects.toMatchObject({
       code: 'stream-deleted',
     });
   });
 
   it('rejects the whole append if any of its keys is erased', async () => {
-    const stream = await streamOn(here.database, newName(), { ...versioned, partitions: 1 });
+    const stream = await streamOn(fixture.database, newName(), { ...versioned, partitions: 1 });
     await stream.append({ key: 'x', data: 'x' });
     await stream.erase('x');
     for (const keys of ['xab', 'axb', 'abx']) {
       const records = [...keys].map((key) => ({ key, data: key }));
-      await expect(here.database.transaction((query) => stream.append(records, { query }))).rejects.toMatchObject({
+      await expect(fixture.database.transaction((query) => stream.append(records, { query }))).rejects.toMatchObject({
         code: 'erased',
       });
       await expect(stream.append(records)).rejects.toThrow('the key "x"');

@@ -4,7 +4,7 @@ import { streamEngineCases } from '../../../../src/entries/testing.js';
 import { isInstalled } from '../../../support/servers/installed.js';
 import { postgresUrl, startPgbouncer, startPostgres, type PostgresServer } from '../../../support/servers/postgres.js';
 import { runCases, sampleOf } from '../../../tools/testing/conformance/run-cases.js';
-import { isHeavy } from '../../jobs/sql/bench.js';
+import { isHeavy } from '../../jobs/sql/fixtures.js';
 import { onEachServer, onSqlite } from '../../transaction/databases.js';
 
 onSqlite('the SQL stream engine', (here) => {

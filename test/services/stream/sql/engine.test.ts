@@ -12,7 +12,7 @@ import { requireStream, seesLaterCommits } from '../../../../src/services/stream
 import { SqlStreamEngine } from '../../../../src/services/stream/sql/sql-engine.js';
 import type { Session } from '../../../../src/services/stream/sql/tables.js';
 import { RowLockedError, lockVersions } from '../../../../src/services/stream/sql/versions.js';
-import { refusal, script, type Answers } from '../../transaction/script.js';
+import { driverError, scriptedDatabase, type SqlResponses } from '../../transaction/scripted-database.js';
 import { infoOf, recordOf } from '../samples.js';
 
 /** One record for each letter of `ids`. */
@@ -86,11 +86,11 @@ describe('SqlStreamEngine on SQLite', () => {
   });
 
   /** Makes the next `left` attempts to lock `key` fail with PostgreSQL's lock_not_available error. */
-  function hold(key: string) {
+  function simulateLock(key: string) {
     const failures = { left: Infinity };
     const { insertion } = SqlSession.prototype;
     const locks = vi.spyOn(SqlSession.prototype, 'insertion').mockImplementation(function (this: Session, table, rows) {
-      if (rows.some((row) => row['path'] === `s1/0/k${key}`) && failures.left-- > 0) throw refusal('55P03');
+      if (rows.some((row) => row['path'] === `s1/0/k${key}`) && failures.left-- > 0) throw driverError('55P03');
       return insertion.call(this, table, rows);
     });
     onTestFinished(() => locks.mockRestore());
@@ -104,7 +104,7 @@ describe('SqlStreamEngine on SQLite', () => {
     const { engine, stream: info } = await open({ versioned: true, hash: 'murmur3', partitions: 1 });
     const stream = new Streams(engine).stream(info.name);
     const aggregate = new Aggregate(stream, { initial: () => 0, decide: () => 1, evolve: () => 1 });
-    hold('held').left = 4;
+    simulateLock('held').left = 4;
     await Promise.all(
       ['held', 'k'].map((key) => (call === 'append' ? stream.append({ key, data: 1 }) : aggregate.execute(key, 1))),
     );
@@ -113,7 +113,7 @@ describe('SqlStreamEngine on SQLite', () => {
 
   it('an append with `mayBePassed` can wait for its locked key through `untilFree`', async () => {
     const { append, ids } = await open({ versioned: true });
-    const failures = hold('held');
+    const failures = simulateLock('held');
     const all = [appendOf('a', 'k'), appendOf('b', 'held'), { ...appendOf('e', 'n'), expected: 1 }];
     const answers = await append(...all.map((one) => ({ ...one, mayBePassed: true })));
     const waits = answers.map((answer) => ('refused' in answer ? answer.untilFree : undefined));
@@ -126,7 +126,7 @@ describe('SqlStreamEngine on SQLite', () => {
   it('a key locked by a transaction blocks neither other keys nor duplicate appends', async () => {
     const { sqlite, append, ids } = await open({ versioned: true });
     await append(appendOf('a', 'held'));
-    hold('held');
+    simulateLock('held');
     expect(
       await append(appendOf('b', 'k'), appendOf('c', 'held'), appendOf('d', 'k'), appendOf('a', 'held')),
     ).toMatchObject([
@@ -174,8 +174,8 @@ describe('SqlStreamEngine on SQLite', () => {
 
 describe('SQL statements for PostgreSQL and MySQL', () => {
   const row = { name: 'orders', id: 's1', parts: 3, hash: 'murmur2', versioned: 0, max_bytes: null, max_age_ms: null };
-  function on(dialect: 'postgres' | 'mysql', answers: Answers = {}) {
-    const server = script(dialect, answers);
+  function mockServer(dialect: 'postgres' | 'mysql', answers: SqlResponses = {}) {
+    const server = scriptedDatabase(dialect, answers);
     const session: Session = new SqlSession(dialect, 'p', server.query);
     return { ...server, session };
   }
@@ -187,9 +187,9 @@ describe('SQL statements for PostgreSQL and MySQL', () => {
     ['mysql', 'as-set', Array(2).fill(['a', 'b']), /^INSERT.*path = path.*FOR UPDATE$/],
   ] as const)(
     '%s locks each key once, in sorted order (lock wait: %s)',
-    async (dialect, patience, expected, pattern) => {
-      const { session, sent, values } = on(dialect);
-      await lockVersions(session, ['b', 'a', 'b'], patience);
+    async (dialect, lockWait, expected, pattern) => {
+      const { session, sent, values } = mockServer(dialect);
+      await lockVersions(session, ['b', 'a', 'b'], lockWait);
       expect([values, sent.join()]).toEqual([expected, expect.stringMatching(pattern)]);
     },
   );
@@ -199,37 +199,41 @@ describe('SQL statements for PostgreSQL and MySQL', () => {
     [3572, 'never', true],
     [1213, 'never', false],
     [1205, 'as-set', false],
-  ] as const)('MySQL error %i with lock wait %s becomes a `RowLockedError`: %s', async (errno, patience, isHeld) => {
-    const locking = lockVersions(on('mysql', { '': refusal(errno) }).session, ['a'], patience);
+  ] as const)('MySQL error %i with lock wait %s becomes a `RowLockedError`: %s', async (errno, lockWait, isHeld) => {
+    const locking = lockVersions(mockServer('mysql', { '': driverError(errno) }).session, ['a'], lockWait);
     expect(await locking.catch((error: unknown) => error instanceof RowLockedError)).toBe(isHeld);
   });
 
   it("does not treat a stream hidden by the transaction's snapshot as deleted", async () => {
-    expect(await requireStream(on('mysql', { 'SHARE MODE': [row] }).session, infoOf())).toEqual(infoOf());
-    await expect(requireStream(on('postgres', { INSERT: refusal('40001') }).session, infoOf())).rejects.toThrow(
-      '40001',
-    );
+    expect(await requireStream(mockServer('mysql', { 'SHARE MODE': [row] }).session, infoOf())).toEqual(infoOf());
+    await expect(
+      requireStream(mockServer('postgres', { INSERT: driverError('40001') }).session, infoOf()),
+    ).rejects.toThrow('40001');
   });
 
   it('deletes only its own probe row when a PostgreSQL stream was recreated', async () => {
-    const { session, sent, values } = on('postgres', { SELECT: [{ ...row, id: 's2' }] });
+    const { session, sent, values } = mockServer('postgres', { SELECT: [{ ...row, id: 's2' }] });
     await expect(requireStream(session, infoOf())).rejects.toMatchObject({ code: 'stream-deleted' });
     expect([sent.at(-1), values.at(-1)]).toEqual([expect.stringMatching(/^DELETE.*AND id = /), ['orders', '~']]);
   });
 
   it('`seesLaterCommits` is false only on PostgreSQL above READ COMMITTED', async () => {
-    const servers = [on('mysql'), on('postgres', { "= 'read committed'": [{}] }), on('postgres')];
+    const servers = [
+      mockServer('mysql'),
+      mockServer('postgres', { "= 'read committed'": [{}] }),
+      mockServer('postgres'),
+    ];
     expect(await Promise.all(servers.map(({ session }) => seesLaterCommits(session)))).toEqual([true, true, false]);
   });
 
   it("a transactional append notifies the stream's readers with pg_notify", async () => {
-    const { session, sent, values } = on('postgres', { p_streams: [row] });
+    const { session, sent, values } = mockServer('postgres', { p_streams: [row] });
     await appendPending(session, infoOf(), [appendOf('a')]);
     expect([sent.at(-1), values.at(-1)]).toEqual([expect.stringContaining('pg_notify'), ['p', 's1']]);
   });
 
   it('a single-statement append counts each new id once, and bails out if a partition is not locked', async () => {
-    const { session } = on('postgres', {
+    const { session } = mockServer('postgres', {
       'ORDER BY part FOR UPDATE': [
         { part: 's1/0', end_at: '7', ids: '["a","b","c"]' },
         { part: 's1/2', end_at: '4', ids: '[]' },
@@ -250,7 +254,8 @@ describe('SQL statements for PostgreSQL and MySQL', () => {
       { path: 's1/0/kk', version: 3 },
       { path: 's1/0/rz', version: 3 },
     ];
-    const answering = (written: Answers[string]) => on('postgres', { 'WITH locked': written, 'SELECT path': versions });
+    const answering = (written: SqlResponses[string]) =>
+      mockServer('postgres', { 'WITH locked': written, 'SELECT path': versions });
 
     it('checks the versions that it read, and assigns the following versions', async () => {
       const { session, values } = answering([{ part: 's1/0', end_at: '7', ids: '["a","b","c"]' }]);
@@ -276,7 +281,7 @@ describe('SQL statements for PostgreSQL and MySQL', () => {
       ['23502', 1],
       ['08006', 0],
     ])('falls back after error %s to %i transaction(s)', async (code, count) => {
-      const { database, session } = answering(refusal(code));
+      const { database, session } = answering(driverError(code));
       const engine = engineOn(database);
       vi.spyOn(engine.access, 'autocommit').mockImplementation((_, work) => work(session));
       const transaction = vi.spyOn(engine.access, 'transaction').mockResolvedValue([]);

@@ -3,21 +3,21 @@ import { deferred } from '../../../../src/base/waiting/index.js';
 import type { Database, Query } from '../../../../src/entries/sql.js';
 import { PositionTable } from '../../../../src/services/stream/groups/position-table.js';
 import { until } from '../../../support/until.js';
-import type { DatabasesHere } from '../../transaction/databases.js';
-import { intercepted, newName, streamOn } from './bench.js';
+import type { DatabaseFixture } from '../../transaction/databases.js';
+import { intercepted, newName, streamOn } from './fixtures.js';
 
-export function exactlyOnceCases(here: DatabasesHere): void {
+export function exactlyOnceCases(fixture: DatabaseFixture): void {
   /** Creates a stream with three records, and a table for the handlers' writes. */
   async function setUp() {
     const name = newName();
-    const stream = await streamOn(here.database, name);
-    await here.database.connection((query) => query(`CREATE TABLE done_${name} (data varchar(9))`));
+    const stream = await streamOn(fixture.database, name);
+    await fixture.database.connection((query) => query(`CREATE TABLE done_${name} (data varchar(9))`));
     await stream.append(['a', 'b', 'c'].map((data) => ({ data })));
     const write = ({ data }: { data: string }, { query }: { query: Query }) =>
       query(`INSERT INTO done_${name} VALUES ('${data}')`);
     const done = async (): Promise<string> => {
       await stream.group('g').untilCaughtUp();
-      const rows = await here.database.connection((query) => query(`SELECT data FROM done_${name} ORDER BY data`));
+      const rows = await fixture.database.connection((query) => query(`SELECT data FROM done_${name} ORDER BY data`));
       return rows.map((row) => row['data']).join('');
     };
     return { name, stream, write, done };
@@ -26,7 +26,7 @@ export function exactlyOnceCases(here: DatabasesHere): void {
   /** The same database, with `instead` intercepting a handler's first COMMIT. */
   function atCommit(instead: (send: () => Promise<unknown>) => Promise<unknown>): Database {
     let state = 'waiting';
-    return intercepted(here.open(), (text, send) => {
+    return intercepted(fixture.open(), (text, send) => {
       if (state === 'waiting' && text.startsWith('INSERT INTO done_')) state = 'armed';
       return state === 'armed' && text === 'COMMIT' ? ((state = 'over'), instead(send)) : send();
     });
@@ -44,13 +44,13 @@ export function exactlyOnceCases(here: DatabasesHere): void {
 
   it('redelivers records after a seek, but not after a restart', async () => {
     const { stream, write, done } = await setUp();
-    const consumer = stream.consume('g', write, { database: here.database });
+    const consumer = stream.consume('g', write, { database: fixture.database });
     expect(await done()).toBe('abc');
     await stream.group('g').seek('start');
     expect(await done()).toBe('aabbcc');
     await consumer.close();
     await stream.append({ data: 'd' });
-    stream.consume('g', write, { database: here.database });
+    stream.consume('g', write, { database: fixture.database });
     expect(await done()).toBe('aabbccd');
   });
 
@@ -58,7 +58,7 @@ export function exactlyOnceCases(here: DatabasesHere): void {
     'applies a dead letter once when a seek to before its record is %s',
     async (seek) => {
       const { stream, write, done } = await setUp();
-      const options = { database: here.database, maxAttempts: 1, onError: () => {} };
+      const options = { database: fixture.database, maxAttempts: 1, onError: () => {} };
       const broken = stream.consume('g', () => Promise.reject(new Error('a bug')), options);
       expect(await done()).toBe('');
       await broken.close();
@@ -78,9 +78,9 @@ export function exactlyOnceCases(here: DatabasesHere): void {
     const { id } = await stream.status();
     const codes: unknown[] = [];
     const onError = (error: unknown) => void codes.push((error as { code?: string }).code);
-    stream.consume('g', write, { database: here.database, onError });
+    stream.consume('g', write, { database: fixture.database, onError });
     expect(await done()).toBe('abc');
-    await here.database.connection((query) =>
+    await fixture.database.connection((query) =>
       query(`UPDATE quorate_stream_records SET id = 'other' WHERE place = 2 AND part = '${id}/0'`),
     );
     await stream.append({ data: 'd' });
@@ -93,7 +93,7 @@ export function exactlyOnceCases(here: DatabasesHere): void {
   it("rolls back a hung handler's transaction when the consumer closes", async () => {
     const { stream, write, done } = await setUp();
     const [begun, ended] = [deferred(), deferred()];
-    const database = intercepted(here.open(), (text, send) =>
+    const database = intercepted(fixture.open(), (text, send) =>
       text === 'ROLLBACK' ? send().finally(ended.resolve) : send(),
     );
     const hang = (...values: Parameters<typeof write>) =>
@@ -101,7 +101,7 @@ export function exactlyOnceCases(here: DatabasesHere): void {
     const consumer = stream.consume('g', hang, { database, drainMs: 0, onError: () => {} });
     await begun.promise;
     await Promise.all([consumer.close(), ended.promise]);
-    stream.consume('g', write, { database: here.database });
+    stream.consume('g', write, { database: fixture.database });
     expect(await done()).toBe('abc');
   });
 
@@ -116,7 +116,7 @@ export function exactlyOnceCases(here: DatabasesHere): void {
         isFirst = false;
         await delivery.query('SELECT nothing FROM nowhere').catch(() => null);
       },
-      { database: here.database, maxAttempts: 1, onError: () => {} },
+      { database: fixture.database, maxAttempts: 1, onError: () => {} },
     );
     await done();
     expect(await stream.group('g').deadLetters()).not.toContainEqual(expect.objectContaining({ data: 'c' }));
@@ -125,7 +125,7 @@ export function exactlyOnceCases(here: DatabasesHere): void {
   it("rolls back a dead-lettered record's writes, and applies it once on replay", async () => {
     const { stream, write, done } = await setUp();
     let isBroken = true;
-    const options = { database: here.database, maxAttempts: 2, backoffMs: 1 };
+    const options = { database: fixture.database, maxAttempts: 2, backoffMs: 1 };
     const consumer = stream.consume(
       'g',
       async (record, delivery) => {
@@ -144,11 +144,11 @@ export function exactlyOnceCases(here: DatabasesHere): void {
 
   it('applies a dead letter once even if a database restore also redelivers its record', async () => {
     const { name, stream, write, done } = await setUp();
-    const options = { database: here.database, table: `at_${name}`, maxAttempts: 1, log: () => {} };
+    const options = { database: fixture.database, table: `at_${name}`, maxAttempts: 1, log: () => {} };
     const broken = stream.consume('g', () => Promise.reject(new Error('bug')), options);
     await done();
     await broken.close();
-    await here.database.connection((query) => query(`DELETE FROM ${options.table}`));
+    await fixture.database.connection((query) => query(`DELETE FROM ${options.table}`));
     await stream.consume('g', write, options).replayDead();
     expect(await done()).toBe('abc');
     await stream.group('g').seek('start');
@@ -156,13 +156,13 @@ export function exactlyOnceCases(here: DatabasesHere): void {
   });
 
   it('prevents a former owner from committing or applying a stale seek', async () => {
-    const table = new PositionTable(here.database, 'quorate_stream_positions');
+    const table = new PositionTable(fixture.database, 'quorate_stream_positions');
     const name = newName();
     const lost = new Error('lost');
     const claim = (owner: string, seek: { id: string; offset: number } | null, requireValid = (): void => {}) =>
       table.claim({ name, owner }, { offset: null, isCopy: false, seek, requireValid }, async () => 0);
     const write = (owner: string, offset: number) =>
-      here.database.transaction((query) => table.write(query, { name, owner }, { offset, death: null }, 2));
+      fixture.database.transaction((query) => table.write(query, { name, owner }, { offset, death: null }, 2));
     await claim('old', null);
     await claim('new', { id: 'second', offset: 2 });
     await expect(write('old', 1)).rejects.toMatchObject({ code: 'not-held' });
@@ -176,14 +176,14 @@ export function exactlyOnceCases(here: DatabasesHere): void {
   });
 
   // On SQLite, the open transaction would block all writers.
-  it.runIf(here.dialect !== 'sqlite')(
+  it.runIf(fixture.dialect !== 'sqlite')(
     'applies each record once when a former owner resumes its open transaction',
     async () => {
       const { name, stream, write, done } = await setUp();
       const [inside, thawed, ended] = [deferred(), deferred(), deferred<string>()];
       let isCut = false;
-      const cut = intercepted(here.open(), (_, send) => (isCut ? thawed.promise.then(send) : send()));
-      const database = intercepted(here.open(), async (text, send) => {
+      const cut = intercepted(fixture.open(), (_, send) => (isCut ? thawed.promise.then(send) : send()));
+      const database = intercepted(fixture.open(), async (text, send) => {
         // Freeze the old owner after it has passed all its local checks.
         if (text.includes('SET place')) await ((isCut = true), inside.resolve(), thawed.promise);
         const rows = await send();
@@ -192,7 +192,7 @@ export function exactlyOnceCases(here: DatabasesHere): void {
       });
       (await streamOn(cut, name)).consume('g', write, { database, ttlMs: 2000 });
       await inside.promise;
-      stream.consume('g', write, { database: here.database });
+      stream.consume('g', write, { database: fixture.database });
       expect(await done()).toBe('abc');
       thawed.resolve();
       expect(await ended.promise).toBe('ROLLBACK');
@@ -200,14 +200,14 @@ export function exactlyOnceCases(here: DatabasesHere): void {
     },
   );
 
-  it.runIf(here.dialect === 'postgres')('keeps consuming when an owner freezes just before its COMMIT', async () => {
+  it.runIf(fixture.dialect === 'postgres')('keeps consuming when an owner freezes just before its COMMIT', async () => {
     const { stream, write, done } = await setUp();
     const thawed = deferred();
     let isFrozen = false;
     const database = atCommit((send) => ((isFrozen = true), thawed.promise.then(send)));
     stream.consume('g', write, { database });
     await until(async () => isFrozen);
-    await here.database.connection((query) => query('UPDATE quorate_stream_positions SET owner = owner'));
+    await fixture.database.connection((query) => query('UPDATE quorate_stream_positions SET owner = owner'));
     thawed.resolve();
     expect(await done()).toBe('abc');
   });

@@ -5,7 +5,7 @@ import { postgresDatabase } from '../../../../src/entries/sql.js';
 import { connectPostgresStreams, sqlStreams } from '../../../../src/entries/stream/sql.js';
 import { isInstalled } from '../../../support/servers/installed.js';
 import { administer, postgresUrl, startPostgres, type PostgresServer } from '../../../support/servers/postgres.js';
-import { begin, dataOf, intercepted, newName, streamOn } from './bench.js';
+import { begin, dataOf, intercepted, newName, streamOn } from './fixtures.js';
 
 describe.runIf(isInstalled('postgres'))('streams on PostgreSQL', () => {
   let server: PostgresServer;

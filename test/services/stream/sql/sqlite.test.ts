@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { memoryStore } from '../../../../src/entries/coordination.js';
 import { sqliteDatabase } from '../../../../src/entries/sql.js';
 import { sqlStreams } from '../../../../src/entries/stream/sql.js';
-import { dataOf, streamOn } from './bench.js';
+import { dataOf, streamOn } from './fixtures.js';
 
 const inMemory = () => sqliteDatabase(new Sqlite(':memory:'));
 

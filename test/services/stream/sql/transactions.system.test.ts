@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { deferred } from '../../../../src/base/waiting/index.js';
 import { onEachServer } from '../../transaction/databases.js';
-import { begin, dataOf, intercepted, newName, streamOn } from './bench.js';
+import { begin, dataOf, intercepted, newName, streamOn } from './fixtures.js';
 
 const versioned = { versioned: true };
 const REPEATABLE_READ = 'SET TRANSACTION ISOLATION LEVEL REPEATABLE READ';

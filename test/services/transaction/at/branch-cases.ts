@@ -9,22 +9,24 @@ import {
   type Query,
   type Step,
 } from '../../../../src/entries/transaction.js';
-import type { DatabasesHere } from '../databases.js';
+import type { DatabaseFixture } from '../databases.js';
 import { withClock } from '../intercept.js';
-import { Moment } from '../moment.js';
+import { Latch } from '../latch.js';
 import { TestCoordinator } from '../test-coordinator.js';
 
-export function branchCases(here: DatabasesHere): void {
+export function branchCases(fixture: DatabaseFixture): void {
   const coordinator = new TestCoordinator();
   let at: AtBranches;
   let tables: string[] = [];
 
-  const run = (text: string) => here.database.connection((query) => query(text));
+  const run = (text: string) => fixture.database.connection((query) => query(text));
   const rowsOf = async (table: string): Promise<unknown[][]> =>
     (await run(`SELECT * FROM ${table} ORDER BY 1`)).map((row) => Object.values(row));
   /** Creates branches that time out on a locked row twenty times sooner. */
-  const hasty = () =>
-    new AtBranches(withClock(here.database, { ...systemClock, after: (ms, call) => systemClock.after(ms / 20, call) }));
+  const withShortTimeout = () =>
+    new AtBranches(
+      withClock(fixture.database, { ...systemClock, after: (ms, call) => systemClock.after(ms / 20, call) }),
+    );
   const start = async () => coordinator.context(await coordinator.begin(), 'branch');
   const create = async (name: string, columns: string): Promise<void> => {
     await run(`CREATE TABLE ${name} (${columns})`);
@@ -37,14 +39,14 @@ export function branchCases(here: DatabasesHere): void {
       for (const text of texts) await query(text);
     };
   /** Runs the statements in a branch, then cancels the branch. */
-  const undone = async (...texts: string[]): Promise<void> => {
+  const runAndCancel = async (...texts: string[]): Promise<void> => {
     const [branch, context] = [at.branch(statements(...texts)), await start()];
     await branch.run(context);
     await branch.cancel(context);
   };
 
   beforeAll(async () => {
-    at = new AtBranches(here.database);
+    at = new AtBranches(fixture.database);
     await at.createTables();
   });
   afterEach(async () => {
@@ -86,7 +88,7 @@ export function branchCases(here: DatabasesHere): void {
 
     it('undoes several changes of a row, new rows, deleted rows and changed keys, in reverse order', async () => {
       const before = await rowsOf('accounts');
-      await undone(
+      await runAndCancel(
         'UPDATE accounts SET balance = 1 WHERE id = 1',
         'UPDATE accounts SET balance = 2, owner = NULL WHERE id = 1',
         "INSERT INTO accounts VALUES (3, 7, 'Eve')",
@@ -119,9 +121,9 @@ export function branchCases(here: DatabasesHere): void {
 
     it('undoes upserts', async () => {
       const before = await rowsOf('accounts');
-      const upsert = here.dialect === 'mysql' ? 'ON DUPLICATE KEY UPDATE' : 'ON CONFLICT (id) DO UPDATE SET';
-      const replace = here.dialect === 'postgres' ? 'SELECT 1' : "REPLACE INTO accounts VALUES (2, 6, 'Eve')";
-      await undone(`INSERT INTO accounts VALUES (1, 5, 'Eve') ${upsert} balance = 5`, replace);
+      const upsert = fixture.dialect === 'mysql' ? 'ON DUPLICATE KEY UPDATE' : 'ON CONFLICT (id) DO UPDATE SET';
+      const replace = fixture.dialect === 'postgres' ? 'SELECT 1' : "REPLACE INTO accounts VALUES (2, 6, 'Eve')";
+      await runAndCancel(`INSERT INTO accounts VALUES (1, 5, 'Eve') ${upsert} balance = 5`, replace);
       expect(await rowsOf('accounts')).toEqual(before);
     });
 
@@ -137,15 +139,15 @@ export function branchCases(here: DatabasesHere): void {
     });
 
     /** Changes rows as if there were no triggers. */
-    const changeAside = (text: string): Promise<void> =>
-      here.database.transaction(async (query) => {
+    const changeBypassingTriggers = (text: string): Promise<void> =>
+      fixture.database.transaction(async (query) => {
         const undoing = "'quorate undoes '";
-        if (here.dialect === 'postgres') await query(`SELECT set_config('quorate.transaction', ${undoing}, true)`);
-        if (here.dialect === 'mysql') await query(`SET @quorate_transaction = ${undoing}`);
-        if (here.dialect === 'sqlite') await query(`INSERT INTO quorate_branch VALUES (${undoing}, 'x')`);
+        if (fixture.dialect === 'postgres') await query(`SELECT set_config('quorate.transaction', ${undoing}, true)`);
+        if (fixture.dialect === 'mysql') await query(`SET @quorate_transaction = ${undoing}`);
+        if (fixture.dialect === 'sqlite') await query(`INSERT INTO quorate_branch VALUES (${undoing}, 'x')`);
         await query(text);
-        if (here.dialect === 'mysql') await query('SET @quorate_transaction = NULL');
-        if (here.dialect === 'sqlite') await query('DELETE FROM quorate_branch');
+        if (fixture.dialect === 'mysql') await query('SET @quorate_transaction = NULL');
+        if (fixture.dialect === 'sqlite') await query('DELETE FROM quorate_branch');
       });
 
     it.each([
@@ -157,7 +159,7 @@ export function branchCases(here: DatabasesHere): void {
       async (_, now, then) => {
         const context = await start();
         await credit.run(context);
-        await changeAside(`UPDATE accounts SET balance = ${now} WHERE id = 1`);
+        await changeBypassingTriggers(`UPDATE accounts SET balance = ${now} WHERE id = 1`);
         const cancelling = Promise.resolve(credit.cancel(context));
         if (now === 55) await expect(cancelling).rejects.toMatchObject({ code: 'row-changed' });
         else await cancelling;
@@ -168,7 +170,7 @@ export function branchCases(here: DatabasesHere): void {
     it('cancel changes nothing and keeps its locks if another writer bypassed the triggers', async () => {
       const context = await start();
       await credit.run(context);
-      await changeAside('UPDATE accounts SET balance = 55 WHERE id = 1');
+      await changeBypassingTriggers('UPDATE accounts SET balance = 55 WHERE id = 1');
       await expect(credit.cancel(context)).rejects.toMatchObject({
         code: 'row-changed',
         message: expect.stringMatching(/changed a row of accounts.*row \d+ of quorate_undo_accounts/) as string,
@@ -185,7 +187,7 @@ export function branchCases(here: DatabasesHere): void {
       const context = await start();
       await credit.run(context);
       expect((await rowsOf('accounts'))[0]).toEqual([1, 110, 'Ann']); // plain readers do not wait
-      const others = here.open();
+      const others = fixture.open();
       const writing = others.transaction(add);
       const reading = others.transaction(async (query) => {
         await query('UPDATE accounts SET id = id WHERE id = 1');
@@ -199,7 +201,7 @@ export function branchCases(here: DatabasesHere): void {
 
     it('two transactions that update the same rows in opposite order both finish', async () => {
       const change = (id: number) =>
-        hasty().branch((query) => query(`UPDATE accounts SET balance = balance + 1 WHERE id = ${id}`));
+        withShortTimeout().branch((query) => query(`UPDATE accounts SET balance = balance + 1 WHERE id = ${id}`));
       const [one, two] = [change(1), change(2)];
       const decisions = await Promise.all([coordinator.run({ one, two }), coordinator.run({ two, one })]);
       const committed = decisions.filter((decision) => decision === 'commit').length;
@@ -208,8 +210,8 @@ export function branchCases(here: DatabasesHere): void {
 
     it("two transactions that wait for each other's rows both finish (Seata: deadlockTest)", async () => {
       const change = (id: number) =>
-        hasty().branch((query) => query(`UPDATE accounts SET balance = balance + 1 WHERE id = ${id}`));
-      const both = new Moment();
+        withShortTimeout().branch((query) => query(`UPDATE accounts SET balance = balance + 1 WHERE id = ${id}`));
+      const both = new Latch();
       let begun = 0;
       const changeTwo = saga('change two', async (step: Step, [first, second]: [number, number]) => {
         await step('first', change(first));
@@ -230,10 +232,10 @@ export function branchCases(here: DatabasesHere): void {
     });
 
     // SQLite has no deadlocks.
-    if (here.dialect !== 'sqlite') {
+    if (fixture.dialect !== 'sqlite') {
       it('does not record later writes on a connection whose branch lost a deadlock', async () => {
-        const database = here.open();
-        const taken = [new Moment(), new Moment()];
+        const database = fixture.open();
+        const taken = [new Latch(), new Latch()];
         const contexts = [await start(), await start()];
         const branches = [0, 1].map((own) =>
           new AtBranches(database).branch(async (query) => {
@@ -260,7 +262,7 @@ export function branchCases(here: DatabasesHere): void {
         throw failure;
       });
       await expect(failing.run(context)).rejects.toBe(failure);
-      await here.database.transaction(add);
+      await fixture.database.transaction(add);
       expect([await rowsOf('quorate_undo'), (await rowsOf('accounts'))[0]]).toEqual([[], [1, 110, 'Ann']]);
     });
 
@@ -275,12 +277,12 @@ export function branchCases(here: DatabasesHere): void {
   });
 
   it('undoes several updates of a row that has an auto-updated column', async () => {
-    const onUpdate = here.dialect === 'mysql' ? ' DEFAULT 0 ON UPDATE CURRENT_TIMESTAMP(6)' : '';
-    const type = here.dialect === 'mysql' ? 'timestamp(6) NULL' : 'varchar(40)';
+    const onUpdate = fixture.dialect === 'mysql' ? ' DEFAULT 0 ON UPDATE CURRENT_TIMESTAMP(6)' : '';
+    const type = fixture.dialect === 'mysql' ? 'timestamp(6) NULL' : 'varchar(40)';
     await run(
       `CREATE TABLE notes (id int PRIMARY KEY, note varchar(9), changed ${type}${onUpdate.replace(' DEFAULT 0', '')})`,
     );
-    if (here.dialect === 'postgres') {
+    if (fixture.dialect === 'postgres') {
       await run(`CREATE FUNCTION stamp() RETURNS trigger LANGUAGE plpgsql AS
         'BEGIN NEW.changed := clock_timestamp()::text; RETURN NEW; END'`);
       await run('CREATE TRIGGER stamp BEFORE UPDATE ON notes FOR EACH ROW EXECUTE FUNCTION stamp()');
@@ -288,7 +290,7 @@ export function branchCases(here: DatabasesHere): void {
     tables.push('notes');
     await at.install('notes');
     await run("INSERT INTO notes (id, note) VALUES (1, 'a')");
-    await undone("UPDATE notes SET note = 'b'", "UPDATE notes SET note = 'c'");
+    await runAndCancel("UPDATE notes SET note = 'b'", "UPDATE notes SET note = 'c'");
     expect(await run('SELECT note FROM notes')).toEqual([{ note: 'a' }]);
   });
 
@@ -297,13 +299,13 @@ export function branchCases(here: DatabasesHere): void {
       postgres: ['bytea', 'timestamptz', 'float8'],
       mysql: ['varbinary(4)', 'datetime(6)', 'double'],
       sqlite: ['blob', 'text', 'real'],
-    }[here.dialect] as [string, string, string];
+    }[fixture.dialect] as [string, string, string];
     await create('things', `id ${binary} PRIMARY KEY, big bigint, at ${time}, ratio ${double}, name varchar(9)`);
-    const bytes = here.dialect === 'postgres' ? "'\\xff00'" : "x'ff00'";
+    const bytes = fixture.dialect === 'postgres' ? "'\\xff00'" : "x'ff00'";
     await run(`INSERT INTO things VALUES (${bytes}, 9007199254740993, '2026-03-29 02:30:00.123456', 0.1, 'Ab ')`);
     const exactly = () =>
       run("SELECT big - 9007199254740992 AS rest FROM things WHERE at = '2026-03-29 02:30:00.123456'");
-    await undone("UPDATE things SET big = 1, at = '2001-01-01', ratio = 0.3, name = 'AB'", 'DELETE FROM things');
+    await runAndCancel("UPDATE things SET big = 1, at = '2001-01-01', ratio = 0.3, name = 'AB'", 'DELETE FROM things');
     expect((await exactly()).map(({ rest }) => Number(rest))).toEqual([1]);
     const context = await start();
     const rename = at.branch((query) => query("UPDATE things SET name = 'ab'")); // MySQL compares this as equal to the old name
@@ -318,7 +320,7 @@ export function branchCases(here: DatabasesHere): void {
       'CREATE TABLE children (id int PRIMARY KEY, parent int, FOREIGN KEY (parent) REFERENCES parents (id) ON DELETE CASCADE)',
     );
     tables.push('children');
-    if (here.dialect === 'mysql') {
+    if (fixture.dialect === 'mysql') {
       await expect(at.install('children')).rejects.toThrow(/ON DELETE RESTRICT/);
       await expect(at.install('parents')).rejects.toThrow(/ON DELETE RESTRICT/);
       return;
@@ -326,8 +328,8 @@ export function branchCases(here: DatabasesHere): void {
     await at.install('parents'); // also installs on the child table
     await run('INSERT INTO parents VALUES (1)');
     await run('INSERT INTO children VALUES (7, 1), (8, 1)');
-    if (here.dialect === 'sqlite') await run('PRAGMA foreign_keys = ON');
-    await undone('DELETE FROM parents');
+    if (fixture.dialect === 'sqlite') await run('PRAGMA foreign_keys = ON');
+    await runAndCancel('DELETE FROM parents');
     expect([await rowsOf('parents'), await rowsOf('children')]).toEqual([
       [[1]],
       [
@@ -341,10 +343,10 @@ export function branchCases(here: DatabasesHere): void {
     const counted = { postgres: 'int GENERATED ALWAYS AS IDENTITY', mysql: 'int AUTO_INCREMENT', sqlite: 'integer' };
     await create(
       'goods',
-      `id ${counted[here.dialect]} PRIMARY KEY, price int, twice int GENERATED ALWAYS AS (price * 2) STORED`,
+      `id ${counted[fixture.dialect]} PRIMARY KEY, price int, twice int GENERATED ALWAYS AS (price * 2) STORED`,
     );
     await run('INSERT INTO goods (price) VALUES (5), (6)');
-    await undone(
+    await runAndCancel(
       'UPDATE goods SET price = 7 WHERE id = 1',
       'DELETE FROM goods',
       'INSERT INTO goods (price) VALUES (1)',
@@ -366,21 +368,24 @@ export function branchCases(here: DatabasesHere): void {
   it('does not touch rows that share part of a composite key with a restored row', async () => {
     await create('seats', 'line int, seat int, price int, PRIMARY KEY (line, seat)');
     await run('INSERT INTO seats VALUES (1, 1, 5)');
-    await undone('INSERT INTO seats VALUES (1, 2, 6)');
+    await runAndCancel('INSERT INTO seats VALUES (1, 2, 6)');
     expect(await rowsOf('seats')).toEqual([[1, 1, 5]]);
   });
 
   it('keeps its rows locked when a branch of the same name ends in another transaction', async () => {
     await create('seats', 'id int PRIMARY KEY');
     await at.branch(statements('INSERT INTO seats VALUES (1)')).run(await start());
-    await undone('INSERT INTO seats VALUES (2)');
+    await runAndCancel('INSERT INTO seats VALUES (2)');
     await expect(run('DELETE FROM seats WHERE id = 1')).rejects.toThrow(/has not ended/);
   });
 
   it('undoes a change of case in a column that ignores case', async () => {
-    await create('names', `id int PRIMARY KEY, name varchar(9) ${here.dialect === 'sqlite' ? 'COLLATE NOCASE' : ''}`);
+    await create(
+      'names',
+      `id int PRIMARY KEY, name varchar(9) ${fixture.dialect === 'sqlite' ? 'COLLATE NOCASE' : ''}`,
+    );
     await run("INSERT INTO names VALUES (1, 'Ann')");
-    await undone("UPDATE names SET name = 'ANN'");
+    await runAndCancel("UPDATE names SET name = 'ANN'");
     expect(await rowsOf('names')).toEqual([[1, 'Ann']]);
   });
 }

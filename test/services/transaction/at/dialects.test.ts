@@ -3,7 +3,7 @@ import type { Column, Dialect, TrackedTable } from '../../../../src/services/tra
 import { mysql } from '../../../../src/services/transaction/at/dialects/mysql.js';
 import { postgres } from '../../../../src/services/transaction/at/dialects/postgres.js';
 import { parseName } from '../../../../src/services/transaction/at/names.js';
-import { refusal, script, type Answers } from '../script.js';
+import { driverError, scriptedDatabase, type SqlResponses } from '../scripted-database.js';
 
 const column = (name: string, more: Partial<Column> = {}): Column => ({
   name,
@@ -26,7 +26,7 @@ const names = { transaction: 't', branch: 'b' };
 const recordingTo = (log: string) => [{ name: 'quorate_x', body: `INTO ${log} (seq) quorate_undo_x` }];
 
 async function triggersOf(dialect: Dialect): Promise<string[]> {
-  const { query } = script(dialect.name, {
+  const { query } = scriptedDatabase(dialect.name, {
     SELECT: [{ name: 'shop', undo: 'images', lock: 'locks', log: 'log', owner: 'ann', operators: 'public' }],
   });
   return (await dialect.createTriggers(query, tableIn(dialect), 'stamp')).map((text) => text.replace(/\s+/g, ' '));
@@ -34,7 +34,7 @@ async function triggersOf(dialect: Dialect): Promise<string[]> {
 
 describe('AT in PostgreSQL', () => {
   const table = tableIn(postgres);
-  const on = (answers: Answers) => script('postgres', answers).query;
+  const on = (answers: SqlResponses) => scriptedDatabase('postgres', answers).query;
 
   it.each([
     [
@@ -120,7 +120,7 @@ describe('AT in PostgreSQL', () => {
   });
 
   it('flags writes that bypassed the triggers', async () => {
-    const { query, values } = script('postgres', {
+    const { query, values } = scriptedDatabase('postgres', {
       SELECT: [{ table_name: 'x', version: '7' }, { is_off: true }, { is_truncated: true }],
     });
     const found = await postgres.touchedTables(query, names);
@@ -133,7 +133,7 @@ describe('AT in PostgreSQL', () => {
   });
 
   it('serializes migrations, and locks out writers', async () => {
-    const { database, sent } = script('postgres', { is_there: [{ is_there: true }] });
+    const { database, sent } = scriptedDatabase('postgres', { is_there: [{ is_there: true }] });
     await postgres.migrate(database, table, (_, lock) => lock());
     expect(sent.join()).toMatch(
       /READ COMMITTED.*advisory_xact_lock.*LOCAL lock_timeout.*"x" IN SHARE ROW EXCLUSIVE MODE,COMMIT/,
@@ -160,7 +160,7 @@ describe('AT in PostgreSQL', () => {
   });
 
   it('reads the columns of the table, its images and its locks', async () => {
-    const { query, values } = script('postgres');
+    const { query, values } = scriptedDatabase('postgres');
     for (const of of ['table', 'undo', 'lock'] as const) await postgres.columns(query, table, of);
     expect(values).toEqual([table.sql, table.undo, table.lock].map((name) => [name, table.undo]));
   });
@@ -189,7 +189,7 @@ describe('AT in PostgreSQL', () => {
 
 describe('AT in MySQL', () => {
   const table = tableIn(mysql);
-  const on = (answers: Answers) => script('mysql', answers).query;
+  const on = (answers: SqlResponses) => scriptedDatabase('mysql', answers).query;
 
   it.each([
     ['insert', 'old', 'old_a, old_b, old_c, old_a, old_b', 'INSERT INTO `x` SET a = @0, b = @1, c = @2'],
@@ -246,10 +246,10 @@ describe('AT in MySQL', () => {
   });
 
   it('releases its locks and discards its connection after a failed migration', async () => {
-    const { database, sent, discarded } = script('mysql', {
+    const { database, sent, discarded } = scriptedDatabase('mysql', {
       GET_LOCK: [{ is_taken: 1 }],
       column_name: [{}],
-      'LOCK TABLES `': refusal(1064),
+      'LOCK TABLES `': driverError(1064),
     });
     await expect(mysql.migrate(database, table, (_, lock) => lock())).rejects.toThrow('1064');
     expect(sent.join()).toContain(
@@ -258,11 +258,13 @@ describe('AT in MySQL', () => {
     expect(discarded).toEqual([true]);
   });
 
-  it.each<[string, Answers]>([
+  it.each<[string, SqlResponses]>([
     ['another process', { GET_LOCK: [{ is_taken: 0 }] }],
     ['denied', { GET_LOCK: [{ is_taken: 1 }], ' WRITE': new Error('denied'), 'FROM quorate_lock_x': [{}] }],
   ])('does not migrate a table in use without its lock: %s', async (reason, answers) => {
-    await expect(mysql.migrate(script('mysql', answers).database, table, (_, lock) => lock())).rejects.toThrow(reason);
+    await expect(
+      mysql.migrate(scriptedDatabase('mysql', answers).database, table, (_, lock) => lock()),
+    ).rejects.toThrow(reason);
   });
 
   it('finds each written table, with a schema version that ignores AUTO_INCREMENT', async () => {
@@ -282,7 +284,10 @@ describe('AT in MySQL', () => {
 
   it('propagates a deadlock while reading a table that appears only in the undo log', async () => {
     await expect(
-      mysql.touchedTables(on({ 'AS names': [{ names: ' ' }], DISTINCT: [{ name: 'x' }], SHOW: refusal(1213) }), names),
+      mysql.touchedTables(
+        on({ 'AS names': [{ names: ' ' }], DISTINCT: [{ name: 'x' }], SHOW: driverError(1213) }),
+        names,
+      ),
     ).rejects.toThrow('1213');
   });
 
@@ -339,7 +344,10 @@ describe('AT in MySQL', () => {
   });
 
   it('tries ten times to lock a busy table', async () => {
-    const { database, clock, discarded } = script('mysql', { GET_LOCK: [{ is_taken: 1 }], ' WRITE': refusal(1205) });
+    const { database, clock, discarded } = scriptedDatabase('mysql', {
+      GET_LOCK: [{ is_taken: 1 }],
+      ' WRITE': driverError(1205),
+    });
     const ended = Promise.allSettled([mysql.migrate(database, table, (_, lock) => lock())]);
     for (let turn = 0; turn < 100; turn++) await clock.run(750);
     expect([await ended, discarded.length]).toMatchObject([[{ status: 'rejected' }], 10]);

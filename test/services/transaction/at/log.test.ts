@@ -2,11 +2,11 @@ import { expect, it } from 'vitest';
 import { postgres } from '../../../../src/services/transaction/at/dialects/postgres.js';
 import { releaseChanges, mergeTableAliases } from '../../../../src/services/transaction/at/log.js';
 import { parseName } from '../../../../src/services/transaction/at/names.js';
-import { script } from '../script.js';
+import { scriptedDatabase } from '../scripted-database.js';
 
 it.each(['quorate_undo', 'quorate_undo_x'])('each of 1003 changes is deleted once from %s', async (table) => {
   const seqs = Array.from({ length: 1003 }, (_, n) => String(n));
-  const { query, sent } = script('postgres', { SELECT: seqs.map((seq) => ({ seq, table_name: 'x' })) });
+  const { query, sent } = scriptedDatabase('postgres', { SELECT: seqs.map((seq) => ({ seq, table_name: 'x' })) });
   await releaseChanges(postgres, query, { transaction: 't', branch: 'b' });
   expect(
     sent
@@ -21,6 +21,6 @@ it('merges aliases of a table, but not a table of the same name in another schem
     name: parseName('postgres', text),
     seqs: [String(at)],
   }));
-  const joined = await mergeTableAliases(script('postgres', { 'seq = 3': [{}] }).query, log);
+  const joined = await mergeTableAliases(scriptedDatabase('postgres', { 'seq = 3': [{}] }).query, log);
   expect(joined.map(({ seqs }) => seqs.join())).toEqual(['0', '1,3', '2']);
 });

@@ -4,13 +4,13 @@ import { beforeAll, expect, it, onTestFinished } from 'vitest';
 import { seededRandom } from '../../../../src/base/core/random.js';
 import { AtBranches, mysqlDatabase, postgresDatabase, type Database } from '../../../../src/entries/transaction.js';
 import { budget, isThorough, seedsFor } from '../../../support/budget.js';
-import type { DatabasesHere } from '../databases.js';
-import { tablesOf } from './tables.js';
+import type { DatabaseFixture } from '../databases.js';
+import { tableHelpers } from './tables.js';
 
-export function logicCases(here: DatabasesHere): void {
-  const { dialect } = here;
+export function logicCases(fixture: DatabaseFixture): void {
+  const { dialect } = fixture;
   let at: AtBranches;
-  const { run, dump, open } = tablesOf(here, () => at);
+  const { run, dump, open } = tableHelpers(fixture, () => at);
   const warnings: string[] = [];
 
   const expectUndone = async (tables: string[], texts: string[], by = at): Promise<void> => {
@@ -42,13 +42,13 @@ export function logicCases(here: DatabasesHere): void {
         );
   const quote = (name: string): string => (dialect === 'mysql' ? `\`${name}\`` : `"${name}"`);
   /** Follows the error message's advice for leaving a row unchanged. */
-  const follow = async (error: unknown): Promise<void> => {
+  const followAdvice = async (error: unknown): Promise<void> => {
     const [, seqs, table] = /delete rows? ([\d, ]+) of (\S+)/.exec((error as Error).message)!;
     await run(`DELETE FROM ${table!} WHERE seq IN (${seqs!})`);
   };
 
   beforeAll(async () => {
-    at = new AtBranches(here.database, { log: (_: string, message: string) => void warnings.push(message) });
+    at = new AtBranches(fixture.database, { log: (_: string, message: string) => void warnings.push(message) });
     if (dialect === 'sqlite') await run('PRAGMA foreign_keys = ON');
   });
 
@@ -197,7 +197,7 @@ export function logicCases(here: DatabasesHere): void {
     await run('INSERT INTO users VALUES (3, 1)');
     const error = await branch.cancel().catch((reason: unknown) => reason);
     expect(error).toMatchObject({ code: 'undo-refused' });
-    await follow(error);
+    await followAdvice(error);
     await branch.cancel();
     expect(await run('SELECT mail FROM users ORDER BY id')).toEqual([{ mail: 21 }, { mail: 2 }, { mail: 1 }]);
     await run('DELETE FROM users');
@@ -214,7 +214,7 @@ export function logicCases(here: DatabasesHere): void {
     await at.install('ledger');
     if (dialect === 'mysql') {
       expect(warnings.at(-1)).toMatch(/no_deletes may refuse an undo/);
-      await expect(new AtBranches(here.database, { strict: true }).install('ledger')).rejects.toThrow(/no_deletes/);
+      await expect(new AtBranches(fixture.database, { strict: true }).install('ledger')).rejects.toThrow(/no_deletes/);
       return;
     }
     await expectUndone(['ledger'], ['INSERT INTO ledger VALUES (1)']);
@@ -267,7 +267,7 @@ export function logicCases(here: DatabasesHere): void {
     await run('CREATE TABLE seats (id int PRIMARY KEY, price int)', 'INSERT INTO seats VALUES (1, 1), (2, 2), (3, 3)');
     await at.install('seats');
     const unfinished = await open(['UPDATE seats SET price = 0 WHERE id = 3']);
-    await here.database.transaction(async (query) => {
+    await fixture.database.transaction(async (query) => {
       await query('UPDATE seats SET price = 0 WHERE id = 1');
       const [image] = await query('SELECT seq FROM quorate_undo_seats');
       await query(`SELECT seq FROM quorate_undo_seats WHERE seq = ${String(image!['seq'])} FOR UPDATE`);
@@ -279,7 +279,7 @@ export function logicCases(here: DatabasesHere): void {
   });
 
   it('needs only the privileges that the guide lists', async () => {
-    const place = { host: '127.0.0.1', port: here.server!.port };
+    const place = { host: '127.0.0.1', port: fixture.server!.port };
     const as = (user: string): Database => {
       const pool =
         dialect === 'mysql'
@@ -296,7 +296,7 @@ export function logicCases(here: DatabasesHere): void {
     else await run('GRANT CREATE ON SCHEMA public TO migrator', `GRANT ${rows} ON quorate_undo TO migrator`);
     const migrator = as('migrator');
     await migrator.connection((query) => query('CREATE TABLE goods (id int PRIMARY KEY, price int)'));
-    if (here.name === 'mysql') {
+    if (fixture.name === 'mysql') {
       await expect(new AtBranches(migrator).install('goods')).rejects.toThrow(/log_bin_trust_function_creators = 1/);
       await run('DROP TABLE quorate_undo_goods, quorate_lock_goods');
       await run('SET GLOBAL log_bin_trust_function_creators = 1, GLOBAL sql_require_primary_key = 1');
@@ -343,7 +343,7 @@ export function logicCases(here: DatabasesHere): void {
     await at.install('secrets');
     expect(warnings.at(-1)).toMatch(/row security/);
     await run('CREATE USER tenant; GRANT ALL ON ALL TABLES IN SCHEMA public TO tenant');
-    const pool = new pg.Pool({ host: '127.0.0.1', port: here.server!.port, user: 'tenant', database: 'postgres' });
+    const pool = new pg.Pool({ host: '127.0.0.1', port: fixture.server!.port, user: 'tenant', database: 'postgres' });
     onTestFinished(() => pool.end());
     const limited = new AtBranches(postgresDatabase(pool), { log() {} });
     const branch = await open(["SET LOCAL shop.tenant = 'ann'", 'INSERT INTO secrets VALUES (1)'], limited);

@@ -6,7 +6,7 @@ import { mysql } from '../../../../src/services/transaction/at/dialects/mysql.js
 import { alterImages } from '../../../../src/services/transaction/at/images.js';
 import { parseName } from '../../../../src/services/transaction/at/names.js';
 import { describeTable, hasChangedColumns } from '../../../../src/services/transaction/at/tracked-table.js';
-import { script } from '../script.js';
+import { scriptedDatabase } from '../scripted-database.js';
 
 /** Reads "*a b:text" as the key a of type int, and the column b of type text. */
 const columnsIn = (text: string, prefix = '') =>
@@ -28,7 +28,7 @@ async function migrate(before: string, after: string) {
     lock: columnsIn(before, 'new_').filter(({ isKey }) => isKey),
   };
   const dialect: Dialect = { ...mysql, columns: async (_, __, of) => catalog[of] };
-  const { query, sent } = script('mysql', { 'FROM quorate_lock_x': [{}] });
+  const { query, sent } = scriptedDatabase('mysql', { 'FROM quorate_lock_x': [{}] });
   const description = await describeTable(dialect, query, parseName('mysql', 'x'));
   expect(hasChangedColumns(description)).toBe(before !== after);
   const lost = await alterImages(dialect, query, description);

@@ -3,10 +3,10 @@ import pg from 'pg';
 import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { systemClock } from '../../../../src/base/core/system.js';
 import { AtBranches, mysqlDatabase, postgresDatabase, type Database } from '../../../../src/entries/transaction.js';
-import type { DatabasesHere } from '../databases.js';
+import type { DatabaseFixture } from '../databases.js';
 
-export function operationCases(here: DatabasesHere): void {
-  const { dialect } = here;
+export function operationCases(fixture: DatabaseFixture): void {
+  const { dialect } = fixture;
   let count = 0;
   let skippedMs = 0;
   const clock = Object.create(systemClock, {
@@ -20,9 +20,9 @@ export function operationCases(here: DatabasesHere): void {
   const branchesOf = (database: Database, strict = true): AtBranches =>
     new AtBranches(database, { strict, log: (_: string, message: string) => void warnings.push(message) });
   const run = async (...texts: string[]): Promise<void> => {
-    for (const text of texts) await here.database.connection((query) => query(text));
+    for (const text of texts) await fixture.database.connection((query) => query(text));
   };
-  const rows = (table = t) => here.database.connection((query) => query(`SELECT * FROM ${table} ORDER BY 1`));
+  const rows = (table = t) => fixture.database.connection((query) => query(`SELECT * FROM ${table} ORDER BY 1`));
   const create = (table: string) =>
     run(`CREATE TABLE ${table} (id int PRIMARY KEY, v int)`, `INSERT INTO ${table} VALUES (1, 1), (2, 2)`);
   /**
@@ -50,8 +50,8 @@ export function operationCases(here: DatabasesHere): void {
   const connectWith = (setting: string, options: PoolOptions = {}): Database => {
     const pool =
       dialect === 'mysql'
-        ? createPool({ uri: here.address, ...options })
-        : new pg.Pool({ connectionString: here.address });
+        ? createPool({ uri: fixture.address, ...options })
+        : new pg.Pool({ connectionString: fixture.address });
     onTestFinished(() => pool.end());
     if (pool instanceof pg.Pool) return postgresDatabase(pool.on('connect', (client) => void client.query(setting)));
     pool.pool.on('connection', (connection) => void connection.query(setting));
@@ -64,7 +64,11 @@ export function operationCases(here: DatabasesHere): void {
   };
 
   beforeEach(async () => {
-    [t, warnings, at] = [`items${++count}`, [], branchesOf(dialect === 'mysql' ? connectWith('DO 0') : here.database)];
+    [t, warnings, at] = [
+      `items${++count}`,
+      [],
+      branchesOf(dialect === 'mysql' ? connectWith('DO 0') : fixture.database),
+    ];
     await create(t);
     await at.install(t);
   });
@@ -97,7 +101,7 @@ export function operationCases(here: DatabasesHere): void {
     await expectUndone();
     await run(`CREATE TABLE keyless (item int, FOREIGN KEY (item) REFERENCES ${t} (id) ON DELETE CASCADE)`);
     await expect(open(afterMigration())).rejects.toThrow(/keyless/);
-    await expectUndone(branchesOf(here.database, false));
+    await expectUndone(branchesOf(fixture.database, false));
     expect(warnings.join()).toMatch(/keyless/);
   });
 
@@ -205,7 +209,7 @@ export function operationCases(here: DatabasesHere): void {
     });
 
     it('stops a writer with an older snapshot from reusing a deleted key', async () => {
-      await here.database.connection(async (query, discard) => {
+      await fixture.database.connection(async (query, discard) => {
         discard();
         await query('BEGIN ISOLATION LEVEL REPEATABLE READ');
         await query('SELECT 1');
@@ -217,8 +221,8 @@ export function operationCases(here: DatabasesHere): void {
 
     it('lets serializable transactions insert concurrently', async () => {
       await run(`VACUUM ANALYZE quorate_lock_${t}`);
-      await here.database.connection((one) =>
-        here.database.connection(async (two) => {
+      await fixture.database.connection((one) =>
+        fixture.database.connection(async (two) => {
           for (const query of [one, two]) await query('BEGIN ISOLATION LEVEL SERIALIZABLE');
           for (const [id, query] of [one, two, one, two].entries()) await query(`INSERT INTO ${t} VALUES (${id + 5})`);
           for (const query of [one, two]) await query('COMMIT');
@@ -262,7 +266,7 @@ export function operationCases(here: DatabasesHere): void {
     expect(await database.connection((query) => query('SELECT @@time_zone AS zone'))).toEqual([{ zone: 'Seasons' }]);
   });
 
-  if (here.name === 'mariadb') {
+  if (fixture.name === 'mariadb') {
     it('warns when the pool has `typeCast: false`', async () => {
       const warned = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
       onTestFinished(() => warned.mockRestore());

@@ -2,7 +2,7 @@ import { beforeAll, expect, it } from 'vitest';
 import * as current from '../../../../src/entries/transaction.js';
 import { releaseForTests } from '../../../support/released-package.js';
 import { onEachDatabase } from '../databases.js';
-import { tablesOf } from './tables.js';
+import { tableHelpers } from './tables.js';
 
 const importReleased = releaseForTests('8ede0d96');
 let released: typeof current;
@@ -13,7 +13,7 @@ beforeAll(async () => {
 
 onEachDatabase('AT', (here) => {
   let at: current.AtBranches;
-  const { run, dump, open } = tablesOf(here, () => at);
+  const { run, dump, open } = tableHelpers(here, () => at);
   beforeAll(() => void (at = new current.AtBranches(here.database)));
 
   it('can undo the branches of release 8ede0d96 and vice versa, before and after a reinstall', async () => {

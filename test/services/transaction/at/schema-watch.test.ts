@@ -5,12 +5,12 @@ import { mysql } from '../../../../src/services/transaction/at/dialects/mysql.js
 import type { Installer } from '../../../../src/services/transaction/at/installer.js';
 import { parseName, type TableName } from '../../../../src/services/transaction/at/names.js';
 import { SchemaWatch } from '../../../../src/services/transaction/at/schema-watch.js';
-import { refusal, script } from '../script.js';
+import { driverError, scriptedDatabase } from '../scripted-database.js';
 
 const tables = ['x', 'y', 'z'].map((text) => parseName('mysql', text));
 
 function start(isStrict = false, lost: TableName[] | null = []) {
-  const { database, query, clock } = script('mysql');
+  const { database, query, clock } = scriptedDatabase('mysql');
   const seen = tables.map(({ table }) => ({ table, version: '1', isWritten: true }));
   const outdated = new Set<string>();
   const cascading = new Set<string>();
@@ -70,9 +70,9 @@ it('reinstalls lost triggers and reviews all tables once a minute', async () => 
 });
 
 it.each([
-  [true, refusal(1142), 'rejected', 0],
-  [false, refusal(1142), 'fulfilled', 1],
-  [false, refusal(1205), 'rejected', 0],
+  [true, driverError(1142), 'rejected', 0],
+  [false, driverError(1142), 'fulfilled', 1],
+  [false, driverError(1205), 'rejected', 0],
   [false, new QuorateError('table-in-use', 'busy'), 'rejected', 0],
 ])('with strict: %s, a branch whose install fails with %s is %s', async (isStrict, error, status, warnings) => {
   const { outdated, installer, run } = start(isStrict);
@@ -96,8 +96,8 @@ it.each([
 it('does not retry work that failed on a missing column if its table cannot be installed', async () => {
   const { outdated, installer, watch } = start();
   outdated.add('x');
-  installer.update.mockRejectedValue(refusal(1142));
-  const work = vi.fn(() => Promise.reject(refusal(1054)));
+  installer.update.mockRejectedValue(driverError(1142));
+  const work = vi.fn(() => Promise.reject(driverError(1054)));
   await expect(watch.withCurrentTables(work)).rejects.toThrow('1054');
   expect([work.mock.calls.length, installer.update.mock.calls.length]).toEqual([1, 1]);
 });

@@ -1,14 +1,14 @@
 import type { AtBranches, Row } from '../../../../src/entries/transaction.js';
-import type { DatabasesHere } from '../databases.js';
+import type { DatabaseFixture } from '../databases.js';
 
 /**
  * Returns helpers that run statements, dump tables and open branches.
- * @param usual - returns the default `AtBranches`
+ * @param defaultBranches - returns the default `AtBranches`
  */
-export function tablesOf(here: DatabasesHere, usual: () => AtBranches) {
+export function tableHelpers(fixture: DatabaseFixture, defaultBranches: () => AtBranches) {
   let count = 0;
   const run = (...texts: string[]) =>
-    here.database.connection(async (query) => {
+    fixture.database.connection(async (query) => {
       let rows: readonly Row[] = [];
       for (const text of texts) rows = await query(text);
       return rows;
@@ -20,7 +20,7 @@ export function tablesOf(here: DatabasesHere, usual: () => AtBranches) {
     return all;
   };
   /** Runs a branch, and leaves it open. */
-  const open = async (texts: readonly string[], by = usual()) => {
+  const open = async (texts: readonly string[], by = defaultBranches()) => {
     const context = { transaction: `t${++count}`, branch: 'b', signal: new AbortController().signal };
     await by
       .branch(async (query) => {

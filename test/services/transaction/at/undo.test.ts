@@ -8,7 +8,7 @@ import { Installer } from '../../../../src/services/transaction/at/installer.js'
 import { parseName } from '../../../../src/services/transaction/at/names.js';
 import { describeTable } from '../../../../src/services/transaction/at/tracked-table.js';
 import { Undo } from '../../../../src/services/transaction/at/undo.js';
-import { refusal } from '../script.js';
+import { driverError } from '../scripted-database.js';
 
 const context = { transaction: 't', branch: 'b', signal: new AbortController().signal };
 const x = parseName('sqlite', 'x');
@@ -29,7 +29,7 @@ function open(migration = '') {
 }
 
 /** Like `open`, but also runs `work` in a branch and leaves the branch open. */
-async function changed(work: string, migration = '') {
+async function openWithBranch(work: string, migration = '') {
   const opened = open(migration);
   await opened.at.install('x');
   const branch = opened.at.branch(async (query) => {
@@ -67,13 +67,13 @@ describe('an undo', () => {
       'CREATE TRIGGER g AFTER UPDATE ON x WHEN NEW.id = 3 BEGIN UPDATE x SET v = v + 1 WHERE id < 3; END',
     ],
   ])('restores all rows after %s', async (_, work, migration) => {
-    const { cancel, rows } = await changed(work, migration);
+    const { cancel, rows } = await openWithBranch(work, migration);
     await cancel();
     expect(rows()).toEqual(ROWS);
   });
 
   it("restores rows that took over each other's keys, using the forward approach", async () => {
-    const { undoWith, rows } = await changed(
+    const { undoWith, rows } = await openWithBranch(
       'DELETE FROM x WHERE id = 1; UPDATE x SET id = id - 1; UPDATE x SET id = 7 WHERE id = 2',
     );
     await undoWith({}, 'forward');
@@ -81,7 +81,7 @@ describe('an undo', () => {
   });
 
   it('updates a replaced row that it cannot delete, so that a trigger finds the earlier value', async () => {
-    const { cancel, rows } = await changed(
+    const { cancel, rows } = await openWithBranch(
       'INSERT INTO x VALUES (4, 40); DELETE FROM x WHERE id < 3; INSERT INTO x VALUES (1, 11), (2, 21)',
       `CREATE TABLE seen (v int CHECK (v = 50));
        CREATE TRIGGER g BEFORE INSERT ON x WHEN NEW.id = 4 BEGIN UPDATE x SET v = 50 WHERE id = 1; END;
@@ -97,7 +97,7 @@ describe('an undo', () => {
       ([name, parent]) => `CREATE TABLE ${name} (id int PRIMARY KEY REFERENCES ${parent} ON DELETE CASCADE,
       up int REFERENCES ${name} ON DELETE CASCADE); INSERT INTO ${name} VALUES (1, 1)`,
     );
-    const { cancel, rows } = await changed('DELETE FROM x WHERE id = 1', tables.join(';'));
+    const { cancel, rows } = await openWithBranch('DELETE FROM x WHERE id = 1', tables.join(';'));
     expect(rows('c')).toEqual([]);
     await cancel();
     expect(parents.flatMap(([name]) => rows(name))).toEqual(['1,1', '1,1', '1,1']);
@@ -107,14 +107,14 @@ describe('an undo', () => {
     ['RENAME v TO w', ROWS],
     ['ADD w int DEFAULT 7', ROWS.map((row) => `${row},7`)],
   ])('works without a reinstall after ALTER TABLE %s', async (change, expected) => {
-    const { sqlite, cancel, rows } = await changed('UPDATE x SET v = 0');
+    const { sqlite, cancel, rows } = await openWithBranch('UPDATE x SET v = 0');
     sqlite.exec(`ALTER TABLE x ${change}`);
     await cancel();
     expect(rows()).toEqual(expected);
   });
 
   it('keeps the old values when their column changes type', async () => {
-    const { sqlite, at, cancel, rows } = await changed('UPDATE x SET v = 0');
+    const { sqlite, at, cancel, rows } = await openWithBranch('UPDATE x SET v = 0');
     sqlite.exec(
       'DROP TABLE x; CREATE TABLE x (id bigint PRIMARY KEY, v text); INSERT INTO x VALUES (1, 0), (2, 0), (3, 0)',
     );
@@ -124,7 +124,7 @@ describe('an undo', () => {
   });
 
   it('restores a column that was added while an earlier branch was open', async () => {
-    const { sqlite, at, rows } = await changed('DELETE FROM x WHERE id > 1');
+    const { sqlite, at, rows } = await openWithBranch('DELETE FROM x WHERE id > 1');
     sqlite.exec('ALTER TABLE x ADD w int DEFAULT 7');
     const later = at.branch(async (query) => void (await query('UPDATE x SET w = 8')));
     await later.run({ ...context, transaction: 'u' });
@@ -142,7 +142,7 @@ describe('an undo', () => {
       'CREATE UNIQUE INDEX u ON x (v); INSERT INTO x VALUES (4, 20)',
     ],
   ])('fails with `undo-refused` ("%s"), and keeps the row images', async (words, work, meanwhile) => {
-    const { sqlite, cancel, rows } = await changed(work);
+    const { sqlite, cancel, rows } = await openWithBranch(work);
     const images = rows('quorate_undo_x');
     sqlite.exec(meanwhile);
     await expect(cancel()).rejects.toMatchObject({ code: 'undo-refused', message: expect.stringContaining(words) });
@@ -159,33 +159,33 @@ describe('an undo', () => {
       },
     ],
   ])('restores rows even if %s', async (_, more) => {
-    const { undoWith, rows } = await changed('DELETE FROM x');
+    const { undoWith, rows } = await openWithBranch('DELETE FROM x');
     await undoWith(more);
     expect(rows()).toEqual(ROWS);
   });
 
   it('gives up when its statements have no effect', async () => {
-    const { undoWith } = await changed('DELETE FROM x WHERE id = 1');
+    const { undoWith } = await openWithBranch('DELETE FROM x WHERE id = 1');
     await expect(undoWith({ restore: () => [] })).rejects.toMatchObject({ code: 'undo-refused' });
   });
 
   it('does not report a lost connection as `undo-refused`', async () => {
-    const { cancel } = await changed('DELETE FROM x');
+    const { cancel } = await openWithBranch('DELETE FROM x');
     const restore = vi.spyOn(dialect, 'restore').mockImplementation(() => {
-      throw refusal('ECONNRESET');
+      throw driverError('ECONNRESET');
     });
     onTestFinished(() => restore.mockRestore());
     await expect(cancel()).rejects.not.toMatchObject({ code: 'undo-refused' });
   });
 
   it('does not assume that a row was deleted if it may be hidden', async () => {
-    const { sqlite, undoWith } = await changed('INSERT INTO x VALUES (4, 40)');
+    const { sqlite, undoWith } = await openWithBranch('INSERT INTO x VALUES (4, 40)');
     sqlite.exec('DROP TRIGGER quorate_d_x; DELETE FROM x WHERE id = 4');
     await expect(undoWith({ hidesRows: async () => true })).rejects.toMatchObject({ code: 'row-changed' });
   });
 
   it('reads more changes than fit into one statement', async () => {
-    const { database } = await changed('DELETE FROM x');
+    const { database } = await openWithBranch('DELETE FROM x');
     const seqs = Array.from({ length: 502 }, (_, at) => `${502 - at}`);
     const changes = await database.connection(async (query) =>
       readChanges(dialect, query, (await describeTable(dialect, query, x)).table, seqs),
@@ -204,7 +204,7 @@ describe('installing AT on a table', () => {
   });
 
   it('keeps locks and row images that belong to another undo log', async () => {
-    const { sqlite, database, rows } = await changed('DELETE FROM x');
+    const { sqlite, database, rows } = await openWithBranch('DELETE FROM x');
     sqlite.exec('DELETE FROM quorate_undo');
     const installer = new Installer(database, { ...dialect, logOf: async () => 'other' }, { strict: false });
     await expect(installer.update(x)).rejects.toMatchObject({ code: 'table-in-use' });
@@ -230,7 +230,7 @@ describe('installing AT on a table', () => {
     [1118, 'invalid-option'],
     ['XX000', 'XX000'],
   ])('reports error %s as %s', async (cause, code) => {
-    const migrate = () => Promise.reject(refusal(cause));
+    const migrate = () => Promise.reject(driverError(cause));
     await expect(
       new Installer(open().database, { ...dialect, migrate }, { strict: false }).install(x),
     ).rejects.toMatchObject({ code });
@@ -241,7 +241,7 @@ describe('installing AT on a table', () => {
     [false, 'fulfilled', 1],
   ])('with strict: %s, install is %s if it lacks permission on a cascade target', async (strict, status, warnings) => {
     const { database, log } = open('CREATE TABLE y (id int PRIMARY KEY REFERENCES x ON DELETE CASCADE)');
-    const migrate = vi.fn().mockResolvedValue(undefined).mockRejectedValueOnce(refusal(1142));
+    const migrate = vi.fn().mockResolvedValue(undefined).mockRejectedValueOnce(driverError(1142));
     const installer = new Installer(database, { ...dialect, migrate }, { strict, log });
     expect(await Promise.allSettled([installer.install(x)])).toMatchObject([{ status }]);
     expect(log).toHaveBeenCalledTimes(warnings);
@@ -264,7 +264,7 @@ describe('installing AT on a table', () => {
   });
 
   it('warns of a dropped column whose values an open branch needs', async () => {
-    const { sqlite, at, log } = await changed('DELETE FROM x');
+    const { sqlite, at, log } = await openWithBranch('DELETE FROM x');
     sqlite.exec('DROP TABLE x; CREATE TABLE x (id int PRIMARY KEY)');
     await at.install('x');
     expect(log.mock.calls.join()).toContain('column v is gone');

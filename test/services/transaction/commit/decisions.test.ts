@@ -117,27 +117,27 @@ describe('DecisionTable', () => {
   const aborted: DecisionRecord = { transaction: 't', attempt: 2, decision: 'aborted', participants: [] };
 
   /** A single-member log that applies each proposal immediately. */
-  function alone(table: DecisionTable): ReturnType<typeof replicatedDecisions> {
+  function singleMemberLog(table: DecisionTable): ReturnType<typeof replicatedDecisions> {
     const propose = async (data: Uint8Array): Promise<DecisionAnswer> => table.apply([{ index: 1, data }])[0]!;
     return replicatedDecisions({ propose, read: async () => {} } as never, table);
   }
 
   it('keeps the first decision on a transaction', async () => {
-    const decisions = alone(new DecisionTable());
+    const decisions = singleMemberLog(new DecisionTable());
     await decisions.record(committed);
     expect(await decisions.record(aborted)).toEqual(committed);
   });
 
   it('drops unfinished decisions that are not in the restored snapshot', async () => {
     const table = new DecisionTable();
-    await alone(table).record(committed);
+    await singleMemberLog(table).record(committed);
     await table.restore(new DecisionTable().snapshot());
     expect(table.unfinished).toEqual([]);
   });
 
   it('restores all decisions from a snapshot', async () => {
     const table = new DecisionTable();
-    const decisions = alone(table);
+    const decisions = singleMemberLog(table);
     await decisions.record(committed);
     await decisions.record({ ...aborted, transaction: 'u' });
     await decisions.record({ ...committed, transaction: 'v' });
@@ -145,12 +145,12 @@ describe('DecisionTable', () => {
     const restored = new DecisionTable();
     await restored.restore(table.snapshot());
     expect(restored.unfinished.map(({ transaction }) => transaction)).toEqual(['v']);
-    expect(await alone(restored).record(aborted)).toEqual(committed);
-    expect((await alone(restored).record({ ...committed, transaction: 'u' })).decision).toBe('aborted');
+    expect(await singleMemberLog(restored).record(aborted)).toEqual(committed);
+    expect((await singleMemberLog(restored).record({ ...committed, transaction: 'u' })).decision).toBe('aborted');
   });
 
   it('keeps a decision that two coordinators have finished', async () => {
-    const decisions = alone(new DecisionTable());
+    const decisions = singleMemberLog(new DecisionTable());
     await decisions.record(committed);
     await Promise.all([decisions.forget('t'), decisions.forget('t')]);
     expect(await decisions.record(aborted)).toEqual(committed);

@@ -16,7 +16,7 @@ const protocols: [string, AnyCommitProtocol][] = [
 ];
 
 /** Crashes all nodes with transactions at every stage: a transaction starts every 0.5 ms, and a message takes 1 ms. */
-async function crashAtWork(protocol: AnyCommitProtocol): Promise<Cluster> {
+async function crashUnderLoad(protocol: AnyCommitProtocol): Promise<Cluster> {
   const cluster = new Cluster();
   const nodes = await Promise.all(['a', 'b', 'c', 'reader'].map((id) => cluster.open(id, { protocol })));
   cluster.ledgers.reader!.vote = 'read-only';
@@ -30,7 +30,7 @@ async function crashAtWork(protocol: AnyCommitProtocol): Promise<Cluster> {
 
 describe.each(protocols)('the journal of %s', (_, protocol) => {
   it('restores the same state from a checkpoint as from replaying all records', async () => {
-    const { journals } = await crashAtWork(protocol);
+    const { journals } = await crashUnderLoad(protocol);
     for (const [id, journal] of Object.entries(journals)) {
       const { state } = await recover(journal, protocol, id);
       const restored = protocol.initialState(id);
@@ -40,7 +40,7 @@ describe.each(protocols)('the journal of %s', (_, protocol) => {
   });
 
   it('cannot be recovered by a different protocol', async () => {
-    const { journals } = await crashAtWork(protocol);
+    const { journals } = await crashUnderLoad(protocol);
     const other = { ...protocols.find(([, one]) => one !== protocol)![1], name: protocol.name };
     await expect(recover(journals.b!, other, 'b')).rejects.toMatchObject({ code: 'malformed' });
   });

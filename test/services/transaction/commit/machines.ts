@@ -6,7 +6,7 @@ import type {
   Vote,
 } from '../../../../src/entries/transaction/commit.js';
 
-interface Sent {
+interface SentMessage {
   readonly from: NodeId;
   readonly to: NodeId;
   readonly message: { readonly type: string };
@@ -17,7 +17,7 @@ interface Sent {
  * and abort immediately.
  */
 export class Machines {
-  readonly sent: Sent[] = [];
+  readonly sent: SentMessage[] = [];
   /** The forced writes (writes that a message or an output waited for), as `<node> <write number>`. */
   readonly forced = new Set<string>();
   readonly answers: string[] = [];
@@ -38,11 +38,11 @@ export class Machines {
   run(id: NodeId, command: CommitCommand): void {
     this.#machines.get(id)!.step({ type: 'command', command }, 0);
     let delivered = this.sent.length;
-    this.#take(id);
+    this.#drainEffects(id);
     for (; delivered < this.sent.length; delivered++) {
       const { from, to, message } = this.sent[delivered]!;
       this.#machines.get(to)!.step({ type: 'message', from, message }, 0);
-      this.#take(to);
+      this.#drainEffects(to);
     }
   }
 
@@ -50,24 +50,24 @@ export class Machines {
   wake(id: NodeId): void {
     const machine = this.#machines.get(id)!;
     machine.step({ type: 'wake' }, machine.wakeAt);
-    this.#take(id);
+    this.#drainEffects(id);
   }
 
-  #take(id: NodeId): void {
+  #drainEffects(id: NodeId): void {
     const machine = this.#machines.get(id)!;
     for (let effects = machine.take(); effects !== NOTHING; effects = machine.take()) {
       for (const { to, message, after } of effects.messages) {
         if (after > 0) this.forced.add(`${id} ${after}`);
-        this.sent.push({ from: id, to, message: message as Sent['message'] });
+        this.sent.push({ from: id, to, message: message as SentMessage['message'] });
       }
       for (const { output, after } of effects.outputs) {
         if (after > 0) this.forced.add(`${id} ${after}`);
-        this.#carryOut(id, output);
+        this.#handleOutput(id, output);
       }
     }
   }
 
-  #carryOut(id: NodeId, output: CommitOutput): void {
+  #handleOutput(id: NodeId, output: CommitOutput): void {
     const machine = this.#machines.get(id)!;
     const answer = (command: CommitCommand): void => machine.step({ type: 'command', command }, 0);
     if (output.type === 'decided') this.answers.push(output.decision);

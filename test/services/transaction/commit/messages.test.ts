@@ -17,7 +17,7 @@ function machineOf(protocol: AnyCommitProtocol, id: string) {
   let machine = protocol.create(id, protocol.initialState(id));
   let written = 0;
   let now = 0;
-  const words = (item: unknown): string => {
+  const format = (item: unknown): string => {
     const { type, vote, decision, standing } = item as Record<string, string | undefined>;
     return [type, vote ?? decision ?? standing].join(' ').trim();
   };
@@ -28,17 +28,17 @@ function machineOf(protocol: AnyCommitProtocol, id: string) {
     written += writes.length;
     const when = (after: number): string => (writes.length > 0 && after === written ? ' durably' : '');
     return [
-      ...messages.map(({ to, message, after }) => `${to}: ${words(message)}${when(after)}`),
-      ...outputs.map(({ output, after }) => words(output) + when(after)),
+      ...messages.map(({ to, message, after }) => `${to}: ${format(message)}${when(after)}`),
+      ...outputs.map(({ output, after }) => format(output) + when(after)),
     ];
   };
-  const usual = { transaction: 't', attempt: 2, participants, coordinator: 'c', heuristic: null };
+  const defaults = { transaction: 't', attempt: 2, participants, coordinator: 'c', heuristic: null };
   step({ type: 'wake' });
   return {
     receive: (from: string, type: string, more = {}) =>
-      step({ type: 'message', from, message: { type, ...usual, ...more } }),
+      step({ type: 'message', from, message: { type, ...defaults, ...more } }),
     command: (type: string, more = {}) =>
-      step({ type: 'command', command: { type, ...usual, ...more } as CommitCommand }),
+      step({ type: 'command', command: { type, ...defaults, ...more } as CommitCommand }),
     wake: () => ((now = machine.wakeAt), step({ type: 'wake' })),
     checkpoint: () => [...protocol.recordsOf(machine.state())],
     /** Restarts the machine from a checkpoint of its journal. */
@@ -60,14 +60,14 @@ const committed = { decision: 'committed' };
 const aborted = { decision: 'aborted' };
 const toAll = (line: string): string[] => participants.map((id) => `${id}: ${line}`);
 
-function prepared(protocol: AnyCommitProtocol) {
+function preparedParticipant(protocol: AnyCommitProtocol) {
   const participant = machineOf(protocol, 'a');
   participant.receive('c', 'prepare');
   expect(participant.command('voted', yes)).toEqual(['c: vote yes durably']);
   return participant;
 }
 
-function voting(protocol: AnyCommitProtocol) {
+function votingCoordinator(protocol: AnyCommitProtocol) {
   const coordinator = machineOf(protocol, 'c');
   coordinator.command('commit');
   for (const id of 'aab') expect(coordinator.receive(id, 'vote', yes)).toEqual([]);
@@ -76,7 +76,7 @@ function voting(protocol: AnyCommitProtocol) {
 
 describe.each([twoPhaseCommit(), threePhaseCommit()])('in $name', (protocol) => {
   it('a coordinator ignores duplicate votes and votes from an earlier attempt', () => {
-    const coordinator = voting(protocol);
+    const coordinator = votingCoordinator(protocol);
     coordinator.receive('d', 'vote', { ...yes, attempt: 1 });
     expect([coordinator.wake(), coordinator.wake()]).toEqual([[], ['d: prepare']]);
     expect(coordinator.receive('d', 'vote', { vote: 'no' })).toEqual(
@@ -85,7 +85,7 @@ describe.each([twoPhaseCommit(), threePhaseCommit()])('in $name', (protocol) => 
   });
 
   it('a participant repeats its vote after a restart, and keeps its prepared work', () => {
-    const participant = prepared(protocol);
+    const participant = preparedParticipant(protocol);
     participant.restart();
     expect(participant.command('found')).toEqual([]);
     expect(participant.receive('c', 'decision', { ...aborted, attempt: 1 })).toEqual([]);
@@ -94,7 +94,7 @@ describe.each([twoPhaseCommit(), threePhaseCommit()])('in $name', (protocol) => 
   });
 
   it('a participant finishes a commit after a restart, whatever arrives later', () => {
-    const participant = prepared(protocol);
+    const participant = preparedParticipant(protocol);
     participant.receive('c', 'decision', committed);
     expect(participant.restart()).toEqual(['end committed']);
     expect(participant.command('found')).toEqual([]);
@@ -124,7 +124,7 @@ describe.each([twoPhaseCommit(), threePhaseCommit()])('in $name', (protocol) => 
 
 describe('in two-phase commit', () => {
   it('a coordinator resends its decision until it is acknowledged, and remembers it afterwards', () => {
-    const coordinator = voting(twoPhaseCommit());
+    const coordinator = votingCoordinator(twoPhaseCommit());
     expect(coordinator.receive('a', 'ask')).toEqual([]);
     expect(coordinator.receive('d', 'vote', yes)).toEqual([
       ...toAll('decision committed durably'),
@@ -144,7 +144,7 @@ describe('in two-phase commit', () => {
   });
 
   it('a participant acknowledges every duplicate of a decision, but commits once', () => {
-    const participant = prepared(twoPhaseCommit());
+    const participant = preparedParticipant(twoPhaseCommit());
     expect(participant.receive('c', 'decision', committed)).toEqual(['end committed']);
     expect(participant.command('ended')).toEqual(['c: ack committed']);
     expect(participant.receive('c', 'decision', committed)).toEqual(['c: ack committed']);
@@ -197,7 +197,7 @@ describe('in two-phase commit', () => {
     'a coordinator answers a retried commit only once the decision log has recorded %s',
     (decision) => {
       const decisions = { record: vi.fn(), forget: vi.fn(), unfinished: vi.fn() };
-      const coordinator = voting(twoPhaseCommit({ decisions, maxTransactions: 1 }));
+      const coordinator = votingCoordinator(twoPhaseCommit({ decisions, maxTransactions: 1 }));
       expect(coordinator.receive('d', 'vote', yes)).toEqual(['record committed']);
       expect(coordinator.command('commit', { attempt: 3 })).toEqual([]);
       expect(coordinator.command('recorded', { decision })).toEqual([
@@ -212,7 +212,7 @@ describe('in two-phase commit', () => {
   it.each([{ coordinators: ['c', 'e'] }, { maxTransactions: 1 }])(
     'a participant with %j does not abort an unknown transaction when a peer asks about it',
     (options) => {
-      expect(prepared(twoPhaseCommit(options)).receive('b', 'ask', { transaction: 'u' })).toEqual([]);
+      expect(preparedParticipant(twoPhaseCommit(options)).receive('b', 'ask', { transaction: 'u' })).toEqual([]);
     },
   );
 
@@ -235,7 +235,7 @@ describe('in two-phase commit', () => {
 
 describe('in three-phase commit', () => {
   it('a coordinator commits once a quorum of distinct participants pre-commits in this attempt', () => {
-    const coordinator = voting(threePhaseCommit());
+    const coordinator = votingCoordinator(threePhaseCommit());
     expect(coordinator.receive('d', 'vote', yes)).toEqual(toAll('pre committed'));
     const ready = { standing: 'pre-committed' };
     for (const id of 'aa') expect(coordinator.receive(id, 'standing', ready)).toEqual([]);
@@ -248,7 +248,7 @@ describe('in three-phase commit', () => {
     ['committed', 'aborted'],
     ['aborted', 'committed'],
   ])('a participant stays pre-%s through a restart, and decides with a quorum', (decision, other) => {
-    const participant = prepared(threePhaseCommit());
+    const participant = preparedParticipant(threePhaseCommit());
     const standing = `pre-${decision}`;
     expect(participant.receive('b', 'pre', { decision })).toEqual([`b: standing ${standing} durably`]);
     participant.restart();
@@ -269,11 +269,11 @@ describe('in three-phase commit', () => {
   });
 
   it('a coordinator does not count votes as pre-commits', () => {
-    expect(voting(threePhaseCommit()).receive('d', 'standing', { standing: 'pre-committed' })).toEqual([]);
+    expect(votingCoordinator(threePhaseCommit()).receive('d', 'standing', { standing: 'pre-committed' })).toEqual([]);
   });
 
   it('a participant ignores the status reported by a non-participant', () => {
-    expect(prepared(threePhaseCommit()).receive('z', 'standing', { standing: 'aborted' })).toEqual([]);
+    expect(preparedParticipant(threePhaseCommit()).receive('z', 'standing', { standing: 'aborted' })).toEqual([]);
   });
 
   it('rejects a quorum larger than the number of participants', () => {

@@ -17,7 +17,7 @@ beforeEach(() => {
 });
 
 /** Leaves two participants in doubt: they have voted yes, and the coordinator has crashed before sending a decision. */
-async function doubt(protocol: AnyCommitProtocol = twoPhaseCommit()): Promise<[a: CommitNode, b: CommitNode]> {
+async function leaveInDoubt(protocol: AnyCommitProtocol = twoPhaseCommit()): Promise<[a: CommitNode, b: CommitNode]> {
   const [a, b, c] = await Promise.all(['a', 'b', 'c'].map((id) => cluster.open(id, { protocol })));
   c!.commit('t', ['a', 'b']).catch(() => {});
   await cluster.clock.run(1.5); // both have prepared, and their votes are in flight
@@ -33,7 +33,7 @@ describe('a transaction in doubt', () => {
     ['three-phase commit', threePhaseCommit(), ['b']],
     ['Paxos Commit', paxosCommit({ acceptors: ['c', 'd', 'e'] }), ['c', 'd', 'e']],
   ])('status lists the nodes that an in-doubt transaction waits for: %s', async (_, protocol, waitsFor) => {
-    const [a] = await doubt(protocol);
+    const [a] = await leaveInDoubt(protocol);
     expect(a.status()).toMatchObject({
       inDoubt: ['t'],
       waiting: [{ transaction: 't', role: 'participant', waitsFor }],
@@ -41,7 +41,7 @@ describe('a transaction in doubt', () => {
   });
 
   it('settle ends the transaction manually, and the settlement survives a restart', async () => {
-    const [a] = await doubt();
+    const [a] = await leaveInDoubt();
     await a.settle('t', 'aborted', reason);
     expect(cluster.ledgers.a!.calls).toEqual(['prepare t', 'abort t']);
     const record = { transaction: 't', settled: 'aborted', reason, at: expect.any(Number) as number, decided: null };
@@ -51,7 +51,7 @@ describe('a transaction in doubt', () => {
   });
 
   it('emits `heuristic` when the decision contradicts a manual settlement', async () => {
-    const [a, b] = await doubt();
+    const [a, b] = await leaveInDoubt();
     await a.settle('t', 'committed', reason);
     const heuristic = vi.fn();
     a.on('heuristic', heuristic);
@@ -70,7 +70,7 @@ describe('a transaction in doubt', () => {
   });
 
   it('emits no `heuristic` event when the decision matches a manual settlement', async () => {
-    const [a] = await doubt();
+    const [a] = await leaveInDoubt();
     await a.settle('t', 'aborted', reason);
     const heuristic = vi.fn();
     a.on('heuristic', heuristic);
@@ -82,7 +82,7 @@ describe('a transaction in doubt', () => {
   });
 
   it('settle can be retried after the participant throws, but only with the same outcome', async () => {
-    const [a] = await doubt();
+    const [a] = await leaveInDoubt();
     const abort = vi.spyOn(cluster.ledgers.a!, 'abort').mockImplementationOnce(() => {
       throw new Error('the disk is full');
     });
@@ -94,7 +94,7 @@ describe('a transaction in doubt', () => {
   });
 
   it('settle requires an in-doubt transaction, a valid outcome and a reason', async () => {
-    const [a] = await doubt();
+    const [a] = await leaveInDoubt();
     await expect(a.settle('other', 'aborted', reason)).rejects.toThrow(/other is not in doubt .*in doubt are: t/);
     await expect(a.settle('t', 'aborted', ' ')).rejects.toMatchObject({ code: 'invalid-option' });
     await expect(a.settle('t', 'abort' as 'aborted', reason)).rejects.toMatchObject({ code: 'invalid-option' });

@@ -45,21 +45,21 @@ export function simulateCommits(
     },
     () => {
       resources = new Resources(seed);
-      const made = resources;
+      const current = resources;
       let starts = 0;
       return {
         start: (id, disk) => {
           const state = protocol.initialState(id);
           for (const record of disk.records) protocol.replay(state, record);
           const machine = protocol.create(id, state, ++starts);
-          for (const transaction of made.restart(id)) {
+          for (const transaction of current.restart(id)) {
             machine.step({ type: 'command', command: { type: 'found', transaction } }, 0);
           }
           return machine;
         },
-        command: (_: Host, random: () => number) => made.next(random),
-        deliver: (host: Host, output: CommitOutput) => made.carryOut(host, output),
-        healed: () => made.check(mayBlock),
+        command: (_: Host, random: () => number) => current.next(random),
+        deliver: (host: Host, output: CommitOutput) => current.handleOutput(host, output),
+        healed: () => current.check(mayBlock),
       };
     },
   );
@@ -94,7 +94,7 @@ class Resources {
     return prepared;
   }
 
-  carryOut(host: Host, output: CommitOutput | JournalLost): void {
+  handleOutput(host: Host, output: CommitOutput | JournalLost): void {
     if (output.type === 'decisionLost') throw new InvariantViolation(`${host.id} reports a journal that is not lost`);
     if (output.type === 'decided') return void this.#answers.set(output.transaction, output.decision);
     if (output.type !== 'prepare' && output.type !== 'end') return;

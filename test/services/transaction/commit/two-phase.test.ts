@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import { twoPhaseCommit, type CommitNode } from '../../../../src/entries/transaction/commit.js';
-import { Moment } from '../moment.js';
+import { Latch } from '../latch.js';
 import { Cluster } from './cluster.js';
 
 const quick = { protocol: twoPhaseCommit({ prepareTimeoutMs: 1000, retryMs: 100 }) };
@@ -114,7 +114,7 @@ describe('two-phase commit', () => {
     const c = await cluster.open('c', quick);
     const call = c.commit('t', ['a', 'b']);
     // The coordinator repeats its decision for as long as the commit of `a` takes.
-    const answer = new Moment();
+    const answer = new Latch();
     const commit = vi.spyOn(cluster.ledgers.a!, 'commit').mockReturnValue(answer.comes as never);
     expect(await cluster.within(500, call)).toBe('committed');
     expect(received.filter((type) => type === 'decision').length).toBeGreaterThanOrEqual(3);

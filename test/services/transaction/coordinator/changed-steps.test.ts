@@ -17,21 +17,21 @@ const CHANGES = KINDS.flatMap((from) => KINDS.filter((to) => to !== from).map((t
 
 let scene: Scene;
 let branches: Record<Kind, Branch<unknown>>;
-let isAway: boolean;
+let isDown: boolean;
 beforeEach(async () => {
   scene = new Scene();
-  isAway = false;
+  isDown = false;
   const handle = new Sqlite(':memory:');
   const database = sqliteDatabase(handle, { clock: scene.clock });
   const [fence, other] = [new BranchFence(database), new BranchFence(database, { table: 'other' })];
   await scene.settle(Promise.all([fence.createTable(), other.createTable()]));
   const work = (kind: Kind) => ({
-    run: () => (isAway ? away() : scene.note(`run ${kind}`)()),
-    cancel: scene.note(`cancel ${kind}`),
+    run: () => (isDown ? failTemporarily() : scene.logAction(`run ${kind}`)()),
+    cancel: scene.logAction(`cancel ${kind}`),
   });
   branches = {
     own: work('own'),
-    prepared: { ...work('prepared'), confirm: scene.note('confirm prepared') },
+    prepared: { ...work('prepared'), confirm: scene.logAction('confirm prepared') },
     database: inDatabase(fence, work('database')),
     'other fence': inDatabase(other, work('other fence')),
   };
@@ -39,7 +39,7 @@ beforeEach(async () => {
   return () => handle.close();
 });
 
-const away = () => Promise.reject(new Error('away'));
+const failTemporarily = () => Promise.reject(new Error('away'));
 const refuse = () => Promise.reject(new FinalError('no'));
 
 /** Runs the transaction in a new process until it ends or needs attention. */
@@ -61,7 +61,7 @@ async function deploy(kind: Kind, ship: () => unknown): Promise<unknown> {
 it.each<[Kind, Kind]>([...CHANGES, ['database', 'other fence']])(
   'a step that ran as kind %s is not compensated as kind %s, and waits for the old code',
   async (from, to) => {
-    await deploy(from, away);
+    await deploy(from, failTemporarily);
     expect(await deploy(to, refuse)).toBe('needs-attention');
     expect(await deploy(from, refuse)).toBe('transaction-aborted');
     expect(scene.log).toEqual([`run ${from}`, `cancel ${from}`]);
@@ -69,9 +69,9 @@ it.each<[Kind, Kind]>([...CHANGES, ['database', 'other fence']])(
 );
 
 it.each(CHANGES)('a step that started as kind %s is not rerun as kind %s', async (from, to) => {
-  isAway = true;
-  await deploy(from, away);
-  isAway = false;
+  isDown = true;
+  await deploy(from, failTemporarily);
+  isDown = false;
   expect(await deploy(to, () => 'sent')).toBe('needs-attention');
   expect(scene.log).toEqual([]);
   expect(await deploy(from, () => 'sent')).toBe('sent');
@@ -80,7 +80,7 @@ it.each(CHANGES)('a step that started as kind %s is not rerun as kind %s', async
 it.each(CHANGES)(
   'a finished step whose kind changes from %s to %s commits, unless it needs a confirm',
   async (from, to) => {
-    await deploy(from, away);
+    await deploy(from, failTemporarily);
     expect(await deploy(to, () => 'sent')).toBe(from === 'prepared' ? 'needs-attention' : 'sent');
     expect(scene.log).toEqual([`run ${from}`]);
   },

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { FinalError, saga, type Step } from '../../../../src/entries/transaction.js';
-import { Moment } from '../moment.js';
+import { Latch } from '../latch.js';
 import { Scene } from './scene.js';
 
 const never = () => new Promise<never>(() => {});
@@ -51,10 +51,10 @@ it('timeoutMs counts from the start of the transaction, even after a takeover', 
 
 it('a coordinator that has lost its claim starts no more steps and undoes none', async () => {
   const scene = new Scene();
-  const answer = new Moment();
+  const answer = new Latch();
   const order = saga('order', async (step: Step) => {
-    await step('first', () => answer.comes, { undo: scene.note('undo') });
-    await step('second', scene.note('second'));
+    await step('first', () => answer.comes, { undo: scene.logAction('undo') });
+    await step('second', scene.logAction('second'));
   });
   await scene.open([order]).start(order, 't');
   await scene.clock.run(10);
@@ -67,7 +67,7 @@ it('a coordinator that has lost its claim starts no more steps and undoes none',
 
 it('an id is deduplicated for keepMs after its transaction has ended', async () => {
   const scene = new Scene();
-  const order = saga('order', (step: Step) => step('pay', scene.note('pay')));
+  const order = saga('order', (step: Step) => step('pay', scene.logAction('pay')));
   const coordinator = scene.open([order], { keepMs: 130_000 });
   const runs = [];
   for (const ms of [0, 129_000, 62_000]) {

@@ -12,10 +12,10 @@ beforeEach(() => {
 });
 
 /** A saga of two steps with compensations. Pass `credit` to make the second step fail. */
-const transfer = (credit: () => unknown = () => scene.note('credit')()) =>
+const transfer = (credit: () => unknown = () => scene.logAction('credit')()) =>
   saga('transfer', async (step: Step, amount: number) => {
-    await step('debit', scene.note('debit'), { undo: scene.note('undo debit') });
-    await step('credit', credit, { undo: scene.note('undo credit') });
+    await step('debit', scene.logAction('debit'), { undo: scene.logAction('undo debit') });
+    await step('credit', credit, { undo: scene.logAction('undo credit') });
     return amount;
   });
 
@@ -36,8 +36,8 @@ it('closing a coordinator undoes nothing, and the next coordinator resumes immed
     new Promise((_, reject) => signal.addEventListener('abort', () => reject(new FinalError('given up'))));
   let credit: unknown = hang;
   const kind = saga('transfer', async (step: Step) => {
-    await step('debit', scene.note('debit'), { undo: scene.note('undo debit') });
-    await step('credit', credit as () => unknown, { undo: scene.note('undo credit') });
+    await step('debit', scene.logAction('debit'), { undo: scene.logAction('undo debit') });
+    await step('credit', credit as () => unknown, { undo: scene.logAction('undo credit') });
   });
   const first = scene.open([kind]);
   const call = scene.settle(first.run(kind, 't1', null));
@@ -46,7 +46,7 @@ it('closing a coordinator undoes nothing, and the next coordinator resumes immed
   await scene.settle(first.close());
   await closed;
   expect(await scene.store.get('t1')).toMatchObject({ state: 'open', owner: null });
-  credit = scene.note('credit');
+  credit = scene.logAction('credit');
   const stoppedAt = scene.clock.now();
   const second = scene.open([kind]);
   await scene.settle(second.result('t1'));
@@ -108,7 +108,7 @@ it('reports transactions of unregistered sagas, and leaves them to other coordin
 it('keeps its claims for as long as a step takes', async () => {
   const kind = transfer(async () => {
     await new Promise<void>((resolve) => scene.clock.after(60_000, resolve));
-    scene.note('credit')();
+    scene.logAction('credit')();
   });
   const [a, b] = [scene.open([kind]), scene.open([kind])];
   await scene.settle(a.run(kind, 't1', 5));
@@ -136,7 +136,7 @@ it('an operator can abort a stuck transaction', async () => {
 
 it('an operator can retry a waiting transaction now, and settle it after a manual undo', async () => {
   const kind = saga('transfer', async (step: Step) => {
-    await step('debit', scene.note('debit'), {
+    await step('debit', scene.logAction('debit'), {
       undo: () => {
         throw new FinalError('the account is gone');
       },
@@ -161,7 +161,7 @@ it("asks for a manual undo of completed steps that are no longer in the saga's c
   void dying.run(before, 't1', 5).catch(() => {});
   await scene.clock.run(100);
   const after = saga('transfer', async (step: Step) => {
-    await step('check', scene.note('check'), { undo: scene.note('undo check') });
+    await step('check', scene.logAction('check'), { undo: scene.logAction('undo check') });
   });
   const next = scene.open([after]);
   await next.operator.abort('t1');
@@ -183,7 +183,7 @@ it('continues after a temporary store outage', async () => {
   const kind = transfer(() => {
     isDown = true;
     scene.clock.after(3000, () => (isDown = false));
-    return scene.note('credit')();
+    return scene.logAction('credit')();
   });
   const coordinator = scene.open([kind], { store: flaky });
   await scene.settle(coordinator.run(kind, 't1', 5));

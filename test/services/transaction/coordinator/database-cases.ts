@@ -11,28 +11,28 @@ import {
   type Step,
   type TransactionStore,
 } from '../../../../src/entries/transaction.js';
-import type { DatabasesHere } from '../databases.js';
+import type { DatabaseFixture } from '../databases.js';
 
-export function sagaCases(here: DatabasesHere): void {
+export function sagaCases(fixture: DatabaseFixture): void {
   let fence: BranchFence;
   let store: TransactionTable;
   let count = 0;
   beforeAll(async () => {
-    fence = new BranchFence(here.database);
-    store = new TransactionTable(here.database);
+    fence = new BranchFence(fixture.database);
+    store = new TransactionTable(fixture.database);
     await fence.createTable();
     await store.createTables();
-    await here.database.connection((query) =>
+    await fixture.database.connection((query) =>
       query('CREATE TABLE accounts (owner varchar(40) PRIMARY KEY, money integer)'),
     );
   });
   const open = async (): Promise<string> => {
     const owner = `owner ${++count}`;
-    await here.database.transaction((query) => query(`INSERT INTO accounts VALUES ('${owner}', 10)`));
+    await fixture.database.transaction((query) => query(`INSERT INTO accounts VALUES ('${owner}', 10)`));
     return owner;
   };
   const moneyOf = async (owner: string) => {
-    const rows = await here.database.connection((query) =>
+    const rows = await fixture.database.connection((query) =>
       query(`SELECT money FROM accounts WHERE owner = '${owner}'`),
     );
     return Number(rows[0]!['money']);
@@ -102,7 +102,7 @@ export function sagaCases(here: DatabasesHere): void {
     ['a missing column', 'UPDATE purses SET age = 1'],
     ['wrong SQL', 'UPDATE SET purses'],
   ])('aborts immediately when a statement fails because of %s', async (rule, statement) => {
-    await here.database.transaction(async (query) => {
+    await fixture.database.transaction(async (query) => {
       await query('DROP TABLE IF EXISTS purses');
       await query(
         'CREATE TABLE purses (owner varchar(40) PRIMARY KEY, money integer NOT NULL, CONSTRAINT enough CHECK (money >= 0))',
@@ -114,7 +114,7 @@ export function sagaCases(here: DatabasesHere): void {
   });
 
   it('aborts immediately if the fence table is missing, and explains how to create it', async () => {
-    const without = new BranchFence(here.database, { table: 'no_fence' });
+    const without = new BranchFence(fixture.database, { table: 'no_fence' });
     const kind = saga('without', (step: Step) => step('debit', inDatabase(without, { run: () => null })));
     await using coordinator = openCoordinator({ store, transactions: [kind] });
     const message = /step debit failed: .*no_fence.*createTable\(\)/s;
@@ -122,7 +122,7 @@ export function sagaCases(here: DatabasesHere): void {
   });
 
   it('reports an undo whose fence table is missing, and continues once the table exists', async () => {
-    const late = new BranchFence(here.database, { table: 'late_fence' });
+    const late = new BranchFence(fixture.database, { table: 'late_fence' });
     const undone: string[] = [];
     const cancel = () => void undone.push('debit');
     const kind = saga('late', async (step: Step) => {

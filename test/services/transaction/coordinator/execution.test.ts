@@ -11,15 +11,16 @@ beforeEach(() => {
   scene = new Scene();
 });
 
-const answer = (code: string, outcome: 'failed' | 'unknown' = 'failed') => new RequestError(code, code, { outcome });
+const requestError = (code: string, outcome: 'failed' | 'unknown' = 'failed') =>
+  new RequestError(code, code, { outcome });
 const wrapped = (cause: unknown) => new Error('Failed query: UPDATE accounts', { cause });
-const check = Object.assign(new Error('violates check constraint'), { code: '23514' });
+const checkViolation = Object.assign(new Error('violates check constraint'), { code: '23514' });
 const unavailable = (cause: unknown) => new QuorateError('database-unavailable', 'no database', { cause });
 const storeWith = (methods: Partial<TransactionStore>) => ({ ...dyingStore(scene.store, Infinity), ...methods });
 const never = () => new Promise<never>(() => {});
 
 /** Returns the result, or the error message, of a saga whose step throws `error` once. */
-async function endAfter(error: unknown): Promise<unknown> {
+async function outcomeAfter(error: unknown): Promise<unknown> {
   const work = vi.fn().mockRejectedValueOnce(error).mockResolvedValue('done');
   const kind = saga('test', (step: Step) => step('pay', work));
   await using coordinator = scene.open([kind]);
@@ -28,26 +29,26 @@ async function endAfter(error: unknown): Promise<unknown> {
 
 it.each<[string, unknown]>([
   ...['not-leader', 'transferring', 'no-node', 'overloaded', 'closed', 'unauthenticated', 'journal-full'].map(
-    (code): [string, unknown] => [`the answer ${code}`, answer(code)],
+    (code): [string, unknown] => [`the answer ${code}`, requestError(code)],
   ),
-  ['an error with an unknown outcome', answer('sold-out', 'unknown')],
+  ['an error with an unknown outcome', requestError('sold-out', 'unknown')],
   ['an unclassified error code', new QuorateError('mine', 'mine')],
   ['a wrapped deadlock', wrapped(Object.assign(new Error('deadlock'), { code: '40P01' }))],
   ['a database outage', unavailable(new Error('refused'))],
   ['a thrown value that is not an Error', null],
 ])('retries a step after %s', async (_, error) => {
-  expect(await endAfter(error)).toBe('done');
+  expect(await outcomeAfter(error)).toBe('done');
 });
 
 it.each<[string, unknown]>([
-  ['sold-out', answer('sold-out')],
-  ['conflict', answer('conflict')],
-  ['invalid-input', answer('invalid-input')],
-  ['UPDATE accounts: violates check constraint', wrapped(check)],
-  ['UPDATE accounts: sold-out', wrapped(answer('sold-out'))],
+  ['sold-out', requestError('sold-out')],
+  ['conflict', requestError('conflict')],
+  ['invalid-input', requestError('invalid-input')],
+  ['UPDATE accounts: violates check constraint', wrapped(checkViolation)],
+  ['UPDATE accounts: sold-out', wrapped(requestError('sold-out'))],
   ['no database', unavailable(Object.assign(new Error('no such database'), { code: '3D000' }))],
 ])('aborts when a step fails with "%s"', async (words, error) => {
-  expect(await endAfter(error)).toMatch(new RegExp(`was aborted: step pay failed: .*${words}$`));
+  expect(await outcomeAfter(error)).toMatch(new RegExp(`was aborted: step pay failed: .*${words}$`));
 });
 
 it('warns of a misspelled `undo` option', async () => {
@@ -66,7 +67,7 @@ it('needs attention when the store rejects a step result, and does not rerun the
         ? Promise.reject(refusal)
         : scene.store.update(id, token, change),
   });
-  const kind = saga('test', (step: Step) => step('pay', scene.note('5 €')));
+  const kind = saga('test', (step: Step) => step('pay', scene.logAction('5 €')));
   await using coordinator = scene.open([kind], { store });
   await expect(scene.settle(coordinator.run(kind, 't1'))).rejects.toThrow(/needs attention.*LATIN1/);
   await scene.clock.run(20_000);
@@ -109,7 +110,7 @@ it('close rejects calls that are waiting for the store', async () => {
     create: (transaction) => slowly().then(() => scene.store.create(transaction)),
     get: (id) => slowly().then(() => scene.store.get(id)),
   });
-  const kind = saga('test', (step: Step) => step('pay', scene.note('pay')));
+  const kind = saga('test', (step: Step) => step('pay', scene.logAction('pay')));
   const coordinator = scene.open([kind], { store });
   await scene.store.create({ id: 't2', name: 'other', input: '{}', dueInMs: 0 });
   const calls = Promise.allSettled([coordinator.run(kind, 't1'), coordinator.result('t2')]);
@@ -145,8 +146,8 @@ it('finishes a pivot step that may have run, even if the saga timed out during a
   const kind = saga(
     'test',
     async (step: Step) => {
-      await step('hotel', scene.note('hotel'), { undo: scene.note('undo hotel') });
-      await step('pay', scene.note('pay'), { pivot: true });
+      await step('hotel', scene.logAction('hotel'), { undo: scene.logAction('undo hotel') });
+      await step('pay', scene.logAction('pay'), { pivot: true });
     },
     { timeoutMs: 5000 },
   );
@@ -171,7 +172,9 @@ it('needs attention instead of aborting when the outcome of a pivot step is unkn
 it('after close, the next coordinator runs the remaining undos and repeats none', async () => {
   const kind = saga('test', async (step: Step) => {
     for (const name of ['a', 'b'])
-      await step(name, () => 1, { undo: () => pauseInBackground(scene.clock, 500).then(scene.note(`undo ${name}`)) });
+      await step(name, () => 1, {
+        undo: () => pauseInBackground(scene.clock, 500).then(scene.logAction(`undo ${name}`)),
+      });
     throw new Error('no');
   });
   const first = scene.open([kind]);
@@ -186,7 +189,7 @@ it('after close, the next coordinator runs the remaining undos and repeats none'
 
 it('tries `recall` three times before backing off, and undoes the step if it had run', async () => {
   const recall = vi.fn().mockRejectedValue(new Error('down'));
-  const branch = { run: never, recall, cancel: scene.note('cancel') };
+  const branch = { run: never, recall, cancel: scene.logAction('cancel') };
   const kind = saga('test', (step: Step) => step('pay', branch));
   await scene.store.create({ id: 't1', name: 'test', input: '{}', state: 'aborting', dueInMs: 0 });
   const update = vi.spyOn(scene.store, 'update');
@@ -221,7 +224,7 @@ it('rejects an id used by another saga, even with the same input', async () => {
 it('undoes a step that fails permanently after a crash, since an earlier attempt may have run', async () => {
   let calls = 0;
   const pay = () => (calls++ === 0 ? new Promise<never>(() => {}) : Promise.reject(new FinalError('no')));
-  const kind = saga('test', (step: Step) => step('pay', pay, { undo: scene.note('undo pay') }));
+  const kind = saga('test', (step: Step) => step('pay', pay, { undo: scene.logAction('undo pay') }));
   void scene.open([kind], { store: dyingStore(scene.store, 2, true) }).start(kind, 't1');
   await scene.clock.run(100);
   await using next = scene.open([kind], { pollMs: 2500 });
@@ -231,7 +234,7 @@ it('undoes a step that fails permanently after a crash, since an earlier attempt
 
 it('after a crash, undoes a step whose stored failure has an unknown outcome', async () => {
   const pay = () => Promise.reject(new FinalError('no', { outcome: 'unknown' }));
-  const kind = saga('test', (step: Step) => step('pay', pay, { undo: scene.note('undo pay') }));
+  const kind = saga('test', (step: Step) => step('pay', pay, { undo: scene.logAction('undo pay') }));
   void scene.openDying([kind], 3).start(kind, 't1');
   await scene.clock.run(100);
   await using next = scene.open([kind]);
@@ -257,7 +260,9 @@ it('resets the attempt count for a step after the previous step has backed off',
 
 it('does not confirm a failed branch whose error the saga caught', async () => {
   const run = () => Promise.reject(new FinalError('no', { outcome: 'unknown' }));
-  const kind = saga('test', (step: Step) => step('seat', { run, confirm: scene.note('confirm') }).catch(() => 'none'));
+  const kind = saga('test', (step: Step) =>
+    step('seat', { run, confirm: scene.logAction('confirm') }).catch(() => 'none'),
+  );
   await using coordinator = scene.open([kind]);
   expect([await scene.settle(coordinator.run(kind, 't1', undefined)), scene.log]).toEqual(['none', []]);
 });

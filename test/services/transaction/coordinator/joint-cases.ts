@@ -13,18 +13,18 @@ import {
   type Step,
 } from '../../../../src/entries/transaction.js';
 import { budget } from '../../../support/budget.js';
-import { cutConnection } from '../cut.js';
-import type { DatabasesHere } from '../databases.js';
+import { cutConnection } from '../cut-connection.js';
+import type { DatabaseFixture } from '../databases.js';
 import { intercept, type Interceptor } from '../intercept.js';
 
 /** Sagas whose store is in the database that their steps change. */
-export function jointCases(here: DatabasesHere): void {
+export function jointCases(fixture: DatabaseFixture): void {
   let count = 0;
   let id: string;
   beforeAll(async () => {
-    await new BranchFence(here.database).createTable();
-    await new TransactionTable(here.database).createTables();
-    await here.database.connection((query) => query('CREATE TABLE moves (id varchar(40), amount integer)'));
+    await new BranchFence(fixture.database).createTable();
+    await new TransactionTable(fixture.database).createTables();
+    await fixture.database.connection((query) => query('CREATE TABLE moves (id varchar(40), amount integer)'));
   });
   beforeEach(() => {
     id = `move ${++count}`;
@@ -32,7 +32,7 @@ export function jointCases(here: DatabasesHere): void {
 
   const move = (amount: number) => (query: Query) => query(`INSERT INTO moves VALUES ('${id}', ${amount})`);
   const moves = async (): Promise<number[]> => {
-    const rows = await here.database.connection((query) =>
+    const rows = await fixture.database.connection((query) =>
       query(`SELECT amount FROM moves WHERE id = '${id}' ORDER BY amount`),
     );
     return rows.map((row: Row) => Number(row['amount']));
@@ -52,7 +52,7 @@ export function jointCases(here: DatabasesHere): void {
   const openQuiet = async (makeSaga: (database: Database) => AnySaga, interceptor: Interceptor) => {
     let rest = (): void => {};
     const isAtRest = new Promise<void>((resolve) => (rest = resolve));
-    const database = intercept(here.database, async (text, run) => {
+    const database = intercept(fixture.database, async (text, run) => {
       const result = await interceptor(text, run);
       if (text.includes('DISTINCT name')) rest(); // the last query that a coordinator runs at startup
       return result;
@@ -88,23 +88,23 @@ export function jointCases(here: DatabasesHere): void {
   });
 
   // MySQL has no deferred constraints.
-  it.runIf(here.dialect !== 'mysql')('a saga aborts when a deferred foreign key fails at COMMIT', async () => {
-    await here.database.connection(async (query) => {
-      if (here.dialect === 'sqlite') await query('PRAGMA foreign_keys = ON');
+  it.runIf(fixture.dialect !== 'mysql')('a saga aborts when a deferred foreign key fails at COMMIT', async () => {
+    await fixture.database.connection(async (query) => {
+      if (fixture.dialect === 'sqlite') await query('PRAGMA foreign_keys = ON');
       await query('CREATE TABLE parents (id integer PRIMARY KEY)');
       await query('CREATE TABLE children (parent integer REFERENCES parents (id) DEFERRABLE INITIALLY DEFERRED)');
     });
-    const insert = inDatabase(new BranchFence(here.database), {
+    const insert = inDatabase(new BranchFence(fixture.database), {
       run: (query) => query('INSERT INTO children VALUES (1)'),
     });
     const kind = saga('insert', (step: Step) => step('insert', insert));
-    await using coordinator = open(here.database, [kind]);
+    await using coordinator = open(fixture.database, [kind]);
     await expect(coordinator.run(kind, id)).rejects.toMatchObject({ code: 'transaction-aborted' });
   });
 
   it('rejects a different input for the same id, even if the calls are concurrent', async () => {
-    const kind = transferBy(here.database);
-    await using coordinator = open(here.database, [kind]);
+    const kind = transferBy(fixture.database);
+    await using coordinator = open(fixture.database, [kind]);
     const calls = ['a', 'b', 'a'].map((input) => coordinator.run(kind, id, input));
     const reused = expect.objectContaining({ code: 'id-reused' }) as unknown;
     const ends = (await Promise.allSettled(calls)).map((end) =>
@@ -117,34 +117,34 @@ export function jointCases(here: DatabasesHere): void {
   });
 
   it('run rejects immediately when the store rejects the transaction', async () => {
-    const kind = transferBy(here.database);
-    await using coordinator = open(here.database, [kind]);
+    const kind = transferBy(fixture.database);
+    await using coordinator = open(fixture.database, [kind]);
     await expect(coordinator.run(kind, `${id} `, 'a')).rejects.toMatchObject({ code: 'invalid-option', option: 'id' });
-    const store = new TransactionTable(here.database, { table: 'nowhere' });
+    const store = new TransactionTable(fixture.database, { table: 'nowhere' });
     await using other = openCoordinator({ store, transactions: [kind] });
     await expect(other.run(kind, id, 'a')).rejects.toMatchObject({ code: 'missing-table' });
     expect(await moves()).toEqual([]);
   });
 
   it('run rejects if the coordinator closes before the saga is stored, and the saga resumes later', async () => {
-    const kind = transferBy(here.database);
-    const first = open(here.database, [kind]);
+    const kind = transferBy(fixture.database);
+    const first = open(fixture.database, [kind]);
     const closed = expect(first.run(kind, id, 'a')).rejects.toMatchObject({ code: 'closed', outcome: 'unknown' });
     await first.close();
     await closed;
-    await using second = open(here.database, [kind]);
+    await using second = open(fixture.database, [kind]);
     expect([await second.result(id), await moves()]).toEqual(['a', [-1, 1]]);
   });
   it('each step takes effect at most once, at whichever statement the connection drops', async () => {
     for (let at = 0, isOver = false; !isOver; at += budget(3, 1)) {
       for (const when of ['before', 'after'] as const) {
         id = `move ${++count}`;
-        const cut = cutConnection(here.database, at, when);
+        const cut = cutConnection(fixture.database, at, when);
         const kind = transferBy(cut.database);
         const first = open(cut.database, [kind]);
         const end = await first.run(kind, id, 'done').catch((error: { readonly outcome: string }) => error.outcome);
         await first.close();
-        const second = open(here.database);
+        const second = open(fixture.database);
         const known = await second.result(id).catch((error: { readonly code: string }) => error.code);
         await second.close();
         const expected = end === 'failed' ? ['unknown-transaction', []] : ['done', [-1, 1]];

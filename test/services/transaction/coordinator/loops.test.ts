@@ -25,21 +25,21 @@ async function start(run: Run, options: Parameters<typeof saga>[2] = {}, store =
   return coordinator;
 }
 
-const after = (ms: number) => scene.clock.run(ms).then(async () => (await scene.store.get('t'))!);
-const takes = (ms: number) => () => pauseInBackground(scene.clock, ms);
-const away = () => Promise.reject(new Error('away'));
-const note = (step: VersionedStep<number>, what: unknown) => step('note', scene.note(String(what)));
+const advance = (ms: number) => scene.clock.run(ms).then(async () => (await scene.store.get('t'))!);
+const delay = (ms: number) => () => pauseInBackground(scene.clock, ms);
+const failTemporarily = () => Promise.reject(new Error('away'));
+const logStep = (step: VersionedStep<number>, value: unknown) => step('note', scene.logAction(String(value)));
 
 describe('an event that is awaited repeatedly', () => {
   const reminders: Run = async (step) => {
     for (let day = 0; day < 3; day++) {
-      if (await step.event('paid', { timeoutMs: DAY }).catch(() => false)) return note(step, 'ship');
-      await step('remind', () => takes(HOUR)().then(scene.note('remind')));
+      if (await step.event('paid', { timeoutMs: DAY }).catch(() => false)) return logStep(step, 'ship');
+      await step('remind', () => delay(HOUR)().then(scene.logAction('remind')));
     }
-    return note(step, 'cancel');
+    return logStep(step, 'cancel');
   };
   const inbox: Run = async (step) => {
-    for (;;) await note(step, await step.event('mail'));
+    for (;;) await logStep(step, await step.event('mail'));
   };
 
   it.each([
@@ -48,22 +48,22 @@ describe('an event that is awaited repeatedly', () => {
     [DAY + HOUR / 2, {}, false],
   ])('an event sent after %i ms with options %j is accepted: %s', async (ms, options, isAccepted) => {
     const coordinator = await start(reminders);
-    await after(ms);
+    await advance(ms);
     expect(await coordinator.send('t', 'paid', 1, options)).toBe(isAccepted);
-    await after(3 * DAY);
+    await advance(3 * DAY);
     expect(scene.log.join()).toBe(isAccepted ? 'remind,ship' : 'remind,remind,remind,cancel');
   });
 
   it('delivers an event once per id, even from concurrent senders', async () => {
     const coordinator = await start(inbox);
     await Promise.all([...'abcabc'].map((id) => coordinator.send('t', 'mail', 'same', { id })));
-    await after(HOUR);
+    await advance(HOUR);
     expect(scene.log).toHaveLength(3);
   });
 
   it('deduplicates events without an id by their value, and warns', async () => {
     const [warnings, coordinator] = [catchWarnings(), await start(inbox)];
-    for (const value of 'aba') await coordinator.send('t', 'mail', value).then(() => after(HOUR));
+    for (const value of 'aba') await coordinator.send('t', 'mail', value).then(() => advance(HOUR));
     expect([scene.log, warnings.length]).toEqual([['a', 'b'], 1]);
   });
 
@@ -75,10 +75,10 @@ describe('an event that is awaited repeatedly', () => {
 
   it('each event resolves only one of two concurrent waits', async () => {
     const coordinator = await start(async (step) =>
-      note(step, await Promise.all([step.event('ok'), step.event('ok')])),
+      logStep(step, await Promise.all([step.event('ok'), step.event('ok')])),
     );
     for (const name of ['ann', 'ben']) await coordinator.send('t', 'ok', name);
-    await after(HOUR);
+    await advance(HOUR);
     expect(scene.log).toEqual(['ann,ben']);
   });
 
@@ -87,20 +87,20 @@ describe('an event that is awaited repeatedly', () => {
       for (;;) {
         const paid = step.event('paid');
         await Promise.race([paid, step.sleep('patience', 0)]);
-        await step('remind', takes(HOUR));
-        await note(step, await paid);
+        await step('remind', delay(HOUR));
+        await logStep(step, await paid);
       }
     });
     await coordinator.send('t', 'paid', 1);
-    await after(DAY);
+    await advance(DAY);
     expect(scene.log).toEqual(['1']);
   });
 
   // Each case has its own event name, because a process emits the same warning only once.
   it.each<[number, string, Run]>([
-    [1, 'paid', (step) => Promise.race([step.event('paid'), Promise.all([note(step, 'work')])])],
+    [1, 'paid', (step) => Promise.race([step.event('paid'), Promise.all([logStep(step, 'work')])])],
     [1, 'sent', (step) => void step.event('sent').then(String)],
-    [0, 'read', (step) => Promise.all([step.event('read'), step('work', takes(HOUR))])],
+    [0, 'read', (step) => Promise.all([step.event('read'), step('work', delay(HOUR))])],
   ])('warns %i times of an event that the saga may have dropped (%#)', async (count, name, round) => {
     const warnings = catchWarnings();
     const coordinator = await start(async (step) => {
@@ -109,17 +109,17 @@ describe('an event that is awaited repeatedly', () => {
       return step.continueAsNew(0);
     });
     await coordinator.send('t', name);
-    await after(3 * DAY);
+    await advance(3 * DAY);
     expect(warnings).toHaveLength(count);
   });
 
   it('of two events sent in the same millisecond, the earlier wins a race', async () => {
     const coordinator = await start(async (step) => {
       await step.sleep('rest', HOUR);
-      return note(step, await Promise.race([step.event('checkout'), step.event('add')]));
+      return logStep(step, await Promise.race([step.event('checkout'), step.event('add')]));
     });
     for (const name of ['add', 'checkout']) await coordinator.send('t', name, name);
-    await after(DAY);
+    await advance(DAY);
     expect(scene.log).toEqual(['add']);
   });
 
@@ -130,14 +130,14 @@ describe('an event that is awaited repeatedly', () => {
       await step.event('stop', { timeoutMs: 0 }).catch(() => {});
       await (races ? Promise.race([stop, step.sleep('rest', DAY)]) : stop);
     });
-    expect((await after(1000)).problem).toContain('has replaced');
+    expect((await advance(1000)).problem).toContain('has replaced');
   });
 
   it('needs attention if an earlier, still pending wait would consume the event', async () => {
     await start(async (step) => {
       for (;;) await Promise.race([(async () => await step.event('stop'))(), step.sleep('day', DAY)]);
     });
-    expect((await after(DAY + HOUR)).problem).toContain('await the earlier promise');
+    expect((await advance(DAY + HOUR)).problem).toContain('await the earlier promise');
   });
 });
 
@@ -146,105 +146,109 @@ describe('a step with a timeout', () => {
     (run: (context: StepContext) => unknown, undo: (result: unknown) => unknown): Run =>
     async (step) => {
       await step('first', run, { timeoutMs: 2 * HOUR, undo }).catch((error) =>
-        note(step, error instanceof TimeoutError),
+        logStep(step, error instanceof TimeoutError),
       );
       await step.sleep('rest', 9 * DAY);
     };
 
   it('a timed-out step is aborted, fails, and is undone once before the saga sleeps', async () => {
     const run = vi.fn((_: StepContext) => new Promise(() => {}));
-    await start(pay(run, scene.note('undo')));
-    await after(2 * HOUR);
+    await start(pay(run, scene.logAction('undo')));
+    await advance(2 * HOUR);
     expect([scene.log, run.mock.calls[0]![0].signal.aborted]).toEqual([['true', 'undo'], true]);
-    expect([(await after(10 * DAY)).state, scene.log]).toEqual(['committed', ['true', 'undo']]);
+    expect([(await advance(10 * DAY)).state, scene.log]).toEqual(['committed', ['true', 'undo']]);
   });
 
   it('keeps its deadline through backoff and a restart', async () => {
-    const [run, options] = [pay(away, scene.note('undo')), { firstPauseMs: DAY }];
+    const [run, options] = [pay(failTemporarily, scene.logAction('undo')), { firstPauseMs: DAY }];
     await (await start(run, options)).close();
-    await after(HOUR);
+    await advance(HOUR);
     await (await start(run, options)).operator.retry('t');
-    await after(HOUR - 100);
+    await advance(HOUR - 100);
     expect(scene.log).toEqual([]);
-    await after(200);
+    await advance(200);
     expect(scene.log).toEqual(['true', 'undo']);
   });
 
   it('a timed-out step is undone again if it ignores its signal and succeeds later', async () => {
     const undo = vi.fn();
-    await start(pay(() => takes(3 * HOUR)().then(() => 'charge'), undo));
-    await after(DAY);
+    await start(pay(() => delay(3 * HOUR)().then(() => 'charge'), undo));
+    await advance(DAY);
     expect(undo.mock.calls.map(([result]) => result as unknown)).toEqual([undefined, 'charge']);
   });
 
   it('a failing step is retried while a slow parallel step is running', async () => {
-    const call = () => (scene.clock.now() < 12_000 ? away() : null);
-    await start((step) => Promise.all([step('call', call, { timeoutMs: 120_000 }), step('slow', takes(HOUR))]));
-    expect((await after(2 * HOUR)).state).toBe('committed');
+    const call = () => (scene.clock.now() < 12_000 ? failTemporarily() : null);
+    await start((step) => Promise.all([step('call', call, { timeoutMs: 120_000 }), step('slow', delay(HOUR))]));
+    expect((await advance(2 * HOUR)).state).toBe('committed');
   });
 
   it('a timed-out step is undone before a loop runs it again, not afterwards', async () => {
     await start(async (step) => {
-      for (const run of [away, scene.note('reserve')])
-        await step<unknown>('reserve', run, { timeoutMs: 500, undo: scene.note('release') }).catch(() => {});
+      for (const run of [failTemporarily, scene.logAction('reserve')])
+        await step<unknown>('reserve', run, { timeoutMs: 500, undo: scene.logAction('release') }).catch(() => {});
       await step.sleep('rest', HOUR);
     });
-    expect([(await after(DAY)).state, scene.log]).toEqual(['committed', ['release', 'reserve']]);
+    expect([(await advance(DAY)).state, scene.log]).toEqual(['committed', ['release', 'reserve']]);
   });
 
   it('a step after the pivot is retried beyond its timeout, since it must succeed', async () => {
     await start(async (step) => {
       await step('pay', () => {}, { pivot: true });
-      await step('ship', () => (scene.clock.now() < 60_000 ? away() : null), {
+      await step('ship', () => (scene.clock.now() < 60_000 ? failTemporarily() : null), {
         timeoutMs: 5000,
-        undo: scene.note('undo'),
+        undo: scene.logAction('undo'),
       });
     });
-    expect([(await after(HOUR)).state, scene.log]).toEqual(['committed', []]);
+    expect([(await advance(HOUR)).state, scene.log]).toEqual(['committed', []]);
   });
 });
 
 describe('continueAsNew', () => {
   const thrice: Run = async (step, round) => {
-    await step('room', { run() {}, confirm: scene.note(`confirm ${round}`), cancel: scene.note(`cancel ${round}`) });
+    await step('room', {
+      run() {},
+      confirm: scene.logAction(`confirm ${round}`),
+      cancel: scene.logAction(`cancel ${round}`),
+    });
     await step.sleep('rest', DAY);
     return round < 2 ? step.continueAsNew(round + 1) : round;
   };
 
   it('commits each run, so that an abort undoes only the last', async () => {
     const { operator } = await start(thrice);
-    await after(2.5 * DAY);
+    await advance(2.5 * DAY);
     await operator.abort('t');
-    expect([(await after(DAY)).state, scene.log]).toEqual(['aborted', ['confirm 0', 'confirm 1', 'cancel 2']]);
+    expect([(await advance(DAY)).state, scene.log]).toEqual(['aborted', ['confirm 0', 'confirm 1', 'cancel 2']]);
   });
 
   it('returns the result of the last run to callers', async () => {
     const result = (await start(thrice)).result('t');
-    await after(4 * DAY);
+    await advance(4 * DAY);
     expect(await result).toBe(2);
   });
 
   it('needs attention if the store has no `restart` method', async () => {
     await start(thrice, { firstPauseMs: DAY }, dyingStore(scene.store, Infinity));
-    expect((await after(DAY + HOUR)).problem).toContain('the method restart');
+    expect((await advance(DAY + HOUR)).problem).toContain('the method restart');
   });
 });
 
 it('a saga can do async work after a race whose losing wait is still pending', async () => {
-  const coordinator = await start((step) => Promise.race([step.event('yes'), step.event('no')]).then(takes(2000)));
+  const coordinator = await start((step) => Promise.race([step.event('yes'), step.event('no')]).then(delay(2000)));
   await coordinator.send('t', 'yes');
-  expect((await after(HOUR)).state).toBe('committed');
+  expect((await advance(HOUR)).state).toBe('committed');
 });
 
 it('sleeps in parallel with a failing step do not shorten its backoff', async () => {
-  const run = vi.fn(away);
+  const run = vi.fn(failTemporarily);
   await start(
     async (step) => {
       for (const work = step('work', run); ;) await Promise.race([work, step.sleep('tick', 5000)]);
     },
     { firstPauseMs: HOUR },
   );
-  await after(60_000);
+  await advance(60_000);
   expect(run).toHaveBeenCalledOnce();
 });
 
@@ -252,7 +256,7 @@ it('a deploy can add a step with an undo before a pending wait that then times o
   const wait: Run = (step) => step.event('paid', { timeoutMs: DAY });
   await (await start(wait)).close();
   await start((step) => step('count', () => {}, { undo() {} }).then(() => wait(step, 0)));
-  expect((await after(2 * DAY)).state).toBe('aborted');
+  expect((await advance(2 * DAY)).state).toBe('aborted');
 });
 
 /**
@@ -271,9 +275,9 @@ it.each(seedsFor(30, 1000))(
       saga(
         'test',
         async (step, first: number): Promise<number> => {
-          const act = (name: string, what: unknown) =>
+          const act = (name: string, value: unknown) =>
             step(name, ({ key }) =>
-              takes(upTo(1) * 2 * HOUR)().then(() => void effects.set(key, `${name} ${String(what)}`)),
+              delay(upTo(1) * 2 * HOUR)().then(() => void effects.set(key, `${name} ${String(value)}`)),
             );
           let order: Promise<number> | undefined;
           for (let round = first; round < first + perRun; round++) {
@@ -307,11 +311,11 @@ it.each(seedsFor(30, 1000))(
         ...(id < 9 && upTo(1) && { store: mortal(upTo(9)) }),
       });
       for (const each of [id, upTo(id)]) expect(await web.send('t', 'order', each, { id: `${each}` })).toBe(true);
-      expect((await after(upTo(20) * HOUR)).steps.length).toBeLessThan(40 + 20 * perRun);
+      expect((await advance(upTo(20) * HOUR)).steps.length).toBeLessThan(40 + 20 * perRun);
     }
-    await after(4 * DAY);
+    await advance(4 * DAY);
     await web.send('t', 'stop');
-    await after(DAY);
+    await advance(DAY);
     const done = (name: string) =>
       [...effects.values()].filter((one) => one.startsWith(name)).map((one) => one.slice(name.length + 1));
     expect([done('handle').join(''), warnings]).toEqual(['0123456789', []]);
@@ -324,14 +328,14 @@ it.each(seedsFor(30, 1000))(
 it('different long events of equal length are not mistaken for duplicates', async () => {
   const coordinator = await start((step) => Promise.all([step.event('mail'), step.event('mail')]));
   for (const end of 'ab') await coordinator.send('t', 'mail', end.padStart(200));
-  expect((await after(HOUR)).state).toBe('committed');
+  expect((await advance(HOUR)).state).toBe('committed');
 });
 
 it('a step keeps its deadline through a crash in its first attempt', async () => {
   const store = dyingStore(scene.store, Infinity);
-  const run: Run = (step) => step('pay', takes(9 * DAY), { timeoutMs: DAY, undo() {} });
+  const run: Run = (step) => step('pay', delay(9 * DAY), { timeoutMs: DAY, undo() {} });
   await start(run, {}, store);
   Object.assign(store, dyingStore(scene.store, 0));
   await start(run);
-  expect((await after(DAY + HOUR)).state).toBe('aborted');
+  expect((await advance(DAY + HOUR)).state).toBe('aborted');
 });

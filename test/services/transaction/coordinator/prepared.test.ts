@@ -19,17 +19,17 @@ beforeEach(() => {
 const timing = { leaseMs: 400, pollMs: 50 };
 
 /** A branch that logs its calls. Each confirm takes 10 ms. */
-const reserved = (): Branch<unknown> => ({
-  run: ({ branch }) => scene.note(`run ${branch}`)(),
+const plainBranch = (): Branch<unknown> => ({
+  run: ({ branch }) => scene.logAction(`run ${branch}`)(),
   confirm: ({ branch }) => (
-    scene.note(`confirm ${branch} at ${scene.clock.now()}`)(),
+    scene.logAction(`confirm ${branch} at ${scene.clock.now()}`)(),
     pauseInBackground(scene.clock, 10)
   ),
-  cancel: ({ branch }) => scene.note(`cancel ${branch}`)(),
+  cancel: ({ branch }) => scene.logAction(`cancel ${branch}`)(),
 });
 
-function prepared(): Branch<unknown> {
-  const branch = reserved();
+function preparedBranch(): Branch<unknown> {
+  const branch = plainBranch();
   preparedBranches.add(branch);
   return branch;
 }
@@ -51,7 +51,7 @@ async function run(steps: (step: Step) => Promise<unknown>, store = scene.store)
   await scene.settle(coordinator.run(kind, 't1')).finally(() => scene.settle(coordinator.close()));
 }
 
-const inTurn = (branches: readonly Branch<unknown>[]) => async (step: Step) => {
+const inSequence = (branches: readonly Branch<unknown>[]) => async (step: Step) => {
   for (const [i, branch] of branches.entries()) await step(`${i}`, branch);
 };
 
@@ -62,7 +62,7 @@ function confirmations(): number[] {
 }
 
 it("stores a prepared branch's result before the next step, or with the decision if it is last", async () => {
-  await run(inTurn([prepared(), prepared()]), slowStore());
+  await run(inSequence([preparedBranch(), preparedBranch()]), slowStore());
   expect(scene.log.slice(0, 5)).toEqual([
     'store open ~begin 0',
     'run 0',
@@ -73,44 +73,44 @@ it("stores a prepared branch's result before the next step, or with the decision
 });
 
 it("stores a prepared branch's result immediately while another step is in flight", async () => {
-  const slow = () => pauseInBackground(scene.clock, 1000).then(scene.note('slow ends'));
-  await run((step) => Promise.all([step('fast', prepared()), step('slow', slow)]), slowStore());
+  const slow = () => pauseInBackground(scene.clock, 1000).then(scene.logAction('slow ends'));
+  await run((step) => Promise.all([step('fast', preparedBranch()), step('slow', slow)]), slowStore());
   expect(scene.log.slice(1, 4)).toEqual(['run fast', 'store open fast', 'slow ends']);
 });
 
 it("after the pivot, stores a prepared branch's result before confirming the branch", async () => {
   await run(async (step) => {
     await step('pay', () => null, { pivot: true });
-    await step('last', prepared());
+    await step('last', preparedBranch());
   }, slowStore());
   expect(scene.log.slice(1, 4)).toEqual(['store committing pay ~begin last', 'run last', 'store last']);
 });
 
 it.each([
-  ['result', prepared],
+  ['result', preparedBranch],
   ['error', () => ({ run: () => Promise.reject(new FinalError('no')) })],
 ])("starts no parallel step until the previous step's %s is stored", async (_, first) => {
   await run(async (step) => {
     await step('first', first()).catch(() => {});
-    await Promise.all([step('a', scene.note('a')), step('b', scene.note('b'))]);
+    await Promise.all([step('a', scene.logAction('a')), step('b', scene.logAction('b'))]);
   }, slowStore());
   const lines = ['store open first ~begin a ~begin b', 'a', 'b'];
   expect(scene.log.filter((line) => lines.includes(line))).toEqual(lines);
 });
 
 it('confirms adjacent prepared branches concurrently, and other branches in order', async () => {
-  await run(inTurn([prepared(), prepared(), reserved(), reserved(), prepared()]));
+  await run(inSequence([preparedBranch(), preparedBranch(), plainBranch(), plainBranch(), preparedBranch()]));
   expect(confirmations()).toEqual([0, 0, 10, 20, 30]);
 });
 
 it('confirms at most MAX_CONCURRENT_CONFIRMS branches at once', async () => {
-  await run(inTurn(Array.from({ length: MAX_CONCURRENT_CONFIRMS + 1 }, prepared)));
+  await run(inSequence(Array.from({ length: MAX_CONCURRENT_CONFIRMS + 1 }, preparedBranch)));
   expect(confirmations()).toEqual([...Array<number>(MAX_CONCURRENT_CONFIRMS).fill(0), 10]);
 });
 
 it('returns the result stored with the decision when the final write was lost', async () => {
   let runs = 0;
-  const kind = saga('test', async (step: Step) => (await step('only', prepared()), ++runs));
+  const kind = saga('test', async (step: Step) => (await step('only', preparedBranch()), ++runs));
   const first = scene.open([kind], { ...timing, store: dyingStore(scene.store, 3, true) });
   await scene.settle(first.start(kind, 't1'));
   const second = scene.open([kind], timing);

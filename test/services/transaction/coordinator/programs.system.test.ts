@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { seededRandom } from '../../../../src/entries/core.js';
 import { TransactionOperator, type TransactionStore } from '../../../../src/entries/transaction.js';
 import { budget, seedsFor } from '../../../support/budget.js';
-import { change, expectedWork, generate, Services, waitsOf, type Program } from './programs.js';
+import { mutateProgram, expectedWork, generateProgram, Services, waitsOf, type Program } from './programs.js';
 import { dyingStore, Scene } from './scene.js';
 
 interface Trial {
@@ -52,7 +52,7 @@ async function run({ program, writes, stop, timeoutMs = Infinity, later = progra
   void first.start(before, 't');
   const sender = scene.open([], { leaseMs: 400_000, pollMs: 100_000 });
   for (const { name, ms } of waitsOf(program).filter(({ type }) => type === 'sent' || type === 'late')) {
-    const send = async () => services.noteArrival(name, await sender.send('t', name, name));
+    const send = async () => services.recordArrival(name, await sender.send('t', name, name));
     scene.clock.after(ms + 10, () => void send());
   }
   const isOver = async (): Promise<boolean> => {
@@ -81,7 +81,7 @@ async function* trialsOf(program: Program, random: () => number): AsyncGenerator
 
 it.each(seeds)('random saga %i matches its model, wherever the process stops', async (seed) => {
   const random = seededRandom(seed);
-  const program = generate(random);
+  const program = generateProgram(random);
   const expected = expectedWork(program)?.sort();
   for await (const trial of trialsOf(program, random)) {
     const { services, state, problem, work } = await run(trial);
@@ -98,7 +98,8 @@ it.each(seeds)('random saga %i matches its model, wherever the process stops', a
 });
 
 it.each(seeds)('random saga %i sees its step outcomes in the same order on every replay', async (seed) => {
-  const { runs } = (await run({ program: generate(seededRandom(seed)), writes: Infinity, stop: 'close' })).services;
+  const { runs } = (await run({ program: generateProgram(seededRandom(seed)), writes: Infinity, stop: 'close' }))
+    .services;
   for (const [at, seen] of runs.slice(1).entries()) expect(seen.slice(0, runs[at]!.length)).toEqual(runs[at]);
   expect(runs.at(-1)).not.toEqual([]);
 });
@@ -107,7 +108,7 @@ it.each(seeds)(
   'random saga %i stays atomic on timeout or operator abort, or needs attention for its pivot',
   async (seed) => {
     const random = seededRandom(seed);
-    const program = generate(random);
+    const program = generateProgram(random);
     for await (const trial of trialsOf(program, random)) {
       const limit =
         random() < 0.3 ? { isAborted: true } : { timeoutMs: [25, 70, 1500, 5000][Math.floor(random() * 4)]! };
@@ -125,11 +126,11 @@ it.each(seeds)(
   'random saga %i never silently skips an undo or confirm when a release changes its code',
   async (seed) => {
     const random = seededRandom(seed);
-    const program = generate(random);
+    const program = generateProgram(random);
     for await (const trial of trialsOf(program, random)) {
       const { state, problem, work } = await run({
         ...trial,
-        later: change(program, random),
+        later: mutateProgram(program, random),
         isAborted: random() < 0.5,
       });
       const left = state === 'committed' ? work.held : [...work.done, ...work.held];

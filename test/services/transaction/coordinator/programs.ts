@@ -33,7 +33,7 @@ export type Program =
 class SoldOut extends FinalError {}
 
 /** Generates a random program of parallel chains, loops, fallbacks and races between waits, sometimes with a pivot. */
-export function generate(random: () => number): Program {
+export function generateProgram(random: () => number): Program {
   const pick = <Item>(...items: Item[]): Item => items[Math.floor(random() * items.length)]!;
   let id = 0;
   const call = (fault: Call['fault'], name = pick('a', 'b')): Call => ({
@@ -82,11 +82,12 @@ export function expectedWork(program: Program): number[] | null {
 }
 
 /** Simulates a later release by adding, removing, renaming or moving a step in one sequence. */
-export function change(program: Program, random: () => number): Program {
-  if ('parallel' in program) return { parallel: program.parallel.map((one, at) => (at ? one : change(one, random))) };
+export function mutateProgram(program: Program, random: () => number): Program {
+  if ('parallel' in program)
+    return { parallel: program.parallel.map((one, at) => (at ? one : mutateProgram(one, random))) };
   if (!('sequence' in program)) return program;
   const [first, ...rest] = program.sequence as [Program, ...Program[]];
-  if (!('id' in first)) return { sequence: [change(first, random), ...rest] };
+  if (!('id' in first)) return { sequence: [mutateProgram(first, random), ...rest] };
   const added: Call = { id: 0, name: 'new', kind: 'undo', ms: 20, fault: 'none' };
   const changes = [[added, first, ...rest], rest, [{ ...first, name: 'renamed' }, ...rest], [...rest, first]];
   return { sequence: changes[Math.floor(random() * changes.length)]! };
@@ -131,7 +132,7 @@ export class Services {
     return saga('test', run, { timeoutMs, firstPauseMs: 2100, maxPauseMs: 2100, errors: [SoldOut] });
   }
 
-  noteArrival(name: string, isInTime: boolean): void {
+  recordArrival(name: string, isInTime: boolean): void {
     if (this.#arrivals.get(name) === !isInTime) this.wrongs.push(`${name} has both arrived and timed out`);
     this.#arrivals.set(name, isInTime);
   }
@@ -139,7 +140,7 @@ export class Services {
   async #wait(step: SagaStep, { type, name, ms }: Wait): Promise<string> {
     if (type === 'sleep') await step.sleep(name, ms);
     else
-      this.noteArrival(
+      this.recordArrival(
         name,
         (await step.event(name, type === 'late' ? { timeoutMs: ms } : {}).catch(() => null)) === name,
       );

@@ -12,7 +12,7 @@ beforeEach(() => {
 const fail = (error: Error) => () => Promise.reject(error);
 
 /** Runs a saga without crashes, and resolves with `'committed'` or the error code. */
-async function endOf(run: (step: Step) => unknown, options?: SagaOptions): Promise<string> {
+async function outcomeOf(run: (step: Step) => unknown, options?: SagaOptions): Promise<string> {
   const kind = saga('test', run, options);
   const coordinator = scene.open([kind]);
   const end = await scene.settle(coordinator.run(kind, 't1', null)).then(
@@ -23,15 +23,15 @@ async function endOf(run: (step: Step) => unknown, options?: SagaOptions): Promi
   return end;
 }
 
-const seat = (confirm: () => unknown = scene.note('confirm')) => ({
-  run: scene.note('reserve'),
+const seat = (confirm: () => unknown = scene.logAction('confirm')) => ({
+  run: scene.logAction('reserve'),
   confirm,
-  cancel: scene.note('cancel'),
+  cancel: scene.logAction('cancel'),
 });
 
 it('a failed confirm is retried, and nothing is cancelled', async () => {
   const errors = [new FinalError('the seat is gone')];
-  const confirm = () => (errors.length > 0 ? fail(errors.shift()!)() : scene.note('confirm')());
+  const confirm = () => (errors.length > 0 ? fail(errors.shift()!)() : scene.logAction('confirm')());
   const kind = saga('test', (step: Step) => step('seat', seat(confirm)));
   const coordinator = scene.open([kind]);
   await expect(scene.settle(coordinator.run(kind, 't1', null))).rejects.toMatchObject({
@@ -61,8 +61,9 @@ it.each(['committing', 'committed'])('recovers when the store fails while writin
 it('running a saga again after a crash during its rollback continues the rollback', async () => {
   let isRefused = true;
   const kind = saga('test', async (step: Step) => {
-    for (const name of ['first', 'second']) await step(name, scene.note(name), { undo: scene.note(`undo ${name}`) });
-    await step('third', () => (isRefused ? fail(new FinalError('no'))() : scene.note('third')()));
+    for (const name of ['first', 'second'])
+      await step(name, scene.logAction(name), { undo: scene.logAction(`undo ${name}`) });
+    await step('third', () => (isRefused ? fail(new FinalError('no'))() : scene.logAction('third')()));
   });
   const dying = scene.openDying([kind], 5); // five writes: the creation, the start of the first step, two results, and the decision to abort
   void dying.run(kind, 't1', null).catch(() => {});
@@ -78,14 +79,14 @@ it('running a saga again after a crash during its rollback continues the rollbac
 
 it("an undo's signal is not aborted, even though its transaction timed out", async () => {
   const run = async (step: Step): Promise<void> => {
-    await step('first', scene.note('first'), {
-      undo: (_, { signal }) => scene.note(`undo, ${signal.aborted ? 'told' : 'not told'} to give up`)(),
+    await step('first', scene.logAction('first'), {
+      undo: (_, { signal }) => scene.logAction(`undo, ${signal.aborted ? 'told' : 'not told'} to give up`)(),
     });
     await step('second', ({ signal }) => new Promise((_, reject) => signal.addEventListener('abort', reject)), {
       undo() {},
     });
   };
-  expect(await endOf(run, { timeoutMs: 1000 })).toBe('transaction-aborted');
+  expect(await outcomeOf(run, { timeoutMs: 1000 })).toBe('transaction-aborted');
   expect(scene.log).toEqual(['first', 'undo, not told to give up']);
 });
 
@@ -94,7 +95,7 @@ it('same-named parallel steps get their own results after a crash, whichever fin
     const book = (ms: number) => async () => {
       await new Promise<void>((resolve) => scene.clock.after(ms, resolve));
       if (ms === 20) throw new RequestError('sold-out', 'no seat is left', { outcome: 'failed' });
-      return scene.note(`seat after ${ms}`)();
+      return scene.logAction(`seat after ${ms}`)();
     };
     const seats = await Promise.allSettled([30, 20, 10].map((ms) => step('book', book(ms))));
     const found = seats.map((end) => (end.status === 'fulfilled' ? end.value : (end.reason as RequestError).code));
@@ -125,9 +126,9 @@ it('deletes a backlog of old transactions within a minute, in batches of at most
 it('on timeout, undoes the step being retried but not the next step (dtm: SagaOptionsTimeout)', async () => {
   const run = async (step: Step): Promise<void> => {
     for (const name of ['first', 'second'])
-      await step(name, fail(new Error('ongoing')), { undo: scene.note(`undo ${name}`) });
+      await step(name, fail(new Error('ongoing')), { undo: scene.logAction(`undo ${name}`) });
   };
-  expect(await endOf(run, { timeoutMs: 3000 })).toBe('transaction-aborted');
+  expect(await outcomeOf(run, { timeoutMs: 3000 })).toBe('transaction-aborted');
   expect(scene.log).toEqual(['undo first']);
 });
 
@@ -135,10 +136,10 @@ it('undoes parallel steps in reverse order when the second fails (dtm: SagaConRo
   const refused = fail(new FinalError('no', { outcome: 'unknown' }));
   const run = (step: Step): unknown =>
     Promise.all([
-      step('first', scene.note('first'), { undo: scene.note('undo first') }),
-      step('second', refused, { undo: scene.note('undo second') }),
+      step('first', scene.logAction('first'), { undo: scene.logAction('undo first') }),
+      step('second', refused, { undo: scene.logAction('undo second') }),
     ]);
-  expect(await endOf(run)).toBe('transaction-aborted');
+  expect(await outcomeOf(run)).toBe('transaction-aborted');
   expect(scene.log).toEqual(['first', 'undo second', 'undo first']);
 });
 
@@ -156,9 +157,9 @@ it('aborts without running a branch if the timeout expires before the first (dtm
 it('runs a step once even if the next step is retried many times (dtm: WorkflowResumeSkip)', async () => {
   let left = 5;
   const run = async (step: Step): Promise<void> => {
-    await step('first', scene.note('first'));
-    await step('second', () => (left-- > 0 ? fail(new Error('ongoing'))() : scene.note('second')()));
+    await step('first', scene.logAction('first'));
+    await step('second', () => (left-- > 0 ? fail(new Error('ongoing'))() : scene.logAction('second')()));
   };
-  expect(await endOf(run)).toBe('committed');
+  expect(await outcomeOf(run)).toBe('committed');
   expect(scene.log).toEqual(['first', 'second']);
 });

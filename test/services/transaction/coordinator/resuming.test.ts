@@ -10,12 +10,12 @@ beforeEach(() => {
   scene = new Scene();
 });
 
-const LONG_PAUSES = { firstPauseMs: 2100, maxPauseMs: 2100 };
-const away = () => Promise.reject(new Error('away'));
+const LONG_BACKOFF = { firstPauseMs: 2100, maxPauseMs: 2100 };
+const failTemporarily = () => Promise.reject(new Error('away'));
 const never = () => new Promise<never>(() => {});
 const codeOf = (call: Promise<unknown>) => scene.settle(call).catch((error: { readonly code: string }) => error.code);
 
-function endOf(run: (step: Step) => unknown, options: SagaOptions = LONG_PAUSES): Promise<unknown> {
+function outcomeOf(run: (step: Step) => unknown, options: SagaOptions = LONG_BACKOFF): Promise<unknown> {
   const kind: AnySaga = saga('test', run, options);
   return codeOf(scene.open([kind]).run(kind, 't1', null));
 }
@@ -26,7 +26,7 @@ it.each([
   [[504, 402], 'needs-attention'],
 ])('a pivot that gets the statuses %j ends with %s', async (statuses, end) => {
   const pay = () => new Response(null, { status: statuses.shift()! });
-  expect(await endOf((step) => step('pay', pay, { pivot: true }))).toBe(end);
+  expect(await outcomeOf((step) => step('pay', pay, { pivot: true }))).toBe(end);
 });
 
 it.each([
@@ -37,12 +37,12 @@ it.each([
     await step('debit', () => null, { undo() {} });
     return step('credit', () => pauseInBackground(scene.clock, ms).then(() => 'done'));
   };
-  expect(await endOf(run, { timeoutMs: 1000 })).toBe(end);
+  expect(await outcomeOf(run, { timeoutMs: 1000 })).toBe(end);
 });
 
 it("counts a step's attempts across backoffs when it follows a branch with `recall`", async () => {
-  const ship = vi.fn(away);
-  await endOf(async (step) => {
+  const ship = vi.fn(failTemporarily);
+  await outcomeOf(async (step) => {
     await step('debit', { run: () => 1, recall: () => Promise.resolve([1]) } as never);
     await step('ship', ship, { maxAttempts: 4 });
   });
@@ -86,13 +86,13 @@ it('finishes a transaction that it reclaimed after a stall, and reports the lost
 });
 
 it('decisionOf returns `abort` for a failed step of a committed transaction', async () => {
-  await endOf((step) => step('wallet', away, { maxAttempts: 1 }).catch(() => step('card', () => 1)));
+  await outcomeOf((step) => step('wallet', failTemporarily, { maxAttempts: 1 }).catch(() => step('card', () => 1)));
   const decisions = ['wallet', 'card'].map((branch) => decisionOf(scene.store, 't1', branch));
   expect(await Promise.all(decisions)).toEqual(['abort', 'commit']);
 });
 
 it('warns when a step result contains a Map', async () => {
   const warnings = catchWarnings();
-  await endOf((step) => step('prices', () => new Map([['tea', 3]])));
+  await outcomeOf((step) => step('prices', () => new Map([['tea', 3]])));
   expect(warnings).toMatchObject([{ message: expect.stringContaining('prices has a Map') as string }]);
 });

@@ -10,7 +10,7 @@ import { checkCoordinatorOptions } from '../../../../src/services/transaction/co
 import { Run } from '../../../../src/services/transaction/coordinator/run.js';
 import { decisionOf } from '../../../../src/services/transaction/decision.js';
 import type { TransactionHistory } from '../../../../src/services/transaction/store/store.js';
-import { script, type Answers } from '../script.js';
+import { scriptedDatabase, type SqlResponses } from '../scripted-database.js';
 import { dyingStore, Scene } from './scene.js';
 
 const NEW: TransactionHistory = {
@@ -48,8 +48,8 @@ function resumed(records: Record<string, object>, more: Partial<TransactionHisto
 }
 
 /** Creates a mock store that accepts every write, on a database with scripted responses. */
-function open(answers: Answers = {}) {
-  const { database, query } = script('postgres', answers);
+function open(answers: SqlResponses = {}) {
+  const { database, query } = scriptedDatabase('postgres', answers);
   const store = {
     ...dyingStore(scene.store, Infinity),
     database,
@@ -107,19 +107,22 @@ describe('a first run', () => {
 
   it('waits for a pivot step beyond the timeout, and then continues', async () => {
     const order = (step: Step) =>
-      step('pay', after(9000), { pivot: true }).then(() => step('ship', scene.note('ship')));
+      step('pay', after(9000), { pivot: true }).then(() => step('ship', scene.logAction('ship')));
     expect([await open().run(NEW, order), scene.log]).toMatchObject([committed, ['ship']]);
   });
 
   it('starts no step after the run has ended', async () => {
-    await open().run(NEW, (step) => void after(10)().then(() => step('late', scene.note('late'))));
+    await open().run(NEW, (step) => void after(10)().then(() => step('late', scene.logAction('late'))));
     await scene.clock.run(100);
     expect(scene.log).toEqual([]);
   });
 
   it('undoes a step whose COMMIT had an unknown outcome, even if the retry definitely failed', async () => {
     const { store, run } = open();
-    const debit = { run: () => Promise.reject(new QuorateError('unavailable', 'away')), cancel: scene.note('undo') };
+    const debit = {
+      run: () => Promise.reject(new QuorateError('unavailable', 'away')),
+      cancel: scene.logAction('undo'),
+    };
     jointWorks.set(debit, { fence: new BranchFence(store.database), run: () => Promise.reject(commitUnknown) });
     expect([await run(NEW, (step) => step('debit', debit, { maxAttempts: 1 })), scene.log]).toMatchObject([
       aborted,
@@ -138,7 +141,9 @@ describe('a first run', () => {
         scene.log.push('commit');
       },
     });
-    await run(NEW, (step) => Promise.all([step('debit', debit).then(scene.note('result')), step('slow', after(600))]));
+    await run(NEW, (step) =>
+      Promise.all([step('debit', debit).then(scene.logAction('result')), step('slow', after(600))]),
+    );
     expect(scene.log).toEqual(['commit', 'result']);
   });
 
@@ -204,7 +209,7 @@ describe('a resumed run', () => {
     [false, []],
   ])('reads a failure record from an older version with hadEffect: %s', async (hadEffect, log) => {
     const history = resumed({ pay: { error: { code: 'final', message: 'declined' }, hadEffect } });
-    const end = await open().run(history, (step) => step('pay', () => 1, { undo: scene.note('undo') }));
+    const end = await open().run(history, (step) => step('pay', () => 1, { undo: scene.logAction('undo') }));
     expect([end, scene.log]).toMatchObject([{ ...aborted, output: expect.stringContaining('declined') }, log]);
   });
 
@@ -219,7 +224,7 @@ describe('a resumed run', () => {
     expect(scene.problems).toEqual([expect.stringContaining('with a, c, which')]);
   });
 
-  it.each<[string, Record<string, object>, Answers]>([
+  it.each<[string, Record<string, object>, SqlResponses]>([
     ['was stored by an older version', { pay: {} }, {}],
     ['is recorded only in the fence', {}, { quorate_fence: [{ branch: 'pay', operation: 'run' }] }],
   ])('needs attention instead of aborting past a removed step that %s', async (_, records, answers) => {

@@ -27,8 +27,8 @@ async function run<Result>(steps: (step: Step, input: number) => Promise<Result>
 
 it("runs steps in order, and resolves with the saga function's return value", async () => {
   const result = await run(async (step, amount) => {
-    const paid = await step('debit', scene.note('debit'));
-    await step('credit', scene.note('credit'));
+    const paid = await step('debit', scene.logAction('debit'));
+    await step('credit', scene.logAction('credit'));
     return { paid, amount };
   });
   expect(result).toEqual({ paid: 'debit', amount: 5 });
@@ -37,7 +37,7 @@ it("runs steps in order, and resolves with the saga function's return value", as
 });
 
 it('requires an input only if the saga function declares one', async () => {
-  const plain = saga('plain', (step) => step('first', scene.note('first')));
+  const plain = saga('plain', (step) => step('first', scene.logAction('first')));
   const other = saga('other', (_, input: number) => input);
   const coordinator = scene.open([plain, other]);
   expect(await scene.settle(coordinator.run(plain, 't1'))).toBe('first');
@@ -51,9 +51,9 @@ it('requires an input only if the saga function declares one', async () => {
 
 it('undoes steps in reverse order when a step fails permanently', async () => {
   const failing = run(async (step) => {
-    await step('debit', scene.note('debit'), { undo: scene.note('undo debit') });
-    await step('book', scene.note('book'), { undo: (result) => scene.note(`undo ${result}`)() });
-    await step('credit', fail(new FinalError('no such account')), { undo: scene.note('undo credit') });
+    await step('debit', scene.logAction('debit'), { undo: scene.logAction('undo debit') });
+    await step('book', scene.logAction('book'), { undo: (result) => scene.logAction(`undo ${result}`)() });
+    await step('credit', fail(new FinalError('no such account')), { undo: scene.logAction('undo credit') });
   });
   await expect(failing).rejects.toMatchObject({
     code: 'transaction-aborted',
@@ -68,7 +68,7 @@ it('undoes steps in reverse order when a step fails permanently', async () => {
 
 it('undoes all steps when the saga function itself throws', async () => {
   const failing = run(async (step) => {
-    await step('debit', scene.note('debit'), { undo: scene.note('undo debit') });
+    await step('debit', scene.logAction('debit'), { undo: scene.logAction('undo debit') });
     throw new Error('not on Sundays');
   });
   await expect(failing).rejects.toMatchObject({ message: 'transaction t1 was aborted: not on Sundays', step: null });
@@ -86,9 +86,9 @@ it('names the failed step even if the saga wraps its error as a `cause`', async 
 
 it('names the step that failed before a crash', async () => {
   const kind = saga('test', async (step: Step) => {
-    await step('debit', scene.note('debit'), { undo: scene.note('undo debit') });
+    await step('debit', scene.logAction('debit'), { undo: scene.logAction('undo debit') });
     const refused = step('hotel', fail(new FinalError('full')));
-    await refused.catch(() => step('call', scene.note('call')));
+    await refused.catch(() => step('call', scene.logAction('call')));
     await refused;
   });
   void scene.openDying([kind], 4).start(kind, 't1');
@@ -102,12 +102,12 @@ it('names the step that failed before a crash', async () => {
 
 it("continues when the saga catches a step's error", async () => {
   await run(async (step) => {
-    await step('hotel', fail(new FinalError('full'))).catch(() => step('motel', scene.note('motel')));
+    await step('hotel', fail(new FinalError('full'))).catch(() => step('motel', scene.logAction('motel')));
   });
   expect(scene.log).toEqual(['motel']);
 });
 
-const repeated: [string, unknown][] = [
+const retryableErrors: [string, unknown][] = [
   ['an unknown error', new Error('socket hang up')],
   ['an `overloaded` error', new RequestError('overloaded', 'later')],
   ['a call that timed out', new RequestError('timeout', 'no answer', { outcome: 'unknown' })],
@@ -115,7 +115,7 @@ const repeated: [string, unknown][] = [
   ['a database outage', new QuorateError('database-unavailable', 'later')],
   ['a row lock conflict', Object.assign(new Error('locked'), { code: '55P03' })],
 ];
-it.each(repeated)('retries a step after %s', async (_, error) => {
+it.each(retryableErrors)('retries a step after %s', async (_, error) => {
   let attempts = 0;
   await run((step) => step('debit', () => (++attempts < 3 ? fail(error)() : 'paid')));
   expect(attempts).toBe(3);
@@ -129,7 +129,7 @@ it.each([503, 429])('retries a step that returns a fetch Response with status %i
 
 it('aborts on an HTTP 409 response, and undoes the step since it may have had an effect', async () => {
   const refuse = () => new Response('sold out', { status: 409 });
-  const failing = run((step) => step('hotel', refuse, { undo: scene.note('undo hotel') }));
+  const failing = run((step) => step('hotel', refuse, { undo: scene.logAction('undo hotel') }));
   await expect(failing).rejects.toThrow('the service answered with status 409');
   expect(scene.log).toEqual(['undo hotel']);
 });
@@ -145,12 +145,12 @@ it('does not mistake a plain object with `ok` and `status` for a fetch Response'
   expect(await run((step) => step('ask', () => ({ ok: false, status: 409 })))).toEqual({ ok: false, status: 409 });
 });
 
-const final: [string, unknown][] = [
+const finalErrors: [string, unknown][] = [
   ['a final error', new FinalError('no money')],
   ['a rejection by a service', new RequestError('sold-out', 'none is left')],
   ['invalid input', new RequestError('invalid-input', 'the amount is missing')],
 ];
-it.each(final)('does not retry a step after %s', async (_, error) => {
+it.each(finalErrors)('does not retry a step after %s', async (_, error) => {
   let attempts = 0;
   const failing = run((step) =>
     step('debit', () => {
@@ -164,8 +164,8 @@ it.each(final)('does not retry a step after %s', async (_, error) => {
 
 it('undoes all steps when a step exhausts maxAttempts', async () => {
   const failing = run(async (step) => {
-    await step('debit', scene.note('debit'), { undo: scene.note('undo debit') });
-    await step('credit', fail(new Error('down')), { maxAttempts: 3, undo: scene.note('undo credit') });
+    await step('debit', scene.logAction('debit'), { undo: scene.logAction('undo debit') });
+    await step('credit', fail(new Error('down')), { maxAttempts: 3, undo: scene.logAction('undo credit') });
   });
   await expect(failing).rejects.toThrow('down');
   expect(scene.log).toEqual(['debit', 'undo credit', 'undo debit']);
@@ -173,7 +173,7 @@ it('undoes all steps when a step exhausts maxAttempts', async () => {
 
 it('undoes a rejected step if an earlier attempt may have taken effect', async () => {
   const errors = [new RequestError('timeout', 'no answer', { outcome: 'unknown' }), new FinalError('no money')];
-  const failing = run((step) => step('debit', () => fail(errors.shift())(), { undo: scene.note('undo debit') }));
+  const failing = run((step) => step('debit', () => fail(errors.shift())(), { undo: scene.logAction('undo debit') }));
   await expect(failing).rejects.toThrow('no money');
   expect(scene.log).toEqual(['undo debit']);
 });
@@ -183,8 +183,8 @@ it('waits for parallel steps in flight, then undoes them in reverse order', asyn
   const slow = new Promise<void>((resolve) => (finish = resolve));
   const failing = run((step) =>
     Promise.all([
-      step('first', scene.note('first'), { undo: scene.note('undo first') }),
-      step('slow', () => slow.then(scene.note('slow')), { undo: scene.note('undo slow') }),
+      step('first', scene.logAction('first'), { undo: scene.logAction('undo first') }),
+      step('slow', () => slow.then(scene.logAction('slow')), { undo: scene.logAction('undo slow') }),
       step('refused', () => {
         scene.clock.after(1000, finish);
         throw new FinalError('no');
@@ -200,9 +200,9 @@ it('a failing undo does not prevent the other steps from being undone', async ()
   const kind = saga(
     'test',
     async (step: Step) => {
-      await step('first', scene.note('first'), { undo: scene.note('undo first') });
-      await step('second', scene.note('second'), {
-        undo: () => (isBroken ? fail(new Error('broken'))() : scene.note('undo second')()),
+      await step('first', scene.logAction('first'), { undo: scene.logAction('undo first') });
+      await step('second', scene.logAction('second'), {
+        undo: () => (isBroken ? fail(new Error('broken'))() : scene.logAction('undo second')()),
       });
       throw new FinalError('no');
     },
@@ -227,9 +227,9 @@ it('after a pivot, retries steps until they succeed, and undoes nothing', async 
   const kind = saga(
     'test',
     async (step: Step) => {
-      await step('reserve', scene.note('reserve'), { undo: scene.note('undo reserve') });
-      await step('pay', scene.note('pay'), { pivot: true });
-      await step('ship', () => (refusals-- > 0 ? fail(new FinalError('no driver'))() : scene.note('ship')()));
+      await step('reserve', scene.logAction('reserve'), { undo: scene.logAction('undo reserve') });
+      await step('pay', scene.logAction('pay'), { pivot: true });
+      await step('ship', () => (refusals-- > 0 ? fail(new FinalError('no driver'))() : scene.logAction('ship')()));
     },
     { timeoutMs: 50 },
   );
@@ -244,10 +244,10 @@ it('after a pivot, retries steps until they succeed, and undoes nothing', async 
 it('a timeout aborts the signals of running steps, and undoes all steps', async () => {
   const failing = run(
     async (step) => {
-      await step('debit', scene.note('debit'), { undo: scene.note('undo debit') });
+      await step('debit', scene.logAction('debit'), { undo: scene.logAction('undo debit') });
       const hang = ({ signal }: { signal: AbortSignal }) =>
         new Promise((_, reject) => signal.addEventListener('abort', () => reject(signal.reason as Error)));
-      await step('credit', hang, { undo: scene.note('undo credit') });
+      await step('credit', hang, { undo: scene.logAction('undo credit') });
     },
     { timeoutMs: 5000 },
   );
@@ -273,7 +273,7 @@ const cycle: unknown[] = [];
 cycle.push(cycle);
 
 it('undoes a step whose result cannot be stored', async () => {
-  const failing = run((step) => step('count', () => cycle, { undo: scene.note('undo count') }));
+  const failing = run((step) => step('count', () => cycle, { undo: scene.logAction('undo count') }));
   await expect(failing).rejects.toThrow(/the result of count cannot be stored.*return plain data/s);
   expect(scene.log).toEqual(['undo count']);
 });
@@ -304,7 +304,7 @@ it.each([
   ['a value that is too large to store', 'x'.repeat(1_000_000)],
   ['a circular value', cycle],
 ])('aborts when a step or the saga function returns %s', async (_, value) => {
-  const undo = scene.note('undo');
+  const undo = scene.logAction('undo');
   await expect(run((step) => step('first', () => value, { undo }))).rejects.toThrow('cannot be stored');
   const returning = saga('returning', async (step: Step) => {
     await step('first', () => null, { undo });

@@ -30,9 +30,9 @@ export class Scene {
   }
 
   /** Returns a step function that appends `action` to the log. */
-  readonly note = (what: string) => (): string => {
-    this.log.push(what);
-    return what;
+  readonly logAction = (action: string) => (): string => {
+    this.log.push(action);
+    return action;
   };
 
   /** Advances the clock until the promise settles. */
@@ -54,15 +54,15 @@ export class Scene {
 export function dyingStore(store: TransactionStore, writes: number, isAnswered = false): TransactionStore {
   let left = writes;
   const never = () => new Promise<never>(() => {});
-  const last = async <Result>(write: () => Promise<Result>): Promise<Result> => {
+  const countWrite = async <Result>(write: () => Promise<Result>): Promise<Result> => {
     if (left <= 0) return never();
     left--;
     const result = await write();
     return left <= 0 && !isAnswered ? never() : result;
   };
   return {
-    create: (transaction) => last(() => store.create(transaction)),
-    update: (id, token, change) => last(() => store.update(id, token, change)),
+    create: (transaction) => countWrite(() => store.create(transaction)),
+    update: (id, token, change) => countWrite(() => store.update(id, token, change)),
     get: (id) => (left > 0 ? store.get(id) : never()),
     claim: (options) => (left > 0 ? store.claim(options) : never()),
     renew: (owner, ids, leaseMs) => (left > 0 ? store.renew(owner, ids, leaseMs) : never()),

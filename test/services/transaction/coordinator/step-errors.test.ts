@@ -6,7 +6,7 @@ import { StepErrorCodec } from '../../../../src/services/transaction/coordinator
 import { dyingStore, Scene } from './scene.js';
 
 const declined = (fields: object) => Object.assign(new FinalError('declined'), fields);
-const classes = StepErrorCodec.of(saga('any', () => null));
+const defaultCodec = StepErrorCodec.of(saga('any', () => null));
 
 it("the saga catches a step's original error object, and its credentials are not stored", async () => {
   const scene = new Scene();
@@ -54,9 +54,9 @@ it.each([
   { tokenType: 'card' },
   { usage: { max_tokens: 7, authAttempts: 3 } },
 ])('the stored error keeps %j', (fields) => {
-  const stored = classes.store(declined(fields));
-  expect(classes.restore(stored)).toMatchObject(fields);
-  expect(classes.replayProblemOf(stored)).toBeUndefined();
+  const stored = defaultCodec.store(declined(fields));
+  expect(defaultCodec.restore(stored)).toMatchObject(fields);
+  expect(defaultCodec.replayProblemOf(stored)).toBeUndefined();
 });
 
 it.each([
@@ -71,7 +71,7 @@ it.each([
   { answer: [{ API_KEY: '4711' }] },
   { cause: declined({ accessToken: '4711' }) },
 ])('the stored error omits %j, and is marked as partial', (fields) => {
-  const stored = classes.store(declined(fields));
+  const stored = defaultCodec.store(declined(fields));
   expect(JSON.stringify(stored)).not.toContain('4711');
   expect(stored.isPartial).toBe(true);
 });
@@ -101,8 +101,8 @@ it.each([
   { seats: [1, 2] },
   Object.assign(new Error('all'), { errors: [new TypeError('a'), new RangeError('b')] }),
 ])('%s is restored as it was thrown', (thrown) => {
-  const stored = classes.store(thrown);
-  expect([classes.restore(stored), classes.replayProblemOf(stored)]).toEqual([thrown, undefined]);
+  const stored = defaultCodec.store(thrown);
+  expect([defaultCodec.restore(stored), defaultCodec.replayProblemOf(stored)]).toEqual([thrown, undefined]);
 });
 
 const cycle: Record<string, unknown> = {};
@@ -113,13 +113,13 @@ it.each([
   ['a very long string', { details: 'x'.repeat(100_000) }],
   ['a response', { response: new Response(null, { status: 402 }) }],
 ])('an error that contains %s is stored partially', (_, fields) => {
-  const stored = classes.store(declined({ ...fields, bank: 'b' }));
+  const stored = defaultCodec.store(declined({ ...fields, bank: 'b' }));
   expect(stored).toMatchObject({ isPartial: true, data: { bank: 'b' } });
   expect(JSON.stringify(stored).length).toBeLessThan(100_000);
 });
 
 it("reports a replay problem when the class of an error's cause is unknown to the process", () => {
-  const stored = classes.store(declined({ cause: new (class Frozen extends Error {})() }));
+  const stored = defaultCodec.store(declined({ cause: new (class Frozen extends Error {})() }));
   expect(StepErrorCodec.of(saga('other', () => null)).replayProblemOf(stored)).toContain('Frozen');
 });
 
@@ -128,13 +128,13 @@ it("callers receive an error's details only if they can be serialized as JSON", 
   expect(storedError(declined({ details: cycle }))).not.toHaveProperty('details');
 });
 
-const named = (name: string) => Object.defineProperty(class extends Error {}, 'name', { value: name });
+const errorClassNamed = (name: string) => Object.defineProperty(class extends Error {}, 'name', { value: name });
 it('marks an error with a Date as partial, since older releases would read it as a string', () => {
-  const stored = listing({ FinalError }).store(Object.assign(new FinalError('no'), { at: new Date(0) }));
-  expect([stored.isPartial, listing({ FinalError }).replayProblemOf(stored)]).toEqual([true, undefined]);
+  const stored = codecFor({ FinalError }).store(Object.assign(new FinalError('no'), { at: new Date(0) }));
+  expect([stored.isPartial, codecFor({ FinalError }).replayProblemOf(stored)]).toEqual([true, undefined]);
 });
 
-const listing = (errors: Required<SagaErrorKeys>['errors']) => StepErrorCodec.of(saga('any', () => null, { errors }));
+const codecFor = (errors: Required<SagaErrorKeys>['errors']) => StepErrorCodec.of(saga('any', () => null, { errors }));
 
 it.each([
   ['keys', 'First Second Third', 'Second First Other'],
@@ -144,8 +144,8 @@ it.each([
   ['an array', 'Same Same Third', 'Same Same Third'],
 ])('errors listed by %s keep their classes when the names %s become %s', (form, ...builds) => {
   const [before, after] = builds.map((names) => {
-    const all = names.split(' ').map(named);
-    return { all, known: listing(form === 'keys' ? { x: all[0]!, y: all[1]! } : all.slice(0, 2)) };
+    const all = names.split(' ').map(errorClassNamed);
+    return { all, known: codecFor(form === 'keys' ? { x: all[0]!, y: all[1]! } : all.slice(0, 2)) };
   });
   const restored = before!.all.map((Class) => after!.known.restore(before!.known.store(new Class())));
   expect(restored.map((error) => after!.all.findIndex((Class) => error instanceof Class))).toEqual([0, 1, -1]);
@@ -153,21 +153,21 @@ it.each([
 
 it('a renamed error keeps its class when its base class is listed too', () => {
   const [Before, After] = [class Before extends FinalError {}, class After extends FinalError {}];
-  const stored = listing({ FinalError, SoldOut: Before }).store(new Before('no'));
-  expect(listing({ FinalError, SoldOut: After }).restore(stored)).toBeInstanceOf(After);
+  const stored = codecFor({ FinalError, SoldOut: Before }).store(new Before('no'));
+  expect(codecFor({ FinalError, SoldOut: After }).restore(stored)).toBeInstanceOf(After);
 });
 
 it('errors keep their classes when the `errors` array is reordered', () => {
-  const stored = listing([Rooted, Masked]).store(new Rooted('no'));
-  expect(listing([Masked, Rooted]).restore(stored)).toBeInstanceOf(Rooted);
+  const stored = codecFor([Rooted, Masked]).store(new Rooted('no'));
+  expect(codecFor([Masked, Rooted]).restore(stored)).toBeInstanceOf(Rooted);
 });
 
 it('an error listed in `errors` keeps all its fields, whatever their names', () => {
   const fields = { options: Array(60).fill('tea'), authorizationId: 'a', hold: { cents: 5n, until: new Date(5) } };
-  const known = listing({ FinalError });
-  const stored = known.store(declined(fields));
-  expect(known.restore(stored)).toMatchObject(fields);
-  expect(known.replayProblemOf(stored)).toBeUndefined();
+  const codec = codecFor({ FinalError });
+  const stored = codec.store(declined(fields));
+  expect(codec.restore(stored)).toMatchObject(fields);
+  expect(codec.replayProblemOf(stored)).toBeUndefined();
 });
 
 it('bigints in inputs, results, events and errors survive a replay', async () => {

@@ -16,7 +16,7 @@ const HOUR = 3_600_000;
 const DAY = 24 * HOUR;
 /** Few polls, so that days pass quickly. */
 const SLOW = { pollMs: HOUR, leaseMs: 4 * HOUR };
-const LONG_PAUSES = { firstPauseMs: 10 * DAY, maxPauseMs: 10 * DAY };
+const LONG_BACKOFF = { firstPauseMs: 10 * DAY, maxPauseMs: 10 * DAY };
 
 let scene: Scene;
 beforeEach(() => void (scene = new Scene()));
@@ -33,55 +33,55 @@ async function start(
   return coordinator;
 }
 
-async function after(ms: number) {
+async function advance(ms: number) {
   await scene.clock.run(ms);
   return (await scene.store.get('t'))!;
 }
 
 /** A store without the optional methods that calls `hook` just before the first matching write. */
-function storeWith(matches: (change: TransactionChange) => boolean, happen: () => Promise<unknown>): TransactionStore {
-  let happened: Promise<unknown> | undefined;
+function storeWith(matches: (change: TransactionChange) => boolean, hook: () => Promise<unknown>): TransactionStore {
+  let hookResult: Promise<unknown> | undefined;
   return {
     ...dyingStore(scene.store, Infinity),
     async update(id, token, change) {
-      if (matches(change)) await (happened ??= happen());
+      if (matches(change)) await (hookResult ??= hook());
       return scene.store.update(id, token, change);
     },
   };
 }
 
-const givesBack = ({ dueInMs }: TransactionChange) => dueInMs !== undefined;
-const elsewhere = () => scene.open([], SLOW);
-const takes = (ms: number) => () => pauseInBackground(scene.clock, ms);
+const releasesClaim = ({ dueInMs }: TransactionChange) => dueInMs !== undefined;
+const otherCoordinator = () => scene.open([], SLOW);
+const delay = (ms: number) => () => pauseInBackground(scene.clock, ms);
 const failsWith = (error: Error) => () => {
   scene.log.push('attempt');
   throw error;
 };
 
 async function order(step: SagaStep) {
-  await step('reserve', scene.note('reserve'), { undo: scene.note('release') });
+  await step('reserve', scene.logAction('reserve'), { undo: scene.logAction('release') });
   const payment = await step.event('paid', { timeoutMs: 3 * DAY });
-  await step('ship', scene.note(`ship ${String(payment)}`), { pivot: true });
+  await step('ship', scene.logAction(`ship ${String(payment)}`), { pivot: true });
 }
 
 describe('step.event', () => {
   it('waits without holding a slot or reporting a problem, and resumes as soon as the event is sent', async () => {
     const coordinator = await start(order);
-    expect(await after(2 * DAY)).toMatchObject({ owner: null, attempts: 0, problem: null });
+    expect(await advance(2 * DAY)).toMatchObject({ owner: null, attempts: 0, problem: null });
     expect(coordinator.status().running).toBe(0);
     expect(await coordinator.send('t', 'paid', 5)).toBe(true);
-    expect((await after(1)).state).toBe('committed');
+    expect((await advance(1)).state).toBe('committed');
     expect([scene.log, scene.problems]).toEqual([['reserve', 'ship 5'], []]);
   });
 
   it('times out and undoes the saga after three days, despite a restart on each day', async () => {
     for (let day = 0; day < 3; day++) {
       const coordinator = await start(order);
-      expect((await after(DAY - HOUR)).state).toBe('open');
+      expect((await advance(DAY - HOUR)).state).toBe('open');
       await coordinator.close();
     }
     const coordinator = await start(order);
-    await after(4 * HOUR);
+    await advance(4 * HOUR);
     await expect(coordinator.result('t')).rejects.toMatchObject({ step: 'paid (event)', cause: { code: 'timeout' } });
     expect([scene.log, await coordinator.send('t', 'paid')]).toEqual([['reserve', 'release'], false]);
   });
@@ -89,8 +89,8 @@ describe('step.event', () => {
   it('buffers an early event until the saga waits for it, keeping the first value', async () => {
     const coordinator = await start((step) => step.sleep('first', DAY).then(() => order(step)));
     for (const value of [1, 2, 1]) expect(await coordinator.send('t', 'paid', value)).toBe(value === 1);
-    expect((await after(HOUR)).token).toBe(1);
-    await after(DAY);
+    expect((await advance(HOUR)).token).toBe(1);
+    await advance(DAY);
     expect([scene.log, await coordinator.send('t', 'paid', 1)]).toEqual([['reserve', 'ship 1'], true]);
   });
 
@@ -98,9 +98,9 @@ describe('step.event', () => {
     'checks an event sent on day %i against the deadline, even if no coordinator is running',
     async (day) => {
       await (await start(order)).close();
-      await after(day * DAY);
-      expect(await elsewhere().send('t', 'paid', 5)).toBe(day < 3);
-      await after(2 * DAY);
+      await advance(day * DAY);
+      expect(await otherCoordinator().send('t', 'paid', 5)).toBe(day < 3);
+      await advance(2 * DAY);
       await start(order);
       expect(scene.log).toEqual(['reserve', day < 3 ? 'ship 5' : 'release']);
     },
@@ -110,24 +110,24 @@ describe('step.event', () => {
     const steps = [{ name: '~event paid', value: JSON.stringify({ ageMs: DAY, result: '{"value":5}' }) }];
     const send = async () => scene.store.update('t', (await scene.store.get('t'))!.token, { steps });
     await start(order, {}, { store: storeWith((change) => change.steps?.[0]?.name === '~event paid', send) });
-    await after(4 * DAY);
+    await advance(4 * DAY);
     expect(scene.log).toEqual(['reserve', 'ship 5']);
   });
 
   it('an event wakes a transaction whose claim is just being released', async () => {
-    await start(order, {}, { store: storeWith(givesBack, () => elsewhere().send('t', 'paid', 5)) });
-    expect((await after(0)).dueInMs).toBeLessThanOrEqual(0);
+    await start(order, {}, { store: storeWith(releasesClaim, () => otherCoordinator().send('t', 'paid', 5)) });
+    expect((await advance(0)).dueInMs).toBeLessThanOrEqual(0);
   });
 
   it('an event wakes a transaction whose claim was released after the sender read it', async () => {
-    await start((step) => step('slow', takes(100)).then(() => order(step)));
-    await scene.settle(scene.open([], { store: storeWith(() => true, takes(200)) }).send('t', 'paid', 5));
-    expect((await after(0)).dueInMs).toBeLessThanOrEqual(0);
+    await start((step) => step('slow', delay(100)).then(() => order(step)));
+    await scene.settle(scene.open([], { store: storeWith(() => true, delay(200)) }).send('t', 'paid', 5));
+    expect((await advance(0)).dueInMs).toBeLessThanOrEqual(0);
   });
 
   it('polls for the event every hour if the store has no `suspend` method', async () => {
     await start(order, {}, { store: dyingStore(scene.store, Infinity) });
-    expect((await after(0)).dueInMs).toBe(HOUR - 10);
+    expect((await advance(0)).dueInMs).toBe(HOUR - 10);
   });
 
   it("uses the store's `suspend` method if there is one", async () => {
@@ -140,9 +140,9 @@ describe('step.event', () => {
   it.each([true, false])(
     'receives an event while a parallel step is running (sent from the same process: %s)',
     async (isSame) => {
-      const coordinator = await start((step) => Promise.all([step('slow', takes(DAY)), order(step)]));
-      await (isSame ? coordinator : elsewhere()).send('t', 'paid', 5);
-      await after(isSame ? 1 : HOUR);
+      const coordinator = await start((step) => Promise.all([step('slow', delay(DAY)), order(step)]));
+      await (isSame ? coordinator : otherCoordinator()).send('t', 'paid', 5);
+      await advance(isSame ? 1 : HOUR);
       expect(scene.log).toEqual(['reserve', 'ship 5']);
     },
   );
@@ -156,7 +156,7 @@ describe('step.event', () => {
         await later,
       ];
     });
-    await after(DAY);
+    await advance(DAY);
     await coordinator.send('t', 'later', 5);
     expect(await scene.settle(coordinator.result('t'))).toEqual([true, 5]);
   });
@@ -182,25 +182,25 @@ describe('sleeps and event waits', () => {
           step.sleep('short', 2 * DAY).then(() => 'short'),
         ]);
       await (await start(race)).close();
-      await after(day * DAY);
-      await elsewhere().send('t', 'paid', 'paid');
-      await after(4 * DAY);
+      await advance(day * DAY);
+      await otherCoordinator().send('t', 'paid', 'paid');
+      await advance(4 * DAY);
       expect(await (await start(race)).result('t')).toBe(day < 2 ? 'paid' : 'short');
     },
   );
 
   it('a one-second sleep keeps the claim, and the loser of a race does not delay the commit', async () => {
     await start((step) => Promise.race([step.event('never'), step.sleep('short', 1000)]));
-    expect((await after(989)).state).toBe('open');
-    expect(await after(2)).toMatchObject({ state: 'committed', token: 1 });
+    expect((await advance(989)).state).toBe('open');
+    expect(await advance(2)).toMatchObject({ state: 'committed', token: 1 });
   });
 
   it('an event wait times out during the backoff of a parallel step', async () => {
     await start(
       (step) => Promise.all([step('away', failsWith(new Error('away'))), step.event('paid', { timeoutMs: 3 * DAY })]),
-      LONG_PAUSES,
+      LONG_BACKOFF,
     );
-    expect((await after(3 * DAY + 2 * HOUR)).state).toBe('aborted');
+    expect((await advance(3 * DAY + 2 * HOUR)).state).toBe('aborted');
   });
 
   it('accepts a deadline in the past, both on the first run and on replay', async () => {
@@ -209,7 +209,7 @@ describe('sleeps and event waits', () => {
       await step.sleep('until', deadline - scene.clock.now());
       return step.event('paid', { timeoutMs: -1 }).catch((error) => error instanceof TimeoutError);
     });
-    await after(2 * DAY);
+    await advance(2 * DAY);
     expect(await coordinator.result('t')).toBe(true);
   });
 
@@ -223,7 +223,7 @@ describe('sleeps and event waits', () => {
       await step('pay', attempt, { pivot: true });
     };
     await start(loop, { firstPauseMs: 4000 });
-    expect(await after(HOUR)).toMatchObject({ state: 'aborted', token: 104 });
+    expect(await advance(HOUR)).toMatchObject({ state: 'aborted', token: 104 });
   });
 
   it.each<[string, (step: SagaStep) => unknown]>([
@@ -238,9 +238,9 @@ describe('sleeps and event waits', () => {
 
 describe('a deploy that removes a pending wait from a saga', () => {
   const RARE = { firstPauseMs: HOUR, maxPauseMs: HOUR };
-  const reserve = (step: SagaStep) => step('reserve', scene.note('reserve'), { undo: scene.note('release') });
-  const mail = (step: SagaStep) => step('mail', scene.note('mail'));
-  const ship = (step: SagaStep) => step('ship', scene.note('ship'), { pivot: true });
+  const reserve = (step: SagaStep) => step('reserve', scene.logAction('reserve'), { undo: scene.logAction('release') });
+  const mail = (step: SagaStep) => step('mail', scene.logAction('mail'));
+  const ship = (step: SagaStep) => step('ship', scene.logAction('ship'), { pivot: true });
 
   async function deploy(first: (step: SagaStep) => unknown, second: typeof first, options: SagaOptions = {}) {
     await (await start(first, options)).close();
@@ -255,17 +255,17 @@ describe('a deploy that removes a pending wait from a saga', () => {
   ])('the saga stops before %s, until the old code is restored', async (_, rest, isPaid) => {
     const coordinator = await deploy(order, rest);
     if (isPaid) await coordinator.send('t', 'paid', 5);
-    expect((await after(3 * DAY + HOUR)).problem).toContain('paid (event)');
+    expect((await advance(3 * DAY + HOUR)).problem).toContain('paid (event)');
     await coordinator.close();
     await start(order);
-    await after(2 * HOUR);
+    await advance(2 * HOUR);
     expect(scene.log).toEqual(['reserve', isPaid ? 'ship 5' : 'release']);
   });
 
   it('runs a newly added step that precedes an event that has already arrived', async () => {
     const coordinator = await deploy(order, (step) => mail(step).then(() => step.event('paid')));
     await coordinator.send('t', 'paid', 5);
-    expect([(await after(1)).state, scene.problems]).toEqual(['committed', []]);
+    expect([(await advance(1)).state, scene.problems]).toEqual(['committed', []]);
   });
 
   it.each([true, false])('skips a removed, finished wait only if its event arrived (%s)', async (isPaid) => {
@@ -274,21 +274,21 @@ describe('a deploy that removes a pending wait from a saga', () => {
       await step.sleep('rest', DAY);
     });
     if (isPaid) await first.send('t', 'paid');
-    await after(2 * HOUR);
+    await advance(2 * HOUR);
     await first.close();
     await start(mail, RARE);
-    expect([(await after(DAY)).state, scene.log]).toEqual(isPaid ? ['committed', ['mail']] : ['open', []]);
+    expect([(await advance(DAY)).state, scene.log]).toEqual(isPaid ? ['committed', ['mail']] : ['open', []]);
   });
 
   it('still waits for the full duration of a removed sleep', async () => {
     await (await deploy((step) => reserve(step).then(() => step.sleep('rest', DAY)), ship)).operator.retry('t');
-    expect((await after(DAY - HOUR)).state).toBe('open');
-    expect((await after(3 * HOUR)).state).toBe('committed');
+    expect((await advance(DAY - HOUR)).state).toBe('open');
+    expect((await advance(3 * HOUR)).state).toBe('committed');
   });
 
   it('aborts rather than commits when the saga times out', async () => {
     await deploy(order, () => {}, { timeoutMs: DAY });
-    expect([(await after(2 * DAY)).state, scene.log]).toEqual(['aborted', ['reserve', 'release']]);
+    expect([(await advance(2 * DAY)).state, scene.log]).toEqual(['aborted', ['reserve', 'release']]);
   });
 });
 
@@ -296,45 +296,45 @@ describe('an abort by the operator', () => {
   it("prevents later steps from starting, and passes the running step's result to its undo", async () => {
     const undo = vi.fn();
     await start(async (step) => {
-      await step('pay', () => takes(100)().then(() => 5), { undo });
-      await step('ship', scene.note('ship'));
+      await step('pay', () => delay(100)().then(() => 5), { undo });
+      await step('ship', scene.logAction('ship'));
     });
-    await elsewhere().operator.abort('t');
-    expect((await after(HOUR)).state).toBe('aborted');
+    await otherCoordinator().operator.abort('t');
+    expect((await advance(HOUR)).state).toBe('aborted');
     expect([scene.log, scene.problems, undo.mock.calls[0]![0]]).toEqual([[], [], 5]);
   });
 
   it('prevents further retries of a failing step', async () => {
     await start((step) => step('away', failsWith(new Error('away'))));
-    await elsewhere().operator.abort('t');
-    expect([(await after(HOUR)).state, scene.log]).toEqual(['aborted', ['attempt']]);
+    await otherCoordinator().operator.abort('t');
+    expect([(await advance(HOUR)).state, scene.log]).toEqual(['aborted', ['attempt']]);
   });
 
   it('resolves only after a step whose start is already stored has been called', async () => {
     const update: TransactionStore['update'] = (id, token, change) =>
-      scene.store.update(id, token, change).finally(takes(change.state === 'open' ? 100 : 0));
+      scene.store.update(id, token, change).finally(delay(change.state === 'open' ? 100 : 0));
     const { operator } = await start(order, {}, { store: { ...dyingStore(scene.store, Infinity), update } });
-    await scene.settle(operator.abort('t').then(scene.note('aborted')));
+    await scene.settle(operator.abort('t').then(scene.logAction('aborted')));
     expect(scene.log).toEqual(['reserve', 'aborted']);
   });
 
   it('is not delayed by a sleep that starts concurrently', async () => {
-    const store = storeWith(givesBack, () => elsewhere().operator.abort('t'));
+    const store = storeWith(releasesClaim, () => otherCoordinator().operator.abort('t'));
     await start((step) => step.sleep('long', DAY), {}, { store });
-    expect(await elsewhere().send('t', 'paid')).toBe(false);
-    expect([(await after(HOUR)).state, scene.problems]).toEqual(['aborted', []]);
+    expect(await otherCoordinator().send('t', 'paid')).toBe(false);
+    expect([(await advance(HOUR)).state, scene.problems]).toEqual(['aborted', []]);
   });
 });
 
 describe('backoff', () => {
-  const away = (step: SagaStep) => step('away', failsWith(new Error('away')));
+  const failingStep = (step: SagaStep) => step('away', failsWith(new Error('away')));
   const limited = failsWith(Object.assign(new Error('slow down'), { retryAfterMs: 60_000 }));
-  const busy = () => new Response(scene.note('attempt')(), { status: 429, headers: { 'retry-after': '60' } });
+  const busy = () => new Response(scene.logAction('attempt')(), { status: 429, headers: { 'retry-after': '60' } });
 
-  it.each([away, order])("the saga's timeout cuts a backoff or wait short (%#)", async (run) => {
-    await start(run, { ...LONG_PAUSES, timeoutMs: 5000 });
-    expect((await after(4900)).state).toBe('open');
-    expect([(await after(200)).state, scene.problems]).toEqual(['aborted', []]);
+  it.each([failingStep, order])("the saga's timeout cuts a backoff or wait short (%#)", async (run) => {
+    await start(run, { ...LONG_BACKOFF, timeoutMs: 5000 });
+    expect((await advance(4900)).state).toBe('open');
+    expect([(await advance(200)).state, scene.problems]).toEqual(['aborted', []]);
   });
 
   it.each<[string, (step: SagaStep) => unknown]>([
@@ -343,51 +343,53 @@ describe('backoff', () => {
     ["a confirm's error", (step) => step('a', { run() {}, confirm: limited })],
   ])('waits for the delay requested by %s', async (_, run) => {
     await start(run);
-    await after(59_900);
+    await advance(59_900);
     expect(scene.log).toHaveLength(1);
-    await after(200);
+    await advance(200);
     expect(scene.log).toHaveLength(2);
   });
 
   it('ignores a Unix time in Retry-After', async () => {
     const response = new Response(null, { status: 429, headers: { 'retry-after': '1000000000' } });
     await start((step) => step('a', vi.fn().mockResolvedValueOnce(response)));
-    expect((await after(200)).state).toBe('committed');
+    expect((await advance(200)).state).toBe('committed');
   });
 
   const reminding = (step: SagaStep) =>
     Promise.all([
       step('a', limited),
       step.sleep('first', 5000).then(async () => {
-        await step('write', takes(10));
+        await step('write', delay(10));
         await step.sleep('second', 5000);
-        await step('remind', scene.note('remind'));
+        await step('remind', scene.logAction('remind'));
       }),
     ]);
 
   it('a backoff keeps its duration and reason while parallel sleeps and steps complete', async () => {
     await start(reminding, { attentionAfter: 1 });
-    expect((await after(59_900)).problem).toBe('a fails: slow down');
+    expect((await advance(59_900)).problem).toBe('a fails: slow down');
     expect(scene.log).toEqual(['attempt', 'remind']);
-    await after(200);
+    await advance(200);
     expect(scene.log).toEqual(['attempt', 'remind', 'attempt']);
   });
 
   it('a sleep that lost a race does not end a backoff', async () => {
     await start((step) => Promise.race([step('a', limited), step.sleep('won', 2000), step.sleep('lost', 4000)]));
-    expect(await after(50_000)).toMatchObject({ state: 'open', token: 2 });
+    expect(await advance(50_000)).toMatchObject({ state: 'open', token: 2 });
   });
 
   it("an operator's retry overrides retryAfterMs, both during and after the attempt", async () => {
-    const store = storeWith(givesBack, () => elsewhere().operator.retry('t'));
+    const store = storeWith(releasesClaim, () => otherCoordinator().operator.retry('t'));
     const { operator } = await start((step) => step('a', limited), {}, { store, pollMs: 100 });
     await operator.retry('t');
-    await after(200);
+    await advance(200);
     expect(scene.log).toHaveLength(3);
   });
 
   it("an operator's retry during an attempt skips the next backoff only", async () => {
-    await start(away, LONG_PAUSES, { store: storeWith(givesBack, () => elsewhere().operator.retry('t')) });
+    await start(failingStep, LONG_BACKOFF, {
+      store: storeWith(releasesClaim, () => otherCoordinator().operator.retry('t')),
+    });
     expect(scene.log).toHaveLength(2);
   });
 
@@ -398,7 +400,7 @@ describe('backoff', () => {
     new QuorateError('not-supported', 'old', { cause: new QuorateError('unknown-function', 'old') }),
   ])('retries a step after $code, which can occur during a rolling release', async (error) => {
     await start((step) => step('new', vi.fn().mockRejectedValueOnce(error)));
-    expect((await after(200)).state).toBe('committed');
+    expect((await advance(200)).state).toBe('committed');
   });
 });
 

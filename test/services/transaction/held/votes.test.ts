@@ -8,7 +8,7 @@ import {
   saga,
   type SagaStep,
 } from '../../../../src/entries/transaction.js';
-import { cut } from '../intercept.js';
+import { connectionReset } from '../intercept.js';
 import { MockServer } from '../mock-server.js';
 
 let server: MockServer;
@@ -22,7 +22,7 @@ beforeEach(() => {
 });
 afterEach(() => server.settle(close()));
 
-const book = (note: string, bank = 0) => banks[bank]!.branch(server.note(note));
+const book = (note: string, bank = 0) => banks[bank]!.branch(server.insertMarker(note));
 
 /** Starts sagas, and returns their states after some time. */
 async function run(body: (step: SagaStep, at: number) => Promise<unknown>, count = 1, ms = 200_000) {
@@ -41,7 +41,7 @@ it.each([false, true])('a saga aborts if a held branch has timed out (pivot: %s)
     await step.sleep('delay', 70_000);
     await step('credit', book('credit'), { pivot });
   });
-  expect([states, server.notes]).toEqual([['aborted'], []]);
+  expect([states, server.markers]).toEqual([['aborted'], []]);
 });
 
 it.each([true, false])(
@@ -51,7 +51,7 @@ it.each([true, false])(
       await step('debit', book('debit'));
       await (sleeps
         ? step.sleep('delay', 5000)
-        : step('call', () => server.clock.now() < 5000 && Promise.reject(cut())));
+        : step('call', () => server.clock.now() < 5000 && Promise.reject(connectionReset())));
     });
     expect([states, (await store.get('t0'))!.token]).toEqual([['committed'], 1]);
   },
@@ -59,18 +59,18 @@ it.each([true, false])(
 
 it('a saga aborts if a held branch has lost its connection', async () => {
   server.before = (text) => {
-    if (text.startsWith('SET CONSTRAINTS')) throw cut();
+    if (text.startsWith('SET CONSTRAINTS')) throw connectionReset();
   };
-  expect([await run((step) => step('debit', book('debit'))), server.notes]).toEqual([['aborted'], []]);
+  expect([await run((step) => step('debit', book('debit'))), server.markers]).toEqual([['aborted'], []]);
 });
 
 it('a held branch that has voted stays open despite maxHoldMs and failed store reads', async () => {
   await run(async (step) => {
     await step('debit', book('debit'));
-    vi.spyOn(store, 'get').mockRejectedValueOnce(cut());
+    vi.spyOn(store, 'get').mockRejectedValueOnce(connectionReset());
     await step('pay', () => pause(server.clock, 100_000), { pivot: true });
   });
-  expect(server.notes).toEqual(['debit']);
+  expect(server.markers).toEqual(['debit']);
 });
 
 it('a held branch can time out again after the pivot is rejected', async () => {
@@ -93,7 +93,7 @@ it.each([false, true])(
     };
     await run(body, 1, 100);
     await server.settle(close());
-    expect(server.notes).toEqual(['debit']);
+    expect(server.markers).toEqual(['debit']);
   },
 );
 
@@ -103,13 +103,13 @@ it('transfers in opposite directions queue beyond maxOpen, and a deadlock aborts
     await step('credit', book(`credit ${at}`, 1 - (at % 2)));
   };
   const states = await run(body, 32, 1000);
-  expect([states.filter((state) => state !== 'committed'), server.notes.length]).toEqual([['aborted'], 62]);
+  expect([states.filter((state) => state !== 'committed'), server.markers.length]).toEqual([['aborted'], 62]);
 });
 
 it.each([0, 5])('after a pivot, a step is confirmed once while the saga waits (%i failures)', async (failures) => {
   let calls = 0;
   await run(async (step) => {
-    await step('room', { run() {}, confirm: () => ++calls <= failures && Promise.reject(cut()) });
+    await step('room', { run() {}, confirm: () => ++calls <= failures && Promise.reject(connectionReset()) });
     await step('pay', () => {}, { pivot: true });
     await step.sleep('stay', 100_000);
     await step.event('review');
@@ -124,7 +124,7 @@ it('a confirmation can use the result of a step that is retried after the pivot'
     await Promise.race([step.event('never'), step.sleep('patience', 0)]);
     await step('room', { run() {}, confirm: () => confirm(order.invoice) });
     await step('pay', () => {}, { pivot: true });
-    order.invoice = await step('invoice', () => (server.clock.now() < 9000 ? Promise.reject(cut()) : 7));
+    order.invoice = await step('invoice', () => (server.clock.now() < 9000 ? Promise.reject(connectionReset()) : 7));
   });
   expect(confirm.mock.calls).toEqual([[7]]);
 });

@@ -5,7 +5,7 @@ import { AtBranches, TransactionTable, XaBranches } from '../../../../src/entrie
 import { budget } from '../../../support/budget.js';
 import { bundledForTests } from '../../../e2e/process/bundle.js';
 import { onEachDatabase } from '../databases.js';
-import type { Orders, Transfer } from './teller.js';
+import type { TellerOptions, Transfer } from './teller.js';
 
 /**
  * The highest write number at which a process is killed. By then, each process is also recovering work left by several
@@ -21,7 +21,7 @@ const BALANCE = 20;
 const program = bundledForTests(['test/services/transaction/kills/teller.ts']);
 
 /** Runs a teller process, and resolves with whether each transfer committed, or `null` if the process was killed. */
-function live(address: string, orders: Orders): Promise<readonly boolean[] | null> {
+function runTeller(address: string, orders: TellerOptions): Promise<readonly boolean[] | null> {
   const child = fork(program('teller'), [address, JSON.stringify(orders)], {
     stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
   });
@@ -60,11 +60,11 @@ onEachDatabase('transfers whose process is killed at successive writes', (here) 
     for (let diesAt = 1; diesAt <= LAST_WRITE; diesAt += STEP) {
       const count = transfers.length;
       transfers.push({ id: `${kind} ${count}`, from: count % 3, to: (count + 1) % 3, amount: 1 + ((count * 7) % 15) });
-      const life = live(here.address, { ...orders, transfers: transfers.slice(-2), diesAt });
+      const life = runTeller(here.address, { ...orders, transfers: transfers.slice(-2), diesAt });
       if (count % 4 === 3) await here.server?.restart(); // the process also loses its database
       await life;
     }
-    const ends = (await live(here.address, { ...orders, transfers, diesAt: null }))!;
+    const ends = (await runTeller(here.address, { ...orders, transfers, diesAt: null }))!;
     const done = transfers.filter((_, at) => ends[at]);
     const expected = accounts.map((id) =>
       done.reduce((sum, { from, to, amount }) => sum + (to === id ? amount : 0) - (from === id ? amount : 0), BALANCE),
@@ -72,7 +72,7 @@ onEachDatabase('transfers whose process is killed at successive writes', (here) 
     const rows = await here.database.connection((query) => query('SELECT balance FROM accounts ORDER BY id'));
     expect(rows.map(({ balance }) => Number(balance))).toEqual(expected);
     const last = { id: `${kind} last`, from: 0, to: 1, amount: 0 }; // the earlier transfers may all have aborted, since each lost its process
-    expect(await live(here.address, { ...orders, transfers: [last], diesAt: null })).toEqual([true]);
+    expect(await runTeller(here.address, { ...orders, transfers: [last], diesAt: null })).toEqual([true]);
     if (kind === 'XA') expect(await new XaBranches(here.database, { coordinator }).prepared()).toEqual([]);
   });
 });

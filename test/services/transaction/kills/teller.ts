@@ -33,7 +33,7 @@ export interface Transfer {
 }
 
 /** The instructions for a teller process. */
-export interface Orders {
+export interface TellerOptions {
   readonly kind: 'saga' | 'AT' | 'XA';
   /** The UUID of the coordinator. */
   readonly coordinator: string;
@@ -55,7 +55,7 @@ const WRITE = /^\s*(INSERT|UPDATE|DELETE|WITH|COMMIT|PREPARE|ROLLBACK PREPARED|X
 
 process.once('disconnect', () => process.exit());
 const [address, text] = process.argv.slice(2) as [string, string];
-const { kind, coordinator: id, transfers, diesAt } = JSON.parse(text) as Orders;
+const { kind, coordinator: id, transfers, diesAt } = JSON.parse(text) as TellerOptions;
 let writes = 0;
 const database = intercept(open(address), async (statement, run) => {
   if (diesAt === null || !WRITE.test(statement) || ++writes < diesAt) return run();
@@ -84,7 +84,7 @@ const coordinator = openCoordinator({
 });
 
 /** Retries until the transfer's outcome is known, and returns whether it committed. */
-async function isDone(order: Transfer): Promise<boolean> {
+async function runTransfer(order: Transfer): Promise<boolean> {
   for (;;) {
     try {
       await coordinator.run(transfer, order.id, order);
@@ -96,4 +96,4 @@ async function isDone(order: Transfer): Promise<boolean> {
   }
 }
 
-process.send!(await Promise.all(transfers.map(isDone)));
+process.send!(await Promise.all(transfers.map(runTransfer)));

@@ -15,11 +15,11 @@ import {
   startDatabase,
   type DatabaseHost,
   type DatabaseName,
-  type DatabasesHere,
+  type DatabaseFixture,
 } from '../databases.js';
 import { TestCoordinator } from '../test-coordinator.js';
 import { findAnomalies, type Anomaly, type ListOperation, type ListTransaction } from './checker.js';
-import { Lists, type Kind, type ListStep, type MakeListBranch } from './lists.js';
+import { Lists, type BranchKind, type ListStep, type MakeListBranch } from './lists.js';
 
 const [CLIENTS, TRANSACTIONS] = [budget(3, 4), budget(6, 12)];
 
@@ -27,7 +27,7 @@ const [CLIENTS, TRANSACTIONS] = [budget(3, 4), budget(6, 12)];
 const LISTS = ['x', 'x2', 'y', 'y2'] as const;
 
 /** Anomalies that no kind of transaction may show. */
-const NEVER: readonly Anomaly[] = ['lost', 'repeated', 'reordered'];
+const ALWAYS_FORBIDDEN: readonly Anomaly[] = ['lost', 'repeated', 'reordered'];
 
 type ReadStep = 'read' | 'locked read';
 
@@ -117,7 +117,7 @@ const schedules = {
  * plain reads show. SQLite supports the first three kinds.
  */
 const kinds: readonly {
-  readonly kind: Kind;
+  readonly kind: BranchKind;
   readonly excludes: readonly Anomaly[];
   /** Absent for kinds that release their locks at the end of each branch. */
   readonly excludesWithLocks?: readonly Anomaly[];
@@ -138,7 +138,7 @@ const kinds: readonly {
  * Runs random transactions from concurrent clients through a coordinator, then a final transaction that reads all
  * lists.
  */
-async function runAtRandom(
+async function runRandomWorkload(
   make: MakeListBranch,
   coordinator: TestCoordinator,
   read: ReadStep,
@@ -185,10 +185,10 @@ async function runAtRandom(
   return history;
 }
 
-function testKinds(here: DatabasesHere, tested: typeof kinds): void {
+function testKinds(fixture: DatabaseFixture, tested: typeof kinds): void {
   let other: DatabaseHost;
   beforeAll(async () => {
-    other = await startDatabase(here.dialect);
+    other = await startDatabase(fixture.dialect);
   });
   afterAll(() => other.stop());
 
@@ -197,7 +197,7 @@ function testKinds(here: DatabasesHere, tested: typeof kinds): void {
     let lists: readonly Lists[];
     let make: MakeListBranch;
     beforeAll(async () => {
-      lists = [here.database, other.open()].map((database) => new Lists(database, kind));
+      lists = [fixture.database, other.open()].map((database) => new Lists(database, kind));
       for (const list of lists) await list.create();
       const [first, second] = lists.map((list) => list.branches(coordinator)) as [MakeListBranch, MakeListBranch];
       make = (steps) => (steps[0]![0].startsWith('x') ? first : second)(steps);
@@ -216,10 +216,10 @@ function testKinds(here: DatabasesHere, tested: typeof kinds): void {
     };
 
     const expectNone = async (read: ReadStep, excluded: readonly Anomaly[]): Promise<void> => {
-      const history = await runAtRandom(make, coordinator, read);
+      const history = await runRandomWorkload(make, coordinator, read);
       const found = findAnomalies(history);
       expect(
-        [...found].filter((anomaly) => [...NEVER, ...excluded].includes(anomaly)),
+        [...found].filter((anomaly) => [...ALWAYS_FORBIDDEN, ...excluded].includes(anomaly)),
         `seed ${FIRST_SEED}`,
       ).toEqual([]);
       expect(history.filter(({ isCommitted }) => isCommitted).length).toBeGreaterThan(3);
@@ -243,7 +243,7 @@ function testKinds(here: DatabasesHere, tested: typeof kinds): void {
   });
 }
 
-onDatabases(budget<readonly DatabaseName[]>(['postgres'], ALL_SERVERS), 'lists in two databases', (here) =>
-  testKinds(here, kinds),
+onDatabases(budget<readonly DatabaseName[]>(['postgres'], ALL_SERVERS), 'lists in two databases', (fixture) =>
+  testKinds(fixture, kinds),
 );
-onDatabases(['sqlite'], 'lists in two databases', (here) => testKinds(here, kinds.slice(0, 3)));
+onDatabases(['sqlite'], 'lists in two databases', (fixture) => testKinds(fixture, kinds.slice(0, 3)));

@@ -18,7 +18,7 @@ export type ListStep = readonly [list: string, what: number | 'read' | 'locked r
 export type MakeListBranch = (steps: readonly ListStep[]) => Branch<readonly ListOperation[]>;
 
 /** The kinds of branches. */
-export type Kind = 'saga' | 'TCC' | 'AT' | 'XA' | 'held';
+export type BranchKind = 'saga' | 'TCC' | 'AT' | 'XA' | 'held';
 
 /** How a locking read waits for other writers: with a row lock, or through the AT triggers. */
 type Lock = 'row' | 'trigger';
@@ -27,9 +27,9 @@ type Lock = 'row' | 'trigger';
 export class Lists {
   readonly #database: Database;
   readonly #table: string;
-  readonly #kind: Kind;
+  readonly #kind: BranchKind;
 
-  constructor(database: Database, kind: Kind) {
+  constructor(database: Database, kind: BranchKind) {
     this.#database = database;
     this.#table = `lists_${kind.toLowerCase()}`;
     this.#kind = kind;
@@ -60,7 +60,7 @@ export class Lists {
         return (steps) =>
           inDatabase(new BranchFence(database), { run: work(steps), cancel: (query) => this.#remove(query, steps) });
       case 'TCC': {
-        const isAppend = ([, what]: ListStep): boolean => typeof what === 'number';
+        const isAppend = ([, action]: ListStep): boolean => typeof action === 'number';
         return (steps) =>
           inDatabase(new BranchFence(database), {
             run: async (query) => [
@@ -87,13 +87,13 @@ export class Lists {
 
   async #run(query: Query, steps: readonly ListStep[], lock: Lock): Promise<ListOperation[]> {
     const done: ListOperation[] = [];
-    for (const [list, what] of steps) {
-      if (typeof what === 'number') {
-        const longer = this.#database.dialect === 'mysql' ? `CONCAT(items, '${what},')` : `items || '${what},'`;
+    for (const [list, action] of steps) {
+      if (typeof action === 'number') {
+        const longer = this.#database.dialect === 'mysql' ? `CONCAT(items, '${action},')` : `items || '${action},'`;
         await query(`UPDATE ${this.#table} SET items = ${longer} WHERE name = '${list}'`);
-        done.push({ list, append: what });
+        done.push({ list, append: action });
       } else {
-        done.push({ list, read: await this.#read(query, list, what === 'locked read' ? lock : null) });
+        done.push({ list, read: await this.#read(query, list, action === 'locked read' ? lock : null) });
       }
     }
     return done;
@@ -115,5 +115,5 @@ export class Lists {
 }
 
 function appendsOf(steps: readonly ListStep[]): readonly { readonly list: string; readonly append: number }[] {
-  return steps.flatMap(([list, what]) => (typeof what === 'number' ? [{ list, append: what }] : []));
+  return steps.flatMap(([list, action]) => (typeof action === 'number' ? [{ list, append: action }] : []));
 }

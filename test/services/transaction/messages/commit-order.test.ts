@@ -1,19 +1,19 @@
 import { expect, it } from 'vitest';
 import { BranchFence } from '../../../../src/entries/transaction.js';
 import { CommitOrder, earlierThan } from '../../../../src/services/transaction/messages/commit-order.js';
-import { refusal, script } from '../script.js';
+import { driverError, scriptedDatabase } from '../scripted-database.js';
 
 it.each([
-  ['mysql', refusal(1062), 'NOW(6)'],
+  ['mysql', driverError(1062), 'NOW(6)'],
   ['postgres', [], 'clock_timestamp()'],
 ] as const)('on %s, a second commit timestamp replaces the first', async (dialect, answer, now) => {
-  const { database, query, sent } = script(dialect, { INSERT: answer });
+  const { database, query, sent } = scriptedDatabase(dialect, { INSERT: answer });
   await new CommitOrder(new BranchFence(database)).stamp(query, 'a');
   expect(sent.find((text) => text.startsWith('UPDATE'))).toContain(now);
 });
 
 it('writing a commit timestamp propagates a deadlock error', async () => {
-  const { database, query } = script('mysql', { INSERT: refusal(1213) });
+  const { database, query } = scriptedDatabase('mysql', { INSERT: driverError(1213) });
   await expect(new CommitOrder(new BranchFence(database)).stamp(query, 'a')).rejects.toThrow('1213');
 });
 
@@ -32,7 +32,7 @@ it.each([
 });
 
 it('on MySQL, the first commit timestamp needs no UPDATE privilege', async () => {
-  const { database, query } = script('mysql', { UPDATE: refusal(1142) });
+  const { database, query } = scriptedDatabase('mysql', { UPDATE: driverError(1142) });
   await expect(new CommitOrder(new BranchFence(database)).stamp(query, 'a')).resolves.toBeUndefined();
 });
 
@@ -42,7 +42,7 @@ it('a transaction counts as committed only if it has a commit row, with or witho
     return { transaction_id, inserted_by, result };
   });
   const order = new CommitOrder(
-    new BranchFence(script('postgres', { 'IN ()': refusal('42601'), SELECT: rows }).database),
+    new BranchFence(scriptedDatabase('postgres', { 'IN ()': driverError('42601'), SELECT: rows }).database),
   );
   expect(await order.committed([...'dcba'])).toEqual([
     { id: 'c', stamp: null },

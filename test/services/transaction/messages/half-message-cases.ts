@@ -8,11 +8,11 @@ import {
   type FailingMessage,
 } from '../../../../src/entries/transaction.js';
 import { CommitOrder, earlierThan } from '../../../../src/services/transaction/messages/commit-order.js';
-import type { DatabasesHere } from '../databases.js';
-import { cut, intercept, withClock, type Interceptor } from '../intercept.js';
-import { Moment } from '../moment.js';
+import type { DatabaseFixture } from '../databases.js';
+import { connectionReset, intercept, withClock, type Interceptor } from '../intercept.js';
+import { Latch } from '../latch.js';
 
-export function halfMessageCases(here: DatabasesHere): void {
+export function halfMessageCases(fixture: DatabaseFixture): void {
   let clock: VirtualClock;
   let local: Database;
   let outbox: Outbox;
@@ -20,11 +20,11 @@ export function halfMessageCases(here: DatabasesHere): void {
   beforeEach(async () => {
     clock = new VirtualClock(0, 1e12);
     number++;
-    local = withClock(here.database, clock);
+    local = withClock(fixture.database, clock);
     outbox = new Outbox(local, { table: `half_outbox_${number}` });
     await outbox.createTable();
     await new BranchFence(local).createTable();
-    await here.database.connection((query) => query('CREATE TABLE IF NOT EXISTS orders (id varchar(40))'));
+    await fixture.database.connection((query) => query('CREATE TABLE IF NOT EXISTS orders (id varchar(40))'));
     await producer().createTable();
   });
   const producer = (interceptor: Interceptor = (_, run) => run(), database = local): HalfMessages => {
@@ -45,7 +45,7 @@ export function halfMessageCases(here: DatabasesHere): void {
     const sent: string[] = [];
     await using relay = outbox.relay(({ id }) => void sent.push(id));
     await relay.idle();
-    const orders = await here.database.connection((query) =>
+    const orders = await fixture.database.connection((query) =>
       query(`SELECT id FROM orders WHERE id = 'order-${number}'`),
     );
     return { orders: orders.length, sent };
@@ -60,7 +60,7 @@ export function halfMessageCases(here: DatabasesHere): void {
   it('sends the message on a retry if the first call committed but failed to submit it', async () => {
     const failing = intercept(
       local,
-      (text, run) => (/^INSERT.* INTO half_outbox/.test(text) ? Promise.reject(cut()) : run()),
+      (text, run) => (/^INSERT.* INTO half_outbox/.test(text) ? Promise.reject(connectionReset()) : run()),
       clock,
     );
     const errors: unknown[] = [];
@@ -86,9 +86,9 @@ export function halfMessageCases(here: DatabasesHere): void {
 
   /** A producer whose transactions wait before they begin. */
   const slowProducer = () => {
-    const [waits, begin] = [new Moment(), new Moment()];
+    const [waits, begin] = [new Latch(), new Latch()];
     const wait: Interceptor = async (_, run) => (waits.come(), await begin.comes, run());
-    return { half: producer(wait, withClock(here.open(), clock)), waits, begin };
+    return { half: producer(wait, withClock(fixture.open(), clock)), waits, begin };
   };
   const soldOut = (): never => {
     throw new Error('sold out');
@@ -120,27 +120,30 @@ export function halfMessageCases(here: DatabasesHere): void {
     const { half, waits, begin } = slowProducer();
     const slow = half.send({ id: second, key: 'a', body: 2 }, () => {});
     await waits.comes;
-    let isAway = false;
-    const failing = intercept(local, (_, run) => (isAway ? Promise.reject(cut()) : run()), clock);
+    let isDown = false;
+    const failing = intercept(local, (_, run) => (isDown ? Promise.reject(connectionReset()) : run()), clock);
     const options = { producer: `p${number}`, fence: new BranchFence(local), onError() {} };
     const cutOff = new HalfMessages({ ...options, outbox: new Outbox(failing, { table: `half_outbox_${number}` }) });
-    await cutOff.send({ id: first, key: 'a', body: 1 }, () => (isAway = true));
+    await cutOff.send({ id: first, key: 'a', body: 1 }, () => (isDown = true));
     begin.come();
     await slow;
     expect((await outcome()).sent).toEqual([first, second]);
   });
 
   // SQLite runs only one transaction at a time.
-  it.runIf(here.dialect !== 'sqlite')('reports a transaction that stays open, and does not wait for it', async () => {
-    const errors: unknown[] = [];
-    await producer().send({ id: `order-${number}`, key: 'a', body: 1 }, async () => {
-      clock.advance(6000);
-      await using check = producer().check({ onError: (error) => errors.push(error) });
-      await check.idle();
-    });
-    expect(errors).toMatchObject([{ code: 'branch-busy' }]);
-    expect((await outcome()).sent).toEqual([`order-${number}`]);
-  });
+  it.runIf(fixture.dialect !== 'sqlite')(
+    'reports a transaction that stays open, and does not wait for it',
+    async () => {
+      const errors: unknown[] = [];
+      await producer().send({ id: `order-${number}`, key: 'a', body: 1 }, async () => {
+        clock.advance(6000);
+        await using check = producer().check({ onError: (error) => errors.push(error) });
+        await check.idle();
+      });
+      expect(errors).toMatchObject([{ code: 'branch-busy' }]);
+      expect((await outcome()).sent).toEqual([`order-${number}`]);
+    },
+  );
 
   it('does not check a message before it is due, even if a later message with its key is sent', async () => {
     const { half, waits, begin } = slowProducer();
@@ -161,7 +164,7 @@ export function halfMessageCases(here: DatabasesHere): void {
 
   it('runs no transaction when the message cannot be stored', async () => {
     const away = new Outbox(
-      intercept(local, () => Promise.reject(cut())),
+      intercept(local, () => Promise.reject(connectionReset())),
       { table: `half_outbox_${number}` },
     );
     const halfMessages = new HalfMessages({ producer: `p${number}`, outbox: away, fence: new BranchFence(local) });
@@ -178,7 +181,7 @@ export function halfMessageCases(here: DatabasesHere): void {
       }
       return run();
     };
-    const late = producer(wait, withClock(here.open(), clock));
+    const late = producer(wait, withClock(fixture.open(), clock));
     await expect(order(late)).rejects.toMatchObject({ code: 'checked-too-early', outcome: 'failed' });
     expect(await outcome()).toEqual({ orders: 0, sent: [] });
   });
@@ -197,7 +200,7 @@ export function halfMessageCases(here: DatabasesHere): void {
   });
 
   it('keeps a message whose checks fail, and calls onAlarm', async () => {
-    const halfMessages = producer(() => Promise.reject(cut())); // the orders database is unavailable
+    const halfMessages = producer(() => Promise.reject(connectionReset())); // the orders database is unavailable
     await expect(order(halfMessages)).rejects.toMatchObject({ code: 'database-unavailable' });
     const alarms: FailingMessage[] = [];
     await using check = halfMessages.check({ pausesMs: [1000], alarmAfter: 3, onAlarm: (half) => alarms.push(half) });

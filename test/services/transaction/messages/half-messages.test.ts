@@ -3,14 +3,14 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { BranchFence, HalfMessages, Outbox, sqliteDatabase } from '../../../../src/entries/transaction.js';
 import { VirtualClock } from '../../../../src/entries/testing.js';
 import { HalfTable } from '../../../../src/services/transaction/messages/half-table.js';
-import { refusal, script } from '../script.js';
+import { driverError, scriptedDatabase } from '../scripted-database.js';
 
 /** A message that is due for its check, and whose transaction is still open in PostgreSQL. */
 async function waitingMessage() {
   const handle = new Sqlite(':memory:');
   onTestFinished(() => void handle.close());
   const outbox = new Outbox(sqliteDatabase(handle, { clock: new VirtualClock(0, 1e12) }));
-  const fence = new BranchFence(script('postgres', { INSERT: refusal('55P03') }).database);
+  const fence = new BranchFence(scriptedDatabase('postgres', { INSERT: driverError('55P03') }).database);
   const onError = vi.fn();
   const half = new HalfMessages({ producer: 'p', outbox, fence, onError });
   await outbox.createTable();
@@ -43,7 +43,7 @@ it.each(['producer', 'check'])(
 it.each([{ producer: 'a.b' }, { producer: 'p'.repeat(21) }, { outbox: {} }, { fence: {} }])(
   'the HalfMessages constructor rejects %j',
   (wrong: object) => {
-    const { database } = script('postgres');
+    const { database } = scriptedDatabase('postgres');
     const options = { producer: 'p', outbox: new Outbox(database), fence: new BranchFence(database), ...wrong };
     expect(() => new HalfMessages(options)).toThrow(expect.objectContaining({ option: Object.keys(wrong)[0] }));
   },

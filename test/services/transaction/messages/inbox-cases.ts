@@ -1,11 +1,11 @@
 import { beforeAll, expect, it } from 'vitest';
 import { Inbox } from '../../../../src/entries/transaction.js';
-import type { DatabasesHere } from '../databases.js';
+import type { DatabaseFixture } from '../databases.js';
 
-export function inboxCases(here: DatabasesHere): void {
+export function inboxCases(fixture: DatabaseFixture): void {
   let inbox: Inbox;
   beforeAll(async () => {
-    inbox = new Inbox(here.database);
+    inbox = new Inbox(fixture.database);
     await inbox.createTable();
   });
 
@@ -20,7 +20,7 @@ export function inboxCases(here: DatabasesHere): void {
 
   it("deduplicates a message inside the caller's own transaction", async () => {
     const receive = (): Promise<boolean> =>
-      here.database.transaction((query) => inbox.enter(query, { consumer: 'stock', id: 'order-8' }));
+      fixture.database.transaction((query) => inbox.enter(query, { consumer: 'stock', id: 'order-8' }));
     expect([await receive(), await receive()]).toEqual([true, false]);
   });
 

@@ -8,19 +8,19 @@ import {
   type FailingMessage,
   type Notice,
 } from '../../../../src/entries/transaction.js';
-import type { DatabasesHere } from '../databases.js';
+import type { DatabaseFixture } from '../databases.js';
 import { withClock } from '../intercept.js';
 
 const DAY = 86_400_000;
 
-export function notificationCases(here: DatabasesHere): void {
+export function notificationCases(fixture: DatabaseFixture): void {
   let clock: VirtualClock;
   let database: Database;
   let notifications: Notifications;
   let number = 0;
   beforeEach(async () => {
     clock = new VirtualClock(0, 1_700_000_000_000);
-    database = withClock(here.database, clock);
+    database = withClock(fixture.database, clock);
     notifications = new Notifications(database, { table: `notices_${++number}` });
     await notifications.createTable();
   });

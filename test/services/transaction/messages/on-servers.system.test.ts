@@ -1,5 +1,5 @@
 import { onEachServer } from '../databases.js';
-import { cutCases } from './cut-cases.js';
+import { connectionLossCases } from './connection-loss-cases.js';
 import { halfMessageCases } from './half-message-cases.js';
 import { inboxCases } from './inbox-cases.js';
 import { notificationCases } from './notification-cases.js';
@@ -7,7 +7,7 @@ import { outboxCases } from './outbox-cases.js';
 import { targetCases } from './target-cases.js';
 import { traceCases } from './trace-cases.js';
 
-onEachServer('a connection that drops at any statement', cutCases);
+onEachServer('a connection that drops at any statement', connectionLossCases);
 onEachServer('half messages', halfMessageCases);
 onEachServer('an inbox', inboxCases);
 onEachServer('notifications', notificationCases);

@@ -2,11 +2,11 @@ import pg from 'pg';
 import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { VirtualClock } from '../../../../src/entries/testing.js';
 import { Outbox, type Database, type FailingMessage, type Message } from '../../../../src/entries/transaction.js';
-import type { DatabasesHere } from '../databases.js';
-import { cut, intercept, withClock, type Interceptor } from '../intercept.js';
-import { Moment } from '../moment.js';
+import type { DatabaseFixture } from '../databases.js';
+import { connectionReset, intercept, withClock, type Interceptor } from '../intercept.js';
+import { Latch } from '../latch.js';
 
-export function outboxCases(here: DatabasesHere): void {
+export function outboxCases(fixture: DatabaseFixture): void {
   let clock: VirtualClock;
   let database: Database;
   let table: string;
@@ -15,7 +15,7 @@ export function outboxCases(here: DatabasesHere): void {
   let tables = 0;
   beforeEach(async () => {
     clock = new VirtualClock(0, 1e12);
-    database = withClock(here.database, clock);
+    database = withClock(fixture.database, clock);
     table = `outbox_${++tables}`;
     outbox = new Outbox(database, { table });
     await outbox.createTable();
@@ -53,7 +53,7 @@ export function outboxCases(here: DatabasesHere): void {
   });
 
   it('immediately sends a message committed by the same process', async () => {
-    const arrival = new Moment<unknown>();
+    const arrival = new Latch<unknown>();
     await using relay = outbox.relay(({ body }) => arrival.come(body));
     await relay.idle();
     await add('a1'); // the clock is frozen, so only the commit can wake the relay
@@ -61,11 +61,11 @@ export function outboxCases(here: DatabasesHere): void {
   });
 
   it('finds messages added by other processes at the next poll', async () => {
-    const arrival = new Moment<unknown>();
+    const arrival = new Latch<unknown>();
     await using relay = outbox.relay(({ body }) => arrival.come(body), { pollMs: 500 });
     await relay.idle();
-    const elsewhere = new Outbox(here.database, { table });
-    await here.database.transaction((query) => elsewhere.add(query, { key: 'a', body: 'a1' }));
+    const elsewhere = new Outbox(fixture.database, { table });
+    await fixture.database.transaction((query) => elsewhere.add(query, { key: 'a', body: 'a1' }));
     clock.advance(500);
     expect(await arrival.comes).toBe('a1');
   });
@@ -153,7 +153,7 @@ export function outboxCases(here: DatabasesHere): void {
 
   it('aborts a send that exceeds timeoutMs, and retries it', async () => {
     await add('a1');
-    const begun = new Moment<AbortSignal>();
+    const begun = new Latch<AbortSignal>();
     await using relay = outbox.relay(
       (message: Message<string>, { signal }) => {
         if (message.attempt === 2) return send(message);
@@ -170,12 +170,12 @@ export function outboxCases(here: DatabasesHere): void {
 
   it('sends at most `concurrency` messages at once', async () => {
     await add(...'abcdefghijklmnopqrstuvwxyz');
-    let [underWay, most] = [0, 0];
+    let [inFlight, most] = [0, 0];
     const options = { concurrency: 3 };
     await using relay = outbox.relay(async (message: Message<string>) => {
-      most = Math.max(most, ++underWay);
+      most = Math.max(most, ++inFlight);
       await new Promise((resolve) => setImmediate(resolve));
-      underWay--;
+      inFlight--;
       send(message);
     }, options);
     await relay.idle();
@@ -184,8 +184,8 @@ export function outboxCases(here: DatabasesHere): void {
 
   it('keeps sending other keys while a key with many messages is slow', async () => {
     await add(...Array.from({ length: 250 }, (_, i) => `a${i}`), 'b');
-    const blocked = new Moment();
-    const other = new Moment();
+    const blocked = new Latch();
+    const other = new Latch();
     await using relay = outbox.relay(async (message: Message<string>) => {
       if (message.key === 'b') other.come();
       else await blocked.comes;
@@ -199,8 +199,8 @@ export function outboxCases(here: DatabasesHere): void {
 
   it('close waits for sends in flight, and leaves the remaining messages to the next relay', async () => {
     await add('a1', 'a2');
-    const begun = new Moment();
-    const end = new Moment();
+    const begun = new Latch();
+    const end = new Latch();
     const first = outbox.relay(async (message: Message<string>) => {
       begun.come();
       await end.comes;
@@ -240,20 +240,20 @@ export function outboxCases(here: DatabasesHere): void {
     });
 
     // In SQLite a frozen writer stops all others.
-    it.runIf(here.dialect !== 'sqlite')(
+    it.runIf(fixture.dialect !== 'sqlite')(
       'takes over, with a warning, from a process that freezes after any lease statement',
       async () => {
         const log = vi.fn();
         await using healthy = outbox.relay(send, { ttlMs: 3000, log });
         for (const at of [1, 2, 3, 4]) {
-          const [frozen, thawed] = [new Moment(), new Moment()];
+          const [frozen, thawed] = [new Latch(), new Latch()];
           let count = 0;
           const freeze: Interceptor = async (text, run) => {
             const rows = await run();
             if (text.includes('_owners') && ++count === at) await (frozen.come(), thawed.comes);
             return rows;
           };
-          const other = new Outbox(intercept(here.database, freeze, new VirtualClock()), { table }).relay(send);
+          const other = new Outbox(intercept(fixture.database, freeze, new VirtualClock()), { table }).relay(send);
           await frozen.comes;
           await add(...keys);
           for (let i = 0; i < 5; i++) await (clock.advance(1000), healthy.idle());
@@ -267,7 +267,11 @@ export function outboxCases(here: DatabasesHere): void {
 
     it('takes over from a process that died', async () => {
       let isDead = false;
-      const dying = intercept(here.database, (_, run) => (isDead ? Promise.reject(cut()) : run()), clock);
+      const dying = intercept(
+        fixture.database,
+        (_, run) => (isDead ? Promise.reject(connectionReset()) : run()),
+        clock,
+      );
       await using first = new Outbox(dying, { table }).relay(send);
       await first.idle();
       isDead = true;
@@ -285,14 +289,14 @@ export function outboxCases(here: DatabasesHere): void {
 
   it('`notify` wakes other processes through PostgreSQL NOTIFY, and throws on other databases', async () => {
     const make = (): Outbox => new Outbox(database, { table, notify: true });
-    if (here.dialect !== 'postgres') return expect(make).toThrow('only PostgreSQL has NOTIFY');
-    const client = new pg.Client({ host: '127.0.0.1', port: here.server!.port, user: 'postgres' });
+    if (fixture.dialect !== 'postgres') return expect(make).toThrow('only PostgreSQL has NOTIFY');
+    const client = new pg.Client({ host: '127.0.0.1', port: fixture.server!.port, user: 'postgres' });
     await client.connect();
-    const told = new Moment<string>();
-    client.on('notification', ({ channel }) => told.come(channel));
+    const notified = new Latch<string>();
+    client.on('notification', ({ channel }) => notified.come(channel));
     await client.query('LISTEN quorate_outbox');
     await database.transaction((query) => make().add(query, { key: 'a', body: 'a1' }));
-    expect(await told.comes).toBe('quorate_outbox');
+    expect(await notified.comes).toBe('quorate_outbox');
     await client.end();
   });
 
@@ -304,7 +308,7 @@ export function outboxCases(here: DatabasesHere): void {
   });
 
   // SQLite runs only one transaction at a time.
-  it.runIf(here.dialect !== 'sqlite')(
+  it.runIf(fixture.dialect !== 'sqlite')(
     'deletes sent messages while another transaction is adding a message',
     async () => {
       await add(...'abcdefghijklmnopqrstuvwxy');
@@ -317,10 +321,10 @@ export function outboxCases(here: DatabasesHere): void {
     },
   );
 
-  it.runIf(here.dialect === 'mysql')('sends each message once when autocommit is off', async () => {
+  it.runIf(fixture.dialect === 'mysql')('sends each message once when autocommit is off', async () => {
     await database.connection((query) => query('SET GLOBAL autocommit = 0'));
     try {
-      await using relay = new Outbox(withClock(here.open(), clock), { table }).relay(send);
+      await using relay = new Outbox(withClock(fixture.open(), clock), { table }).relay(send);
       for (const body of ['a1', 'a2', 'a3']) await add(body).then(() => relay.idle());
       expect([sent, (await outbox.status()).waiting]).toEqual([['a1', 'a2', 'a3'], 0]);
     } finally {
@@ -328,23 +332,23 @@ export function outboxCases(here: DatabasesHere): void {
     }
   });
 
-  it.runIf(here.dialect === 'postgres')(
+  it.runIf(fixture.dialect === 'postgres')(
     'polls PostgreSQL with an index scan and no per-row subquery, even with a large backlog',
     async () => {
-      const looks: string[] = [];
-      const noting = intercept(
-        here.database,
-        (text, run) => (text.includes('UNION') && looks.push(text), run()),
+      const polls: string[] = [];
+      const recording = intercept(
+        fixture.database,
+        (text, run) => (text.includes('UNION') && polls.push(text), run()),
         clock,
       );
-      await using relay = new Outbox(noting, { table }).relay(send);
+      await using relay = new Outbox(recording, { table }).relay(send);
       await relay.idle();
       const plan = await database.transaction(async (query) => {
         await query(`INSERT INTO ${table} (message_id, message_key, key_range, body, added, due)
         SELECT n, repeat('k', 60) || n, n % 16, '1', 0, n % 2 * 9e12 FROM generate_series(1, 10000) n`);
         await query(`ANALYZE ${table}`);
         await query("SET LOCAL work_mem = '64kB'");
-        return JSON.stringify(await query(`EXPLAIN ${looks[0]!}`));
+        return JSON.stringify(await query(`EXPLAIN ${polls[0]!}`));
       });
       expect(plan).toContain(`Index Scan using ${table}_pkey`);
       expect(plan).not.toMatch(/SubPlan|Nested Loop/);
@@ -352,10 +356,10 @@ export function outboxCases(here: DatabasesHere): void {
   );
 
   // SQLite runs only one transaction at a time.
-  it.runIf(here.dialect !== 'sqlite')('sends a message that was added first but committed last', async () => {
+  it.runIf(fixture.dialect !== 'sqlite')('sends a message that was added first but committed last', async () => {
     await using relay = outbox.relay(send);
-    const late = new Moment();
-    const added = new Moment();
+    const late = new Latch();
+    const added = new Latch();
     const slow = database.transaction(async (query) => {
       await outbox.add(query, { key: 'a', body: 'a1' });
       added.come();

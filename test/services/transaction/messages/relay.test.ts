@@ -4,9 +4,9 @@ import { VirtualClock } from '../../../../src/entries/testing.js';
 import { Notifications, Outbox, sqliteDatabase } from '../../../../src/entries/transaction.js';
 import { leaseTable, RangeLeases } from '../../../../src/services/transaction/messages/range-leases.js';
 import { catchWarnings } from '../../../support/warnings.js';
-import { wrongWall, YEAR_MS } from '../../../support/wrong-wall.js';
-import { cut, intercept, withClock } from '../intercept.js';
-import { Moment } from '../moment.js';
+import { skewedClock, YEAR_MS } from '../../../support/skewed-clock.js';
+import { connectionReset, intercept, withClock } from '../intercept.js';
+import { Latch } from '../latch.js';
 
 let clock: VirtualClock;
 let outbox: Outbox;
@@ -16,7 +16,9 @@ let sent: unknown[];
 beforeEach(async () => {
   [clock, failing, sent] = [new VirtualClock(0, 1e12), null, []];
   const database = sqliteDatabase(new Sqlite(':memory:'));
-  outbox = new Outbox(intercept(database, (text, run) => (failing?.test(text) ? Promise.reject(cut()) : run()), clock));
+  outbox = new Outbox(
+    intercept(database, (text, run) => (failing?.test(text) ? Promise.reject(connectionReset()) : run()), clock),
+  );
   await outbox.createTable();
 });
 
@@ -27,7 +29,7 @@ const add = (...bodies: unknown[]) =>
 const send = ({ body }: { readonly body: unknown }): void => void sent.push(body);
 
 /** Advances the clock in steps of 100 ms, letting pending statements finish after each step. */
-async function pass(ms: number): Promise<void> {
+async function advance(ms: number): Promise<void> {
   for (let left = ms; left >= 0; left -= 100) {
     await new Promise((resolve) => setImmediate(resolve));
     if (left > 0) clock.advance(100);
@@ -49,10 +51,10 @@ it('a relay does not resend a message that it cannot delete, and reports each fa
   await add('a');
   failing = /^DELETE FROM quorate_outbox /;
   await using _ = outbox.relay(send, { onError });
-  await pass(3000);
+  await advance(3000);
   expect(onError.mock.calls.length).toSatisfy((count: number) => count >= 3 && count <= 7);
   failing = null;
-  await pass(1000);
+  await advance(1000);
   expect([sent, (await outbox.status()).waiting]).toEqual([['a'], 0]);
 });
 
@@ -60,7 +62,7 @@ it('a relay closes even if it cannot delete a message, which the next relay then
   await add('a');
   failing = /^DELETE FROM quorate_outbox /;
   const first = outbox.relay(send, { onError() {} });
-  await pass(0);
+  await advance(0);
   await first.close();
   failing = null;
   await using second = outbox.relay(send);
@@ -69,14 +71,14 @@ it('a relay closes even if it cannot delete a message, which the next relay then
 });
 
 it('a relay stops sending a key when it could not renew its lease', async () => {
-  const received = new Moment();
+  const received = new Latch();
   await add('a', 'b');
   await using _ = outbox.relay((message) => (send(message), received.comes), { ttlMs: 1000, onError() {} });
-  await pass(0);
+  await advance(0);
   failing = /_owners/;
-  await pass(1000);
+  await advance(1000);
   received.come();
-  await pass(500);
+  await advance(500);
   expect(sent).toEqual(['a']);
 });
 
@@ -84,7 +86,7 @@ it('relays retry an unavailable database with jitter', async () => {
   failing = /./;
   const times = new Set<number>();
   const relays = Array.from({ length: 10 }, () => outbox.relay(send, { onError: () => times.add(clock.now()) }));
-  await pass(1000);
+  await advance(1000);
   expect(times.size).toBeGreaterThan(3);
   await Promise.all(relays.map((relay) => relay.close()));
 });
@@ -101,7 +103,7 @@ it('a failing message backs off exponentially with jitter, up to ten minutes', a
 });
 
 it('a message that fails while the clock is a year ahead is retried after the normal backoff', async () => {
-  const wrong = wrongWall(clock);
+  const wrong = skewedClock(clock);
   await add('a', 'b');
   let attempts = 0;
   const failOnce = (message: { readonly body: unknown }): void => {
@@ -112,12 +114,12 @@ it('a message that fails while the clock is a year ahead is retried after the no
   await using relay = new Outbox(withClock(outbox.database, wrong)).relay(failOnce, { onError() {} });
   await relay.idle();
   wrong.aheadMs = 0;
-  await pass(3000);
+  await advance(3000);
   expect(sent).toEqual(['a', 'b']);
 });
 
 it('a notification added while the clock is a year ahead is still sent', async () => {
-  const wrong = wrongWall(clock);
+  const wrong = skewedClock(clock);
   const notifications = new Notifications(withClock(outbox.database, wrong));
   await notifications.createTable();
   for (const aheadMs of [0, YEAR_MS]) {
@@ -191,9 +193,9 @@ it("retries that hang use at most half of the relay's slots", async () => {
     (message) => (message.key === 'z' ? send(message) : message.attempt === 1 ? { ok: false } : (hanging++, never())),
     { concurrency: 4, pausesMs: [100], onError() {} },
   );
-  await pass(1100);
+  await advance(1100);
   await addEach('z');
-  await pass(0);
+  await advance(0);
   expect([hanging, sent]).toEqual([2, ['z']]);
   void relay.close();
 });
@@ -203,7 +205,7 @@ it('a slow key with many messages yields its slot to other keys, and keeps its o
   await addEach('z');
   const slowly = (message: { body: unknown }) => new Promise<void>((end) => (send(message), clock.after(600, end)));
   await using _ = outbox.relay(slowly, { concurrency: 1 });
-  await pass(3500);
+  await advance(3500);
   expect(sent).toEqual([1, 2, 'z', 3, 4]);
 });
 
@@ -216,7 +218,7 @@ it('notifications for an unresponsive receiver are postponed without using an at
   });
   const options = { concurrency: 4, timeoutMs: 1000, onError() {} };
   const relay = notifications.relay((notice) => (notice.about === 'a' ? never() : send(notice)), options);
-  await pass(2200);
+  await advance(2200);
   expect([sent, (await notifications.failing()).length]).toEqual([['b'], 4]);
   void relay.close();
 });
@@ -248,10 +250,10 @@ it.each([
 it('a closing relay keeps its keys until a send that outlasts the lease has ended', async () => {
   await add(1, 2);
   const first = outbox.relay((message) => new Promise((end) => clock.after(25_000, () => end(send(message)))));
-  await pass(0);
+  await advance(0);
   void first.close();
   await using _ = outbox.relay(send);
-  await pass(31_000);
+  await advance(31_000);
   expect(sent).toEqual([1, 2]);
 });
 
@@ -266,9 +268,9 @@ it('a relay warns of a success that came through a redirect', async () => {
 it('a relay reports a statement that hangs, and closes without waiting for it', async () => {
   const onError = vi.fn();
   const relay = new Outbox(intercept(outbox.database, never, clock)).relay(send, { ttlMs: 1000, onError });
-  await pass(1100);
+  await advance(1100);
   expect(onError.mock.calls).toMatchObject([[{ code: 'timeout' }]]);
-  await Promise.all([relay.close(), pass(2200)]);
+  await Promise.all([relay.close(), advance(2200)]);
 });
 
 it('onAlarm and `failing` include the message body, but the log does not', async () => {
@@ -298,27 +300,27 @@ it.each(['has sent all', 'closes'])('all pending `idle` calls resolve when the r
   failing = /./;
   await using relay = outbox.relay(send, { onError() {} });
   for (let n = 0; n < 3; n++) void relay.idle().then(idle);
-  await pass(0);
+  await advance(0);
   expect(idle).not.toHaveBeenCalled();
   failing = null;
   if (event === 'closes') await relay.close();
-  await pass(1000);
+  await advance(1000);
   expect(idle).toHaveBeenCalledTimes(3);
 });
 
 it('a relay skips a queued retry whose message was dropped in the meantime', async () => {
-  const received = new Moment();
+  const received = new Latch();
   await addEach('abc');
   await using _ = outbox.relay((message) => (message.attempt === 1 ? { ok: false } : (send(message), received.comes)), {
     concurrency: 2,
     pausesMs: [100],
     onError() {},
   });
-  await pass(1100);
+  await advance(1100);
   await outbox.drop((await outbox.failing()).find(({ key }) => key === 'b')!.id);
-  await pass(1100);
+  await advance(1100);
   received.come();
-  await pass(1100);
+  await advance(1100);
   expect(sent).toEqual(['a', 'c']);
 });
 
@@ -341,7 +343,7 @@ it('a notification that exceeds timeoutMs has its signal aborted', async () => {
     timeoutMs: 100,
     onError() {},
   });
-  await pass(300);
+  await advance(300);
   expect(signals.map(({ aborted }) => aborted)).toEqual([true]);
-  await pass(1000); // the relay closes after the grace period
+  await advance(1000); // the relay closes after the grace period
 });

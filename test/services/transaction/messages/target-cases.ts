@@ -7,14 +7,14 @@ import {
   type Relay,
   type SendMessage,
 } from '../../../../src/entries/transaction.js';
-import type { DatabasesHere } from '../databases.js';
+import type { DatabaseFixture } from '../databases.js';
 import { intercept, withClock } from '../intercept.js';
 
 export const keys = [...'abcdefghijklmnopqrstuvwxyz'];
 export const conflict = expect.objectContaining({ code: 'relay-conflict' });
 export const mailed: string[] = [];
 const billed: string[] = [];
-export const forgetSent = (): void => void (mailed.length = billed.length = 0);
+export const clearSent = (): void => void (mailed.length = billed.length = 0);
 export const mail = ({ key }: Message): void => void mailed.push(key);
 export const bill = ({ key }: Message): void => void billed.push(key);
 
@@ -23,18 +23,18 @@ export const addAll = (outbox: Outbox): Promise<void> =>
     for (const key of keys) await outbox.add(query, { key, body: 1 });
   });
 
-export function targetCases(here: DatabasesHere): void {
-  beforeEach(forgetSent);
+export function targetCases(fixture: DatabaseFixture): void {
+  beforeEach(clearSent);
   let clock: VirtualClock;
   let table: string;
   let outbox: Outbox;
   let tables = 0;
   beforeEach(async () => {
     [clock, table] = [new VirtualClock(0, 1e12), `targets_${++tables}`];
-    outbox = new Outbox(withClock(here.database, clock), { table });
+    outbox = new Outbox(withClock(fixture.database, clock), { table });
     await outbox.createTable();
   });
-  const start = (send: SendMessage, options: OutboxRelayOptions, database = withClock(here.database, clock)) => {
+  const start = (send: SendMessage, options: OutboxRelayOptions, database = withClock(fixture.database, clock)) => {
     const relay = new Outbox(database, { table }).relay(send, { ttlMs: 3000, ...options });
     onTestFinished(() => relay.close());
     return relay;
@@ -64,7 +64,7 @@ export function targetCases(here: DatabasesHere): void {
     await first.idle();
     let reads = 0;
     const early = intercept(
-      here.database,
+      fixture.database,
       async (text, run) => (/^SELECT name/.test(text) && reads++ === 0 ? [] : run()),
       clock,
     );
@@ -80,7 +80,7 @@ export function targetCases(here: DatabasesHere): void {
 
   it('a relay with a different target takes over from a dead relay', async () => {
     const row = "'relay 1 to mail', 'relay 1 to mail', 0";
-    await here.database.transaction((query) => query(`INSERT INTO ${table}_owners VALUES (${row})`));
+    await fixture.database.transaction((query) => query(`INSERT INTO ${table}_owners VALUES (${row})`));
     await addAll(outbox);
     const onError = vi.fn();
     const relay = start(bill, { target: 'bills', onError, log() {} });

@@ -2,9 +2,9 @@ import Sqlite from 'libsql';
 import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { Outbox, sqliteDatabase } from '../../../../src/entries/transaction.js';
 import { TargetGuard } from '../../../../src/services/transaction/messages/target.js';
-import { addAll, bill, conflict, forgetSent, keys, mail, mailed } from './target-cases.js';
+import { addAll, bill, conflict, clearSent, keys, mail, mailed } from './target-cases.js';
 
-beforeEach(forgetSent);
+beforeEach(clearSent);
 
 describe('relays in one process', () => {
   let outbox: Outbox;

@@ -1,19 +1,19 @@
 import { beforeEach, expect, it } from 'vitest';
 import { Inbox, Outbox, type Message } from '../../../../src/entries/transaction.js';
 import { Traces } from '../../../tools/metrics/real-opentelemetry.js';
-import type { DatabasesHere } from '../databases.js';
+import type { DatabaseFixture } from '../databases.js';
 
-export function traceCases(here: DatabasesHere): void {
+export function traceCases(fixture: DatabaseFixture): void {
   let table: string;
   let tables = 0;
   beforeEach(() => void (table = `traced_${++tables}`));
   const open = async (traces: boolean): Promise<Outbox> => {
-    const outbox = new Outbox(here.database, { table, traces });
+    const outbox = new Outbox(fixture.database, { table, traces });
     await outbox.createTable();
     return outbox;
   };
   const add = (outbox: Outbox): Promise<string> =>
-    here.database.transaction((query) => outbox.add(query, { key: 'a', body: 1 }));
+    fixture.database.transaction((query) => outbox.add(query, { key: 'a', body: 1 }));
   const relayed = async (outbox: Outbox): Promise<Message[]> => {
     const sent: Message[] = [];
     await using relay = outbox.relay((message) => void sent.push(message));
@@ -23,7 +23,7 @@ export function traceCases(here: DatabasesHere): void {
 
   it('propagates the trace from the transaction through the relay to the inbox', async () => {
     const outbox = await open(true);
-    const inbox = new Inbox(here.database);
+    const inbox = new Inbox(fixture.database);
     await inbox.createTable();
     const traces = new Traces();
     await traces.within('checkout', () => add(outbox));
@@ -62,7 +62,7 @@ export function traceCases(here: DatabasesHere): void {
 
   it('explains how to add the missing column when `traces` is set on an old table', async () => {
     await open(false);
-    await expect(add(new Outbox(here.database, { table, traces: true }))).rejects.toThrow(
+    await expect(add(new Outbox(fixture.database, { table, traces: true }))).rejects.toThrow(
       /the option traces needs a column.*call createTable\(\) once/,
     );
   });

@@ -22,16 +22,16 @@ function acceptor(): (from: string, message: PaxosCommitMessage) => string[] {
 
 describe('an acceptor', () => {
   it('replies again to a duplicate vote, since the first reply may have been lost', () => {
-    const tell = acceptor();
+    const deliver = acceptor();
     const vote = { type: 'vote', ...about, vote: 'yes' } as const;
-    expect([tell('p', vote), tell('p', vote)]).toEqual([['accepted'], ['accepted']]);
+    expect([deliver('p', vote), deliver('p', vote)]).toEqual([['accepted'], ['accepted']]);
   });
 
   it('accepts only a proposal with one vote for each participant', () => {
-    const tell = acceptor();
+    const deliver = acceptor();
     const proposal = { type: 'propose', ...about, ballot: { round: 1, proposer: 'b' } } as const;
-    expect(tell('b', { ...proposal, votes: ['yes', 'yes'] })).toEqual([]);
-    expect(tell('b', { ...proposal, votes: ['yes'] })).toEqual(['accepted']);
+    expect(deliver('b', { ...proposal, votes: ['yes', 'yes'] })).toEqual([]);
+    expect(deliver('b', { ...proposal, votes: ['yes'] })).toEqual(['accepted']);
   });
 });
 

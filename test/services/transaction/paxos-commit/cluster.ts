@@ -27,7 +27,7 @@ export interface Envelope {
   readonly after: number;
 }
 
-interface Site {
+interface TestNode {
   machine: PaxosCommitMachine;
   records: PaxosCommitRecord[];
   written: number;
@@ -52,7 +52,7 @@ export class Cluster {
   sent: Envelope[] = [];
   now = 0;
   readonly #options: PaxosCommitOptions;
-  readonly #sites = new Map<NodeId, Site>();
+  readonly #nodes = new Map<NodeId, TestNode>();
 
   constructor(nodes: readonly NodeId[], options: PaxosCommitOptions) {
     this.#options = options;
@@ -60,32 +60,32 @@ export class Cluster {
   }
 
   /** Starts a node, or restarts it from its stored records. */
-  start(id: NodeId, records: readonly PaxosCommitRecord[] = this.#sites.get(id)?.records ?? []): void {
+  start(id: NodeId, records: readonly PaxosCommitRecord[] = this.#nodes.get(id)?.records ?? []): void {
     const protocol = paxosCommit(this.#options);
     const state = protocol.initialState(id);
     for (const record of records) protocol.replay(state, structuredClone(record));
     const machine = protocol.create(id, state) as PaxosCommitMachine;
-    this.#sites.set(id, { machine, records: [...records], written: 0, forced: new Set() });
+    this.#nodes.set(id, { machine, records: [...records], written: 0, forced: new Set() });
     if (machine.wakeAt === -Infinity) this.#step(id, { type: 'wake' });
   }
 
   /** Stops a node. It receives no more messages, and its messages in flight are dropped. */
   stop(id: NodeId): void {
-    this.#sites.delete(id);
+    this.#nodes.delete(id);
     this.sent = this.sent.filter(({ from }) => from !== id);
   }
 
   state(id: NodeId): PaxosCommitState {
-    return this.#sites.get(id)!.machine.state();
+    return this.#nodes.get(id)!.machine.state();
   }
 
   records(id: NodeId): readonly PaxosCommitRecord[] {
-    return this.#sites.get(id)!.records;
+    return this.#nodes.get(id)!.records;
   }
 
   /** How many writes were forced, on all nodes. */
   get forcedWrites(): number {
-    return [...this.#sites.values()].reduce((sum, { forced }) => sum + forced.size, 0);
+    return [...this.#nodes.values()].reduce((sum, { forced }) => sum + forced.size, 0);
   }
 
   command(id: NodeId, command: CommitCommand): void {
@@ -98,41 +98,41 @@ export class Cluster {
 
   /** Delivers one message. */
   receive(from: NodeId, to: NodeId, message: PaxosCommitMessage): void {
-    if (this.#sites.has(to)) this.#step(to, { type: 'message', from, message });
+    if (this.#nodes.has(to)) this.#step(to, { type: 'message', from, message });
   }
 
   /** Delivers all messages in flight, and returns them. */
-  round(passes: (envelope: Envelope) => boolean = () => true): readonly Envelope[] {
+  round(filter: (envelope: Envelope) => boolean = () => true): readonly Envelope[] {
     const arriving = this.sent;
     this.sent = [];
     for (const envelope of arriving) {
-      if (passes(envelope)) this.receive(envelope.from, envelope.to, envelope.message);
+      if (filter(envelope)) this.receive(envelope.from, envelope.to, envelope.message);
     }
     return arriving;
   }
 
   /** Runs rounds until no message is in flight. */
-  settle(passes?: (envelope: Envelope) => boolean): void {
-    while (this.sent.length > 0) this.round(passes);
+  settle(filter?: (envelope: Envelope) => boolean): void {
+    while (this.sent.length > 0) this.round(filter);
   }
 
   /** Advances time by `ms`, firing due timers and delivering messages immediately. */
-  pass(ms: number, passes?: (envelope: Envelope) => boolean): void {
+  advance(ms: number, filter?: (envelope: Envelope) => boolean): void {
     const end = this.now + ms;
-    this.settle(passes);
+    this.settle(filter);
     for (;;) {
-      const [id, site] = [...this.#sites].reduce((a, b) => (b[1].machine.wakeAt < a[1].machine.wakeAt ? b : a));
-      if (site.machine.wakeAt > end) break;
-      this.now = Math.max(this.now, site.machine.wakeAt);
+      const [id, node] = [...this.#nodes].reduce((a, b) => (b[1].machine.wakeAt < a[1].machine.wakeAt ? b : a));
+      if (node.machine.wakeAt > end) break;
+      this.now = Math.max(this.now, node.machine.wakeAt);
       this.#step(id, { type: 'wake' });
-      this.settle(passes);
+      this.settle(filter);
     }
     this.now = end;
   }
 
   /** Fires one node's timers until it sends a message. Its messages stay in flight. */
   wake(id: NodeId): void {
-    const { machine } = this.#sites.get(id)!;
+    const { machine } = this.#nodes.get(id)!;
     while (this.sent.length === 0 && machine.wakeAt < Infinity) {
       this.now = Math.max(this.now, machine.wakeAt);
       this.#step(id, { type: 'wake' });
@@ -144,19 +144,19 @@ export class Cluster {
   }
 
   #step(id: NodeId, input: Parameters<PaxosCommitMachine['step']>[0]): void {
-    const site = this.#sites.get(id)!;
-    const { machine, records, forced } = site;
+    const node = this.#nodes.get(id)!;
+    const { machine, records, forced } = node;
     machine.step(input, this.now);
     for (let effects = machine.take(); effects !== NOTHING; effects = machine.take()) {
       const { writes, messages, outputs } = effects;
       records.push(...structuredClone(writes));
-      site.written += writes.length;
+      node.written += writes.length;
       for (const { to, message, after } of messages) {
         if (after > 0) forced.add(after);
         this.sent.push({ from: id, to, message, after });
       }
       for (const { after } of machine.state().toSelf) forced.add(after);
-      if (writes.length > 0) machine.step({ type: 'stored', upTo: site.written }, this.now);
+      if (writes.length > 0) machine.step({ type: 'stored', upTo: node.written }, this.now);
       for (const { output } of outputs) this.#deliver(id, output);
     }
   }

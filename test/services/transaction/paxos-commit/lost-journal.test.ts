@@ -34,7 +34,7 @@ async function start(protocol: NonNullable<CommitNodeOptions['protocol']> = paxo
  * Commits a transaction, then crashes the participant `p` and the coordinator `l`. Acceptors `a` and `b` have the vote
  * of `p`, but only `l` knew the decision.
  */
-async function committed() {
+async function commitAndCrash() {
   const scene = await start();
   const call = scene.nodes.l!.commit('t', ['p']);
   await scene.cluster.clock.run(2.5);
@@ -46,7 +46,7 @@ async function committed() {
 
 describe('an acceptor that has lost its journal', () => {
   it('cannot cause a committed transaction to abort, and is reported', async () => {
-    const { cluster, reports, open, crash, loseJournal } = await committed();
+    const { cluster, reports, open, crash, loseJournal } = await commitAndCrash();
     await crash('a');
     await loseJournal('b');
     await open('p');
@@ -59,7 +59,7 @@ describe('an acceptor that has lost its journal', () => {
   });
 
   it('counts towards the quorum when all acceptors respond', async () => {
-    const { cluster, open, loseJournal } = await committed();
+    const { cluster, open, loseJournal } = await commitAndCrash();
     for (const id of 'bc') await loseJournal(id);
     await open('p');
     await cluster.clock.run(10_000);
@@ -103,7 +103,7 @@ it.each([
 );
 
 it('an acceptor that restarts with its journal intact counts towards the quorum', async () => {
-  const { cluster, reports, open, crash } = await committed();
+  const { cluster, reports, open, crash } = await commitAndCrash();
   for (const id of 'abc') await crash(id);
   for (const id of 'bcp') await open(id);
   await cluster.clock.run(10_000);

@@ -31,43 +31,43 @@ class RandomInputs {
 
   next(): Input<PaxosCommitMessage, CommitCommand> {
     const chance = this.#random();
-    if (chance < 0.7) return { type: 'message', from: this.#one(...NODES), message: this.#message() };
-    if (chance < 0.75) return { type: 'peer', id: this.#one(...NODES), up: chance < 0.72 };
+    if (chance < 0.7) return { type: 'message', from: this.#pick(...NODES), message: this.#message() };
+    if (chance < 0.75) return { type: 'peer', id: this.#pick(...NODES), up: chance < 0.72 };
     return { type: 'command', command: this.#command() };
   }
 
-  #one<Item>(...items: readonly Item[]): Item {
+  #pick<Item>(...items: readonly Item[]): Item {
     return items[Math.floor(this.#random() * items.length)]!;
   }
 
   #command(): CommitCommand {
-    const transaction = this.#one('t1', 't2', 't3', 't4', 't5');
-    return this.#one<CommitCommand>(
+    const transaction = this.#pick('t1', 't2', 't3', 't4', 't5');
+    return this.#pick<CommitCommand>(
       { type: 'commit', transaction, attempt: 0, participants: this.#participants() },
-      { type: 'voted', transaction, vote: this.#one('yes', 'no', 'read-only') },
-      { type: 'ended', transaction, heuristic: this.#one(null, null, 'mixed') },
+      { type: 'voted', transaction, vote: this.#pick('yes', 'no', 'read-only') },
+      { type: 'ended', transaction, heuristic: this.#pick(null, null, 'mixed') },
       { type: 'found', transaction },
     );
   }
 
   #participants(): readonly string[] {
-    return this.#one(['a', 'b'], ['a', 'b'], ['a', 'b'], ['b']);
+    return this.#pick(['a', 'b'], ['a', 'b'], ['a', 'b'], ['b']);
   }
 
   #message(): PaxosCommitMessage {
-    const transaction = this.#one('t1', 't2', 't3', 't4', 't5');
-    const roles = { leader: this.#one(...NODES), participants: this.#participants() };
-    const ballot = { round: this.#one(1, 2, 3), proposer: this.#one(...NODES) };
-    const votes = roles.participants.map(() => this.#one('yes', 'yes', 'no', 'read-only'));
-    const decision = this.#one('committed', 'aborted');
-    const accepted = { ballot: this.#one(null, ballot), votes };
-    return this.#one<PaxosCommitMessage>(
+    const transaction = this.#pick('t1', 't2', 't3', 't4', 't5');
+    const roles = { leader: this.#pick(...NODES), participants: this.#participants() };
+    const ballot = { round: this.#pick(1, 2, 3), proposer: this.#pick(...NODES) };
+    const votes = roles.participants.map(() => this.#pick('yes', 'yes', 'no', 'read-only'));
+    const decision = this.#pick('committed', 'aborted');
+    const accepted = { ballot: this.#pick(null, ballot), votes };
+    return this.#pick<PaxosCommitMessage>(
       { type: 'prepare', transaction, roles, acceptors: NODES },
-      { type: 'vote', transaction, roles, vote: this.#one('yes', 'yes', 'no', 'read-only') },
+      { type: 'vote', transaction, roles, vote: this.#pick('yes', 'yes', 'no', 'read-only') },
       { type: 'begin', transaction, roles, ballot },
       { type: 'promise', transaction, ballot, accepted },
       { type: 'propose', transaction, roles, ballot, votes },
-      { type: 'accepted', transaction, ballot: this.#one(null, ballot), votes },
+      { type: 'accepted', transaction, ballot: this.#pick(null, ballot), votes },
       { type: 'refused', transaction, ballot, promised: ballot },
       { type: 'end', transaction, roles, decision },
       { type: 'ended', transaction, heuristic: null },

@@ -50,9 +50,9 @@ describe('a Paxos Commit transaction', () => {
     const cluster = clusterOf();
     cluster.votes.b = null;
     cluster.commit('a', NODES);
-    cluster.pass(900);
+    cluster.advance(900);
     expect(cluster.decided).toEqual([]);
-    cluster.pass(200);
+    cluster.advance(200);
     expect(cluster.decided).toEqual(['aborted']);
     expect(cluster.ends).toMatchObject({ a: 'aborted', c: 'aborted' });
   });
@@ -62,7 +62,7 @@ describe('a Paxos Commit transaction', () => {
     cluster.commit('a', ['b', 'c']);
     cluster.settle(allBut('accepted'));
     cluster.stop('c');
-    cluster.pass(1500, ({ message }) => message.type !== 'accepted' || message.ballot !== null);
+    cluster.advance(1500, ({ message }) => message.type !== 'accepted' || message.ballot !== null);
     expect(cluster.decided).toEqual(['committed']);
   });
 
@@ -71,7 +71,7 @@ describe('a Paxos Commit transaction', () => {
     cluster.commit('a', ['b', 'c']);
     cluster.settle(allBut('accepted'));
     cluster.stop('a');
-    cluster.pass(1500);
+    cluster.advance(1500);
     expect(cluster.ends).toEqual({ b: 'committed', c: 'committed' });
   });
 
@@ -81,7 +81,7 @@ describe('a Paxos Commit transaction', () => {
     cluster.commit('a', ['b', 'c']);
     cluster.settle();
     cluster.stop('a');
-    cluster.pass(1500);
+    cluster.advance(1500);
     expect(cluster.ends).toEqual({ b: 'aborted', c: 'aborted' });
   });
 
@@ -100,7 +100,7 @@ describe('a Paxos Commit transaction', () => {
     cluster.commit('a', ['a']);
     cluster.settle();
     expect(cluster.decided).toEqual([]);
-    cluster.pass(100);
+    cluster.advance(100);
     expect(cluster.decided).toEqual(['committed']);
   });
 
@@ -109,10 +109,10 @@ describe('a Paxos Commit transaction', () => {
     cluster.stop('b');
     cluster.stop('c');
     cluster.commit('a', ['a', 'p']);
-    cluster.pass(10_000);
+    cluster.advance(10_000);
     expect(cluster.decided).toEqual([]);
     cluster.start('b');
-    cluster.pass(10_000);
+    cluster.advance(10_000);
     expect(cluster.decided).toHaveLength(1);
     expect(cluster.ends).toEqual({ a: cluster.decided[0], p: cluster.decided[0] });
   });
@@ -123,10 +123,10 @@ describe('a Paxos Commit transaction', () => {
     cluster.settle(allBut('end'));
     const records = cluster.records('p');
     cluster.stop('p');
-    cluster.pass(5000);
+    cluster.advance(5000);
     expect(openIn(cluster, 'a', 'b')).toEqual([1, 1]);
     cluster.start('p', records);
-    cluster.pass(5000);
+    cluster.advance(5000);
     expect(cluster.ends).toEqual({ a: 'committed', p: 'committed' });
     expect(openIn(cluster, 'a', 'b', 'c', 'p')).toEqual([0, 0, 0, 0]);
   });
@@ -158,7 +158,7 @@ describe('a caller that retries a commit', () => {
     cluster.commit('a', ['b']);
     cluster.settle(allBut('accepted'));
     cluster.start('a');
-    cluster.pass(1500);
+    cluster.advance(1500);
     expect(cluster.ends).toEqual({ b: 'committed' });
     expect(openIn(cluster, ...NODES)).toEqual([0, 0, 0]);
     cluster.commit('a', ['b']);
@@ -181,7 +181,7 @@ describe('a participant', () => {
     cluster.start('a');
     cluster.command('a', { type: 'found', transaction: 't' });
     expect(cluster.ends).toEqual({});
-    cluster.pass(1500);
+    cluster.advance(1500);
     expect(cluster.ends).toEqual({ a: 'committed' });
   });
 

@@ -13,12 +13,12 @@ function ballot(round: number, proposer: string): Ballot {
 }
 
 /** A cluster with only node `a`. The test acts as the other nodes. */
-function alone(): Cluster {
+function singleNode(): Cluster {
   return new Cluster(['a'], { acceptors: NODES, retryMs: 100, prepareTimeoutMs: 100, leaderTimeoutMs: 100 });
 }
 
 /** Returns and clears the messages that node `a` has sent. */
-function answers(cluster: Cluster): PaxosCommitMessage[] {
+function takeSent(cluster: Cluster): PaxosCommitMessage[] {
   const messages = cluster.sent.map(({ message }) => message);
   cluster.sent = [];
   return messages;
@@ -29,47 +29,47 @@ describe('an acceptor', () => {
   const propose = { type: 'propose', transaction, roles, ballot: ballot(2, 'b'), votes: ['yes', 'yes'] } as const;
 
   it('sends one reply for all participants once it has all their votes', () => {
-    const cluster = alone();
+    const cluster = singleNode();
     cluster.receive('b', 'a', { type: 'vote', transaction, roles, vote: 'yes' });
-    expect(answers(cluster)).toEqual([]);
+    expect(takeSent(cluster)).toEqual([]);
     cluster.receive('c', 'a', { type: 'vote', transaction, roles, vote: 'read-only' });
-    expect(answers(cluster)).toEqual([{ type: 'accepted', transaction, ballot: null, votes: ['yes', 'read-only'] }]);
+    expect(takeSent(cluster)).toEqual([{ type: 'accepted', transaction, ballot: null, votes: ['yes', 'read-only'] }]);
     expect(cluster.records('a')).toHaveLength(1);
   });
 
   it('ignores votes once it has promised a ballot', () => {
-    const cluster = alone();
+    const cluster = singleNode();
     cluster.receive('b', 'a', { type: 'vote', transaction, roles, vote: 'yes' });
     cluster.receive('b', 'a', begin);
-    answers(cluster);
+    takeSent(cluster);
     cluster.receive('c', 'a', { type: 'vote', transaction, roles, vote: 'yes' });
-    expect(answers(cluster)).toEqual([]);
+    expect(takeSent(cluster)).toEqual([]);
     expect(cluster.state('a').transactions.t!.accepted.votes).toEqual(['yes', null]);
   });
 
   it('treats accepting a proposal as a promise, and rejects lower ballots afterwards', () => {
-    const cluster = alone();
+    const cluster = singleNode();
     cluster.receive('b', 'a', propose);
-    expect(answers(cluster)).toMatchObject([{ type: 'accepted', ballot: ballot(2, 'b') }]);
+    expect(takeSent(cluster)).toMatchObject([{ type: 'accepted', ballot: ballot(2, 'b') }]);
     cluster.receive('c', 'a', { ...begin, ballot: ballot(1, 'c') });
-    expect(answers(cluster)).toMatchObject([{ type: 'refused', promised: ballot(2, 'b') }]);
+    expect(takeSent(cluster)).toMatchObject([{ type: 'refused', promised: ballot(2, 'b') }]);
     cluster.receive('c', 'a', { ...propose, ballot: ballot(1, 'c') });
-    expect(answers(cluster)).toMatchObject([{ type: 'refused', promised: ballot(2, 'b') }]);
+    expect(takeSent(cluster)).toMatchObject([{ type: 'refused', promised: ballot(2, 'b') }]);
   });
 
   it('reports its accepted ballot in a promise, even after a restart', () => {
-    const cluster = alone();
+    const cluster = singleNode();
     cluster.receive('b', 'a', propose);
     cluster.receive('c', 'a', { ...begin, ballot: ballot(3, 'c') });
     cluster.start('a');
-    answers(cluster);
+    takeSent(cluster);
     cluster.receive('b', 'a', { ...begin, ballot: ballot(4, 'b') });
     const accepted = { ballot: ballot(2, 'b'), votes: ['yes', 'yes'] };
-    expect(answers(cluster)).toMatchObject([{ type: 'promise', ballot: ballot(4, 'b'), accepted }]);
+    expect(takeSent(cluster)).toMatchObject([{ type: 'promise', ballot: ballot(4, 'b'), accepted }]);
   });
 
   it.each<PaxosCommitMessage>([begin, propose])('replies to $type only once its state is durable', (message) => {
-    const cluster = alone();
+    const cluster = singleNode();
     cluster.receive('b', 'a', message);
     expect(cluster.sent.map(({ after }) => after)).toEqual([1]);
   });
@@ -78,11 +78,11 @@ describe('an acceptor', () => {
 describe('a leader', () => {
   /** Sets up node `a` as the leader of a ballot for its own transaction, with `b` as the participant. */
   function leading(): { readonly cluster: Cluster; readonly first: Ballot } {
-    const cluster = alone();
+    const cluster = singleNode();
     cluster.commit('a', ['b']);
-    answers(cluster);
+    takeSent(cluster);
     cluster.wake('a');
-    const [begun] = answers(cluster);
+    const [begun] = takeSent(cluster);
     return { cluster, first: (begun as PaxosCommitMessage & { type: 'begin' }).ballot };
   }
 
@@ -92,14 +92,14 @@ describe('a leader', () => {
     const { cluster, first } = leading();
     cluster.start('a');
     cluster.wake('a');
-    const [begun] = answers(cluster);
+    const [begun] = takeSent(cluster);
     expect(begun).toMatchObject({ type: 'begin', ballot: { round: first.round + 1 } });
   });
 
   it('announces a ballot only once it is durable', () => {
-    const cluster = alone();
+    const cluster = singleNode();
     cluster.commit('a', ['b']);
-    answers(cluster);
+    takeSent(cluster);
     cluster.wake('a');
     expect(cluster.sent.map(({ message, after }) => [message.type, after])).toEqual([
       ['begin', 1],
@@ -111,9 +111,9 @@ describe('a leader', () => {
     const { cluster, first } = leading();
     const other = ballot(first.round + 1, 'a');
     cluster.receive('b', 'a', { type: 'promise', transaction, ballot: other, accepted: nothing });
-    expect(answers(cluster)).toEqual([]);
+    expect(takeSent(cluster)).toEqual([]);
     cluster.receive('b', 'a', { type: 'promise', transaction, ballot: first, accepted: nothing });
-    expect(answers(cluster)).toMatchObject([{ type: 'propose' }, { type: 'propose' }]);
+    expect(takeSent(cluster)).toMatchObject([{ type: 'propose' }, { type: 'propose' }]);
   });
 
   it('ignores a reply with the wrong number of votes', () => {
@@ -121,21 +121,21 @@ describe('a leader', () => {
     const wrong = { ballot: first, votes: ['yes', 'yes'] } as const;
     cluster.receive('b', 'a', { type: 'promise', transaction, ballot: first, accepted: wrong });
     for (const from of 'bc') cluster.receive(from, 'a', { type: 'accepted', transaction, ...wrong });
-    expect([answers(cluster), cluster.decided]).toEqual([[], []]);
+    expect([takeSent(cluster), cluster.decided]).toEqual([[], []]);
   });
 
   it('starts its next ballot above the ballot reported in a rejection', () => {
     const { cluster, first } = leading();
     cluster.receive('b', 'a', { type: 'refused', transaction, ballot: first, promised: ballot(7, 'c') });
     cluster.wake('a');
-    expect(answers(cluster)[0]).toMatchObject({ type: 'begin', ballot: ballot(8, 'a') });
+    expect(takeSent(cluster)[0]).toMatchObject({ type: 'begin', ballot: ballot(8, 'a') });
   });
 
   it('does not combine acceptances from different ballots', () => {
     const cluster = new Cluster(['a'], { acceptors: ['b', 'c', 'd'], retryMs: 100, prepareTimeoutMs: 100 });
     cluster.commit('a', ['b']);
     cluster.receive('b', 'a', { type: 'accepted', transaction, ballot: null, votes: ['yes'] });
-    answers(cluster);
+    takeSent(cluster);
     cluster.wake('a');
     cluster.receive('c', 'a', { type: 'accepted', transaction, ballot: null, votes: ['yes'] });
     expect(cluster.decided).toEqual([]);
@@ -178,7 +178,7 @@ it('a node acknowledges a forgotten transaction only once its writes are durable
 });
 
 it('a participant sends its vote only once it is durable', () => {
-  const cluster = alone();
+  const cluster = singleNode();
   cluster.receive('b', 'a', {
     type: 'prepare',
     transaction,
@@ -189,7 +189,7 @@ it('a participant sends its vote only once it is durable', () => {
 });
 
 it('a participant repeats its original vote when asked again after a restart', () => {
-  const cluster = alone();
+  const cluster = singleNode();
   const prepare = {
     type: 'prepare',
     transaction,
@@ -198,18 +198,18 @@ it('a participant repeats its original vote when asked again after a restart', (
   } as const;
   cluster.receive('b', 'a', prepare);
   cluster.start('a');
-  answers(cluster);
+  takeSent(cluster);
   cluster.votes.a = 'no';
   cluster.receive('b', 'a', prepare);
-  expect(answers(cluster)).toMatchObject([{ type: 'vote', vote: 'yes' }]);
+  expect(takeSent(cluster)).toMatchObject([{ type: 'vote', vote: 'yes' }]);
 });
 
 it('votes for transactions with the same id but different participants are not combined', () => {
-  const cluster = alone();
+  const cluster = singleNode();
   cluster.receive('b', 'a', { type: 'vote', transaction, roles, vote: 'yes' });
   const other = { leader: 'c', participants: ['a', 'c'] };
   cluster.receive('c', 'a', { type: 'vote', transaction, roles: other, vote: 'yes' });
-  expect(answers(cluster)).toEqual([]);
+  expect(takeSent(cluster)).toEqual([]);
 });
 
 it.each<PaxosCommitMessage>([
@@ -218,11 +218,11 @@ it.each<PaxosCommitMessage>([
 ])('a node that is neither acceptor nor participant ignores $type', (message) => {
   const cluster = new Cluster(['a'], { acceptors: ['b'] });
   cluster.receive('b', 'a', message);
-  expect([answers(cluster), cluster.state('a').openCount]).toEqual([[], 0]);
+  expect([takeSent(cluster), cluster.state('a').openCount]).toEqual([[], 0]);
 });
 
 it('a participant ignores the end of a transaction with the same name and more participants', () => {
-  const cluster = alone();
+  const cluster = singleNode();
   const about = (...participants: string[]) => ({ transaction, roles: { leader: 'b', participants } });
   cluster.receive('b', 'a', { type: 'prepare', ...about('a'), acceptors: ['c'] });
   cluster.receive('b', 'a', { type: 'end', ...about('a', 'c'), decision: 'aborted' });
@@ -230,7 +230,7 @@ it('a participant ignores the end of a transaction with the same name and more p
 });
 
 it('a prepared participant cannot end before the decision', () => {
-  const cluster = alone();
+  const cluster = singleNode();
   cluster.receive('b', 'a', {
     type: 'prepare',
     transaction,
@@ -242,7 +242,7 @@ it('a prepared participant cannot end before the decision', () => {
 });
 
 it('a leader that lost its transaction in a crash stores the commit that another node reports', () => {
-  const cluster = alone();
+  const cluster = singleNode();
   cluster.receive('b', 'a', { type: 'end', transaction, roles: { ...roles, leader: 'a' }, decision: 'committed' });
   cluster.start('a');
   cluster.commit('a', roles.participants);

@@ -31,7 +31,7 @@ type PaxosCommitScenario = Scenario<
   null
 >;
 
-const one = <T>(random: Random, ...choices: readonly T[]): T => choices[Math.floor(random() * choices.length)]!;
+const pick = <T>(random: Random, ...choices: readonly T[]): T => choices[Math.floor(random() * choices.length)]!;
 
 /** Whether an acceptor loses its journal in the run with this seed. */
 export const losesJournals = (seed: number): boolean => seed % 2 === 0;
@@ -49,18 +49,18 @@ export interface PaxosCommitRun extends RunResult {
 export function simulatePaxosCommit(run: SeededRun): PaxosCommitRun {
   const { seed, nodes: count, moderate = false, faultyMs = 3000, entriesPerSecond = 40 } = run;
   const random = seededRandom(seed, 2);
-  const size = count ?? one(random, 3, 4, 5, 6);
+  const size = count ?? pick(random, 3, 4, 5, 6);
   const nodes = Array.from({ length: size }, (_, i) => `n${i + 1}`);
-  const acceptors = nodes.slice(-(size < 5 ? 3 : one(random, 3, 5)));
+  const acceptors = nodes.slice(-(size < 5 ? 3 : pick(random, 3, 5)));
   // No disks are lost: a participant that is lost permanently would keep its transactions open.
   const weights: Partial<NemesisWeights> = { lostDiskEveryMs: Infinity, ...(moderate ? {} : drawWeights(random)) };
   // A lost vote matters only if other nodes are down at the same time.
   if (losesJournals(seed) && !moderate) Object.assign(weights, { crashEveryMs: 100, downMs: [1, 400] });
   const options = {
     acceptors,
-    retryMs: one(random, 30, 60),
-    prepareTimeoutMs: moderate ? 1000 : one(random, 50, 200, 500),
-    leaderTimeoutMs: moderate ? 300 : one(random, 50, 200),
+    retryMs: pick(random, 30, 60),
+    prepareTimeoutMs: moderate ? 1000 : pick(random, 50, 200, 500),
+    leaderTimeoutMs: moderate ? 300 : pick(random, 50, 200),
   };
   const settleMs = 10_000;
   let transactions = new Transactions(nodes, options, seed);
@@ -82,25 +82,25 @@ export function simulatePaxosCommit(run: SeededRun): PaxosCommitRun {
 
 function drawWeights(random: Random): Partial<NemesisWeights> {
   return {
-    cutEveryMs: one(random, 200, 1000, Infinity),
-    cutMs: one(random, [20, 100], [50, 800]),
-    crashEveryMs: one(random, 200, 1000, Infinity),
-    crashEverySteps: one(random, 50, 300, Infinity),
-    downMs: one(random, [1, 20], [5, 500]),
-    pauseEveryMs: one(random, 500, Infinity),
+    cutEveryMs: pick(random, 200, 1000, Infinity),
+    cutMs: pick(random, [20, 100], [50, 800]),
+    crashEveryMs: pick(random, 200, 1000, Infinity),
+    crashEverySteps: pick(random, 50, 300, Infinity),
+    downMs: pick(random, [1, 20], [5, 500]),
+    pauseEveryMs: pick(random, 500, Infinity),
     pauseMs: [10, 400],
-    stallEveryMs: one(random, 500, Infinity),
-    diskFailureEveryMs: one(random, 1000, Infinity),
+    stallEveryMs: pick(random, 500, Infinity),
+    diskFailureEveryMs: pick(random, 1000, Infinity),
   };
 }
 
 function drawConditions(random: Random): Partial<Conditions> {
   return {
-    latencyMs: one(random, [1, 10], [1, 3], [1, 60]),
-    delayed: one(random, 0, 0.1, 0.3),
-    loss: one(random, 0, 0.1, 0.3),
-    duplication: one(random, 0, 0.1, 0.3),
-    diskMs: one(random, [0.1, 2], [0.1, 10]),
+    latencyMs: pick(random, [1, 10], [1, 3], [1, 60]),
+    delayed: pick(random, 0, 0.1, 0.3),
+    loss: pick(random, 0, 0.1, 0.3),
+    duplication: pick(random, 0, 0.1, 0.3),
+    diskMs: pick(random, [0.1, 2], [0.1, 10]),
   };
 }
 
@@ -152,7 +152,7 @@ class Transactions implements PaxosCommitScenario {
     if (forgetful !== undefined && (id === forgetful || !(forgetful in host.state().journals!.known))) return null;
     const begun = [...this.#begun].filter(([, { at }]) => at === id);
     if (forgetful === undefined && begun.length > 0 && random() < 0.2) {
-      const [transaction, { participants }] = one(random, ...begun);
+      const [transaction, { participants }] = pick(random, ...begun);
       return { type: 'commit', transaction, attempt: 0, participants }; // a client retries, perhaps after a crash
     }
     const transaction = `t${this.#work.size + 1}`;
@@ -161,7 +161,7 @@ class Transactions implements PaxosCommitScenario {
     const votes: readonly Vote[] = ['yes', 'yes', 'yes', 'yes', 'yes', 'yes', 'read-only', 'no'];
     this.#work.set(
       transaction,
-      new Map(participants.map((each) => [each, { vote: one(random, ...votes), at: 'open' }])),
+      new Map(participants.map((each) => [each, { vote: pick(random, ...votes), at: 'open' }])),
     );
     this.#begun.set(transaction, { at: id, participants });
     return { type: 'commit', transaction, attempt: 0, participants };

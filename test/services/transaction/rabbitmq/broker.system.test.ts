@@ -13,7 +13,7 @@ import { Relay } from '../../../support/relay.js';
 import { isInstalled } from '../../../support/servers/installed.js';
 import { startRabbitMq, type RabbitMqServer } from '../../../support/servers/rabbitmq.js';
 import { Traces } from '../../../tools/metrics/real-opentelemetry.js';
-import { Moment } from '../moment.js';
+import { Latch } from '../latch.js';
 
 /** The timeout for tests and hooks that start the broker or run its CLI tools. */
 const SLOW_MS = 240_000;
@@ -128,7 +128,7 @@ describe.runIf(isInstalled('rabbitmq'))('RabbitMQ', () => {
   it('on close, finishes and acknowledges running handlers, and requeues the other messages', async () => {
     await using send = toRabbitMq(connect, { queue });
     for (const body of [1, 2, 3]) await send(message(body));
-    const [begun, end] = [new Moment(), new Moment()];
+    const [begun, end] = [new Latch(), new Latch()];
     const consumer = consume((...given) => (begun.come(), end.comes.then(() => store(...given))), { prefetch: 2 });
     await begun.comes;
     await expect.poll(() => countOf(queue)).toBe(1);
@@ -188,7 +188,7 @@ describe.runIf(isInstalled('rabbitmq'))('RabbitMQ', () => {
       // A quorum queue may not come back if its only server is killed within a second of its creation.
       await declare((queue = 'killed'), { 'x-queue-type': 'classic' });
       const bodies = Array.from({ length: 300 }, (_, body) => body);
-      const [halfway, killed] = [new Moment(), new Moment()];
+      const [halfway, killed] = [new Latch(), new Latch()];
       await using _ = outbox.relay(toRabbitMq(connect, { queue }), { pausesMs: [50], pollMs: 50, onError() {} });
       const handler: RabbitMqHandler = async (...given) => {
         await store(...given);

@@ -8,17 +8,17 @@ import {
   type RabbitMqConsumerOptions,
   type RabbitMqHandler,
 } from '../../../../src/entries/transaction/rabbitmq.js';
-import { cut, intercept } from '../intercept.js';
-import { Moment } from '../moment.js';
+import { connectionReset, intercept } from '../intercept.js';
+import { Latch } from '../latch.js';
 import { MockAmqp } from './mock-amqp.js';
 
 let clock: VirtualClock;
-let lines: MockAmqp[];
-beforeEach(() => void ([clock, lines] = [new VirtualClock(), []]));
-const connect = async (): Promise<MockAmqp> => lines[lines.push(new MockAmqp()) - 1]!;
+let connections: MockAmqp[];
+beforeEach(() => void ([clock, connections] = [new VirtualClock(), []]));
+const connect = async (): Promise<MockAmqp> => connections[connections.push(new MockAmqp()) - 1]!;
 
 /** Advances the clock in steps of 100 ms, letting pending work finish after each step. */
-async function pass(ms = 0): Promise<void> {
+async function advance(ms = 0): Promise<void> {
   for (let left = ms; left >= 0; left -= 100) {
     await new Promise((resolve) => setImmediate(resolve));
     if (left > 0) clock.advance(100);
@@ -36,11 +36,11 @@ describe('a RabbitMQ target', () => {
   it('shares one connection, and fails only the message that the broker returned', async () => {
     const send = toRabbitMq(connect, { exchange: 'shop', clock });
     const sent = ['a', 'b'].map((id) => outcome(send(message(id))));
-    await pass();
-    lines[0]!.emit('return', { properties: { messageId: 'b' } });
-    for (const confirm of lines[0]!.confirms) confirm(null);
+    await advance();
+    connections[0]!.emit('return', { properties: { messageId: 'b' } });
+    for (const confirm of connections[0]!.confirms) confirm(null);
     expect(await Promise.all(sent)).toMatchObject(['sent', { code: 'not-found', outcome: 'failed' }]);
-    expect(lines.map(({ calls }) => calls)).toEqual([['publish a', 'publish b']]);
+    expect(connections.map(({ calls }) => calls)).toEqual([['publish a', 'publish b']]);
   });
 
   it.each([
@@ -56,9 +56,9 @@ describe('a RabbitMQ target', () => {
     const properties = { messageId: 'm', headers, contentType: 'application/json', persistent: true, mandatory: true };
     for (const at of [0, 1]) {
       const sent = outcome(send({ id: 'm', key: 'k', body: ['é'], attempt: at + 1, traceparent: 'trace' }));
-      await pass(200);
+      await advance(200);
       expect(publish.mock.calls[at]!.slice(0, 4)).toEqual([exchange, routingKey, Buffer.from('["é"]'), properties]);
-      lines[at]!.emit('close');
+      connections[at]!.emit('close');
       expect(await sent).toMatchObject({ code: 'unavailable', outcome: 'unknown' });
     }
   });
@@ -66,28 +66,28 @@ describe('a RabbitMQ target', () => {
   it('fails nacked and unconfirmed messages, and closes the connection on a confirm timeout', async () => {
     const send = toRabbitMq(connect, { queue: 'orders', clock, timeoutMs: 500 });
     const sent = ['a', 'b', 'c'].map((id) => outcome(send(message(id))));
-    await pass();
-    lines[0]!.confirms[2]!(null);
-    lines[0]!.confirms[1]!(new Error('nack'));
-    await pass(700);
+    await advance();
+    connections[0]!.confirms[2]!(null);
+    connections[0]!.confirms[1]!(new Error('nack'));
+    await advance(700);
     expect(await Promise.all(sent)).toMatchObject([{ code: 'timeout' }, { code: 'not-received' }, 'sent']);
-    expect(lines).toMatchObject([{ isClosed: true }]);
+    expect(connections).toMatchObject([{ isClosed: true }]);
   });
 
   it('publishes nothing while the broker blocks it, and keeps its connection', async () => {
     const send = toRabbitMq(connect, { exchange: 'shop', clock, timeoutMs: 1000 });
     const first = outcome(send(message('a')));
-    await pass();
-    lines[0]!.emit('blocked', 'low on disk');
+    await advance();
+    connections[0]!.emit('blocked', 'low on disk');
     const second = outcome(send(message('b')));
-    await pass(1200);
+    await advance(1200);
     const timeout = { code: 'timeout', message: expect.stringContaining('low on disk') };
     expect([await first, await second]).toMatchObject([timeout, timeout]);
     void outcome(send(message('c')));
-    await pass();
-    lines[0]!.emit('unblocked');
-    await pass();
-    expect(lines.map(({ calls }) => calls)).toEqual([['publish a', 'publish c']]);
+    await advance();
+    connections[0]!.emit('unblocked');
+    await advance();
+    expect(connections.map(({ calls }) => calls)).toEqual([['publish a', 'publish c']]);
   });
 
   it('backs off between connection attempts, however many messages fail', async () => {
@@ -96,7 +96,7 @@ describe('a RabbitMQ target', () => {
     const sending = (async () => {
       for (let n = 0; n < 100; n++) await outcome(send(message('a')));
     })();
-    await pass(1500);
+    await advance(1500);
     expect(refuse.mock.calls.length).toSatisfy((count: number) => count >= 4 && count <= 6);
     await send.close();
     await sending;
@@ -106,33 +106,33 @@ describe('a RabbitMQ target', () => {
   it('reconnects immediately, once for all messages, after losing a working connection', async () => {
     await using send = toRabbitMq(connect, { exchange: 'shop', clock });
     const first = send(message('a'));
-    await pass();
-    lines[0]!.confirms[0]!(undefined);
+    await advance();
+    connections[0]!.confirms[0]!(undefined);
     await first;
-    lines[0]!.emit('close');
+    connections[0]!.emit('close');
     for (const id of 'bcd') void outcome(send(message(id)));
-    await pass();
-    expect(lines.map(({ calls }) => calls.join())).toEqual(['publish a', 'publish b,publish c,publish d']);
+    await advance();
+    expect(connections.map(({ calls }) => calls.join())).toEqual(['publish a', 'publish b,publish c,publish d']);
   });
 
   it('abandons a send when its signal aborts, and keeps the connection', async () => {
     await using send = toRabbitMq(connect, { queue: 'orders', clock });
     const controller = new AbortController();
     const sent = outcome(send(message('a'), { signal: controller.signal }));
-    await pass();
+    await advance();
     controller.abort(new Error('given up'));
-    await pass();
-    expect([await sent, lines]).toMatchObject([{ message: 'given up' }, [{ isClosed: false }]]);
+    await advance();
+    expect([await sent, connections]).toMatchObject([{ message: 'given up' }, [{ isClosed: false }]]);
   });
 
   it('closes a connection that opens too late', async () => {
-    const late = new Moment();
+    const late = new Latch();
     const sent = outcome(toRabbitMq(() => late.comes.then(connect), { queue: 'orders', clock })(message('a')));
-    await pass(10_200);
+    await advance(10_200);
     expect(await sent).toMatchObject({ code: 'timeout' });
     late.come();
-    await pass();
-    expect(lines).toMatchObject([{ isClosed: true, calls: [] }]);
+    await advance();
+    expect(connections).toMatchObject([{ isClosed: true, calls: [] }]);
   });
 
   it('disconnects when its last relay closes, and conflicts with a relay to another queue', async () => {
@@ -143,9 +143,9 @@ describe('a RabbitMQ target', () => {
     expect(() => outbox.relay(toRabbitMq(connect, { queue: 'grüße' }))).toThrow('has a relay to "RabbitMQ queue gr');
     void outcome(send(message('a')));
     await relays[0]!.close();
-    expect(lines).toMatchObject([{ isClosed: false }]);
+    expect(connections).toMatchObject([{ isClosed: false }]);
     await relays[1]!.close();
-    expect(lines).toMatchObject([{ isClosed: true }]);
+    expect(connections).toMatchObject([{ isClosed: true }]);
   });
 
   it.each([
@@ -170,14 +170,16 @@ describe('a RabbitMQ consumer', () => {
     [failing, handled] = [null, []];
     onError.mockClear();
     const database = sqliteDatabase(new Sqlite(':memory:'));
-    inbox = new Inbox(intercept(database, (text, run) => (failing?.test(text) ? Promise.reject(cut()) : run()), clock));
+    inbox = new Inbox(
+      intercept(database, (text, run) => (failing?.test(text) ? Promise.reject(connectionReset()) : run()), clock),
+    );
     await inbox.createTable();
   });
-  const note: RabbitMqHandler = ({ id }) => handled.push(id);
+  const record: RabbitMqHandler = ({ id }) => handled.push(id);
   async function consume(handler: RabbitMqHandler, more: Partial<RabbitMqConsumerOptions> = {}) {
     const consumer = consumeRabbitMq(connect, { queue: 'orders', inbox, clock, onError, ...more }, handler);
     onTestFinished(() => consumer.close());
-    await pass();
+    await advance();
     return consumer;
   }
 
@@ -187,70 +189,70 @@ describe('a RabbitMQ consumer', () => {
       if (id === 'a1') throw new Error('poison');
     };
     await consume(poison, { maxAttempts: 3 });
-    lines[0]!.deliver('a1', 'a2', 'b1');
-    await pass(400);
+    connections[0]!.deliver('a1', 'a2', 'b1');
+    await advance(400);
     expect(handled).toEqual(['a1 1', 'b1 1']);
-    await pass(3000);
+    await advance(3000);
     expect(handled).toEqual(['a1 1', 'b1 1', 'a1 2', 'a1 3', 'a2 1']);
-    expect(lines[0]!.calls).toEqual(['prefetch 32', 'ack b1', 'reject a1', 'ack a2']);
+    expect(connections[0]!.calls).toEqual(['prefetch 32', 'ack b1', 'reject a1', 'ack a2']);
     expect(onError.mock.lastCall).toMatchObject([{ message: 'poison' }, { id: 'a1', attempt: 3, isDead: true }]);
   });
 
   it('handles a redelivered message once per queue, and acknowledges every delivery', async () => {
-    for (const queue of ['orders', 'bills', 'orders']) await consume(note, { queue });
-    for (const line of lines) line.deliver('a1', 'a1');
-    await pass();
+    for (const queue of ['orders', 'bills', 'orders']) await consume(record, { queue });
+    for (const connection of connections) connection.deliver('a1', 'a1');
+    await advance();
     expect(handled).toEqual(['a1', 'a1']);
-    expect(lines.map(({ calls }) => calls.slice(1).join())).toEqual(Array(3).fill('ack a1,ack a1'));
+    expect(connections.map(({ calls }) => calls.slice(1).join())).toEqual(Array(3).fill('ack a1,ack a1'));
   });
 
   it('queues a new delivery behind an earlier message of its key that is being retried', async () => {
     await consume(({ id, attempt }) =>
       id === 'a2' && attempt === 1 ? Promise.reject(new Error('once')) : handled.push(id),
     );
-    lines[0]!.deliver('a1', 'a2');
-    await pass();
-    lines[0]!.deliver('a3');
-    await pass(1100);
+    connections[0]!.deliver('a1', 'a2');
+    await advance();
+    connections[0]!.deliver('a3');
+    await advance(1100);
     expect(handled).toEqual(['a1', 'a2', 'a3']);
   });
 
   it('immediately rejects a message that has no id or whose handler throws a FinalError', async () => {
     await consume(() => Promise.reject(new FinalError('no')));
-    lines[0]!.deliver('', 'a1');
-    await pass();
-    expect(lines[0]!.calls).toEqual(['prefetch 32', 'reject ', 'reject a1']);
+    connections[0]!.deliver('', 'a1');
+    await advance();
+    expect(connections[0]!.calls).toEqual(['prefetch 32', 'reject ', 'reject a1']);
   });
 
   it('dead-letters no message while the database is unavailable', async () => {
-    await consume(note, { maxAttempts: 1, maxBackoffMs: 1000 });
+    await consume(record, { maxAttempts: 1, maxBackoffMs: 1000 });
     failing = /./;
-    lines[0]!.deliver('a1');
-    await pass(5000);
+    connections[0]!.deliver('a1');
+    await advance(5000);
     failing = null;
-    await pass(1100);
-    expect([handled, lines[0]!.calls]).toEqual([['a1'], ['prefetch 32', 'ack a1']]);
+    await advance(1100);
+    expect([handled, connections[0]!.calls]).toEqual([['a1'], ['prefetch 32', 'ack a1']]);
   });
 
   it('does not count an outage of the database as attempts', async () => {
     await consume(({ attempt }) => handled.push(String(attempt)), { maxBackoffMs: 100 });
     failing = /./;
-    lines[0]!.deliver('a1');
-    await pass(500);
+    connections[0]!.deliver('a1');
+    await advance(500);
     failing = null;
-    await pass(1100);
+    await advance(1100);
     expect(handled).toEqual(['1']);
   });
 
   it('rejects content that is not UTF-8, and subscribes again when the broker cancels it', async () => {
     const subscribe = vi.spyOn(MockAmqp.prototype, 'consume');
     onTestFinished(() => subscribe.mockRestore());
-    await consume(note);
+    await consume(record);
     const deliver = subscribe.mock.calls[0]![1];
     deliver({ content: Buffer.from([34, 255, 34]), properties: { messageId: 'a' } });
     deliver(null);
-    await pass(200);
-    expect(lines.map(({ calls }) => calls.join())).toEqual(['prefetch 32,reject a', 'prefetch 32']);
+    await advance(200);
+    expect(connections.map(({ calls }) => calls.join())).toEqual(['prefetch 32,reject a', 'prefetch 32']);
   });
 
   it('does not order messages without a key, and rejects none if maxAttempts is Infinity', async () => {
@@ -260,62 +262,62 @@ describe('a RabbitMQ consumer', () => {
     await consume(handler, { maxAttempts: Infinity, backoffMs: 10, maxBackoffMs: 10 });
     for (const messageId of 'abc')
       subscribe.mock.calls[0]![1]({ content: Buffer.from('1'), properties: { messageId } });
-    await pass(1200);
-    expect(lines[0]!.calls.slice(1)).toEqual(['ack b', 'ack c', 'ack a']);
+    await advance(1200);
+    expect(connections[0]!.calls.slice(1)).toEqual(['ack b', 'ack c', 'ack a']);
   });
 
   it('subscribes again when it cannot acknowledge', async () => {
-    await consume(note);
-    lines[0]!.ack = () => {
-      throw cut();
+    await consume(record);
+    connections[0]!.ack = () => {
+      throw connectionReset();
     };
-    lines[0]!.deliver('a1');
-    await pass(200);
-    expect(lines.map(({ isClosed }) => isClosed)).toEqual([true, false]);
+    connections[0]!.deliver('a1');
+    await advance(200);
+    expect(connections.map(({ isClosed }) => isClosed)).toEqual([true, false]);
   });
 
   it('stays subscribed on close until the handler finishes, so no standby consumer overtakes it', async () => {
-    const end = new Moment();
+    const end = new Latch();
     const consumer = await consume(() => end.comes, { prefetch: 5 });
-    lines[0]!.deliver('a1', 'a2');
-    await pass();
+    connections[0]!.deliver('a1', 'a2');
+    await advance();
     const closed = consumer.close();
-    await pass();
-    lines[0]!.deliver('b1', '');
+    await advance();
+    connections[0]!.deliver('b1', '');
     end.come();
     await closed;
-    expect(lines[0]!.calls).toEqual(['prefetch 5', 'ack a1']);
+    expect(connections[0]!.calls).toEqual(['prefetch 5', 'ack a1']);
   });
 
   it('logs a failed message without its content', async () => {
     const log = vi.fn();
     await consume(() => Promise.reject(new FinalError('no')), { onError: undefined, log });
-    lines[0]!.deliver('a1');
-    await pass();
+    connections[0]!.deliver('a1');
+    await advance();
     expect(log.mock.lastCall![2]).toMatchObject({ id: 'a1', attempt: 1, isDead: true });
     expect(log.mock.lastCall![2]).not.toHaveProperty('content');
   });
 
   it('does not acknowledge a message whose transaction failed to commit', async () => {
-    await consume(note);
+    await consume(record);
     failing = /COMMIT/;
-    lines[0]!.deliver('a1');
-    await pass(300);
-    expect([onError.mock.calls.length, lines[0]!.calls]).toEqual([1, ['prefetch 32']]);
+    connections[0]!.deliver('a1');
+    await advance(300);
+    expect([onError.mock.calls.length, connections[0]!.calls]).toEqual([1, ['prefetch 32']]);
   });
 
   it('rolls back a handler whose channel is lost, and acknowledges only the redelivery', async () => {
-    const end = new Moment();
-    await consume(async (message, delivery) => (await end.comes, delivery.signal.aborted || note(message, delivery)));
-    lines[0]!.deliver('a1', 'a2');
-    await pass();
-    lines[0]!.emit('close', new Error('CONNECTION_FORCED'));
+    const end = new Latch();
+    await consume(async (message, delivery) => (await end.comes, delivery.signal.aborted || record(message, delivery)));
+    connections[0]!.deliver('a1', 'a2');
+    await advance();
+    connections[0]!.emit('close', new Error('CONNECTION_FORCED'));
     end.come();
-    await pass(200);
-    lines[1]!.deliver('a1', 'a2');
-    await pass();
+    await advance(200);
+    connections[1]!.deliver('a1', 'a2');
+    await advance();
     expect(handled).toEqual(['a1', 'a2']);
-    expect(lines.map(({ calls }) => calls.filter((call) => call.startsWith('ack')))).toEqual([
+    expect(connections.map(({ calls }) => calls.filter((call) => call.startsWith('ack')))).toEqual([
       [],
       ['ack a1', 'ack a2'],
     ]);
@@ -327,16 +329,20 @@ describe('a RabbitMQ consumer', () => {
   it('closes after drainMs though a handler hangs, and aborts its signal', async () => {
     const signals: AbortSignal[] = [];
     const consumer = await consume((_, { signal }) => new Promise(() => signals.push(signal)), { drainMs: 1000 });
-    lines[0]!.deliver('a1');
-    await pass();
+    connections[0]!.deliver('a1');
+    await advance();
     const closed = consumer.close();
-    await pass(900);
-    expect([signals[0]!.aborted, lines[0]!.isClosed]).toEqual([false, false]);
-    await pass(300);
-    expect([signals[0]!.aborted, lines[0]!.isClosed]).toEqual([true, false]);
-    await pass(1000);
+    await advance(900);
+    expect([signals[0]!.aborted, connections[0]!.isClosed]).toEqual([false, false]);
+    await advance(300);
+    expect([signals[0]!.aborted, connections[0]!.isClosed]).toEqual([true, false]);
+    await advance(1000);
     await closed;
-    expect([signals[0]!.aborted, lines[0]!.isClosed, lines[0]!.calls]).toEqual([true, true, ['prefetch 32']]);
+    expect([signals[0]!.aborted, connections[0]!.isClosed, connections[0]!.calls]).toEqual([
+      true,
+      true,
+      ['prefetch 32'],
+    ]);
   });
 
   it.each([
@@ -347,6 +353,6 @@ describe('a RabbitMQ consumer', () => {
     { prefetch: 65_536 },
     { maxAttempts: 0 },
   ])('rejects invalid options: %#', async (more) => {
-    await expect(consume(note, more as object)).rejects.toMatchObject({ option: Object.keys(more)[0] });
+    await expect(consume(record, more as object)).rejects.toMatchObject({ option: Object.keys(more)[0] });
   });
 });

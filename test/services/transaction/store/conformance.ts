@@ -2,7 +2,7 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import type { TransactionChange, TransactionHistory, TransactionStore } from '../../../../src/entries/transaction.js';
 
 /** The store under test, and a way to advance its time. */
-export interface StoreScene {
+export interface TransactionStoreFixture {
   readonly store: TransactionStore;
   /** Advances the store's time by `ms`. */
   pass(ms: number): Promise<void>;
@@ -11,15 +11,18 @@ export interface StoreScene {
 let count = 0;
 
 /** Registers the conformance tests that every transaction store must pass. */
-export function storeConformance(title: string, open: () => StoreScene | Promise<StoreScene>): void {
+export function storeConformance(
+  title: string,
+  open: () => TransactionStoreFixture | Promise<TransactionStoreFixture>,
+): void {
   describe(title, () => {
     let store: TransactionStore;
-    let scene: StoreScene;
+    let fixture: TransactionStoreFixture;
     let name: string;
     let id: string;
     beforeEach(async () => {
-      scene = await open();
-      ({ store } = scene);
+      fixture = await open();
+      ({ store } = fixture);
       name = `transfer ${++count}`;
       id = `t${count}`;
     });
@@ -27,7 +30,7 @@ export function storeConformance(title: string, open: () => StoreScene | Promise
     const claim = (owner: string, leaseMs = 60_000, limit = 10) =>
       store.claim({ owner, names: [name], leaseMs, limit });
     const claimOne = async (owner = 'a') => (await claim(owner))[0]!;
-    const mine = async () => (await store.count()).find((found) => found.name === name);
+    const ownCounts = async () => (await store.count()).find((found) => found.name === name);
 
     it('stores a new transaction with its initial fields', async () => {
       expect(await store.create({ id, name, input: 'input', owner: 'a', dueInMs: 60_000 })).toBeNull();
@@ -58,7 +61,7 @@ export function storeConformance(title: string, open: () => StoreScene | Promise
     it('claims at most `limit` transactions of the requested names, most overdue first', async () => {
       await create(`${id}-late`, 20_000);
       await create(`${id}-early`, 0);
-      await scene.pass(30_000);
+      await fixture.pass(30_000);
       expect(await store.claim({ owner: 'a', names: ['other'], leaseMs: 60_000, limit: 9 })).toEqual([]);
       expect((await claim('a', 60_000, 1)).map((one) => one.id)).toEqual([`${id}-early`]);
     });
@@ -119,7 +122,7 @@ export function storeConformance(title: string, open: () => StoreScene | Promise
       for (const [at, change] of changes.entries()) {
         await create(`${id}-${at}`);
         await store.update(`${id}-${at}`, 1, { ...century, ...change });
-        counts.push((await mine())!.waiting);
+        counts.push((await ownCounts())!.waiting);
       }
       expect(counts).toEqual([undefined, undefined, undefined, undefined, 1, 2]);
     });
@@ -127,7 +130,7 @@ export function storeConformance(title: string, open: () => StoreScene | Promise
     it('overdueNames lists each saga name once, until its transactions have finished', async () => {
       const overdue = async (ms: number) => (await store.overdueNames!(ms)).filter((found) => found === name);
       for (const end of 'xyz') await create(id + end);
-      await scene.pass(2000);
+      await fixture.pass(2000);
       expect([await overdue(1000), await overdue(60_000)]).toEqual([[name], []]);
       for (const end of 'xyz') await store.update(id + end, 1, { state: 'committed' });
       expect(await overdue(1000)).toEqual([]);
@@ -142,7 +145,7 @@ export function storeConformance(title: string, open: () => StoreScene | Promise
       await create();
       const [dead] = await claim('dead', 20_000);
       expect(await claim('b')).toEqual([]);
-      await scene.pass(30_000);
+      await fixture.pass(30_000);
       const taken = await claimOne('b');
       expect([taken.owner, taken.token]).toEqual(['b', dead!.token + 1]);
       expect(await store.update(id, dead!.token, { state: 'committing' })).toBe(false);
@@ -155,10 +158,10 @@ export function storeConformance(title: string, open: () => StoreScene | Promise
       await create(`${id}-lost`);
       await claim('a', 20_000);
       await store.renew('a', [`${id}-kept`], 60_000);
-      await scene.pass(30_000);
+      await fixture.pass(30_000);
       expect((await claim('b', 20_000)).map((one) => one.id)).toEqual([`${id}-lost`]);
       await store.renew('a', [`${id}-kept`, `${id}-lost`], 60_000);
-      await scene.pass(30_000);
+      await fixture.pass(30_000);
       expect((await claim('c')).map((one) => one.id)).toEqual([`${id}-lost`]);
     });
 
@@ -247,7 +250,7 @@ export function storeConformance(title: string, open: () => StoreScene | Promise
       const states = ['aborted', 'committing', 'aborting', 'committed'] as const;
       for (const state of states) await create(id + state);
       for (const state of states) {
-        if (state === 'committed') await scene.pass(30_000);
+        if (state === 'committed') await fixture.pass(30_000);
         await store.update(id + state, 1, { state, steps: [{ name: 'pay', value: '1' }] });
       }
       await store.clean(29_000);
@@ -261,7 +264,7 @@ export function storeConformance(title: string, open: () => StoreScene | Promise
       const { token } = await claimOne();
       expect(await store.update(id, token, { dueInMs: 20_000, attempts: 3, problem: 'no answer' })).toBe(true);
       expect(await claim('b')).toEqual([]);
-      await scene.pass(30_000);
+      await fixture.pass(30_000);
       expect(await claimOne('b')).toMatchObject({ attempts: 3, problem: 'no answer', token: token + 1 });
       expect(await store.update(id, token + 1, { problem: null })).toBe(true);
       expect(await store.get(id)).toMatchObject({ attempts: 3, problem: null, owner: 'b' });
@@ -278,14 +281,14 @@ export function storeConformance(title: string, open: () => StoreScene | Promise
     });
 
     it('counts and lists unfinished transactions, oldest first', async () => {
-      expect(await mine()).toBeUndefined();
+      expect(await ownCounts()).toBeUndefined();
       for (const one of ['stuck', 'ended', 'waiting']) await create(`${id}-${one}`);
       for (const { id: of, token } of await claim('a')) {
         if (of === `${id}-stuck`) await store.update(of, token, { problem: 'undo fails', dueInMs: 0 });
         if (of === `${id}-ended`) await store.update(of, token, { state: 'aborted' });
       }
-      await scene.pass(10_000);
-      const counted = (await mine())!;
+      await fixture.pass(10_000);
+      const counted = (await ownCounts())!;
       expect(counted).toMatchObject({ open: 2, stuck: 1 });
       expect([counted.oldestMs >= 10_000, counted.overdueMs >= 10_000, counted.overdueMs <= counted.oldestMs]).toEqual([
         true,
@@ -328,7 +331,7 @@ export function storeConformance(title: string, open: () => StoreScene | Promise
         problem: 'x',
         steps: records('a', 'b', 'c'),
       });
-      await scene.pass(10_000);
+      await fixture.pass(10_000);
       const steps = [{ name: 'b', value: 'new' }];
       expect(await store.restart!(id, 1, { name, steps, stepCount: 3 })).toBe(true);
       const found = (await store.get(id))!;

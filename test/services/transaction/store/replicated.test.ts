@@ -4,20 +4,24 @@ import { replicatedTransactions } from '../../../../src/entries/transaction.js';
 
 const get = async (ids: string[]) => ids.map((id) => ({ id, owner: id === 'taken' ? 'other' : 'me' }));
 const refuse = (code: string) => () => Promise.reject(new QuorateError(code, 'refused'));
-const lacking = ['page', 'claimable', 'cleanable', 'listIds', 'overdueNames'].map(
+const missingCalls = ['page', 'claimable', 'cleanable', 'listIds', 'overdueNames'].map(
   (name) => [name, refuse('unknown-function')] as const,
 );
 /** Creates a store on a mock state that has only the calls of release 0.2.0. */
-const over = (calls: object) => replicatedTransactions({ ...Object.fromEntries(lacking), get, ...calls } as never);
+const storeWith = (calls: object) =>
+  replicatedTransactions({ ...Object.fromEntries(missingCalls), get, ...calls } as never);
 
 it('falls back to reading histories when the members lack the `woken` query', async () => {
-  const store = over({ woken: refuse('unknown-function'), get: async ([name]: string[]) => [{ steps: [{ name }] }] });
+  const store = storeWith({
+    woken: refuse('unknown-function'),
+    get: async ([name]: string[]) => [{ steps: [{ name }] }],
+  });
   expect(await store.woken!([...'abc'].map((id) => ({ id, wakeOn: ['a', 'c'] })))).toEqual(['a', 'c']);
 });
 
 it('claim omits a transaction that another owner has taken in the meantime', async () => {
   const claim = vi.fn(async () => ['a', 'taken', 'c']);
-  expect(await over({ claim }).claim({ owner: 'me', names: ['n'], leaseMs: 70, limit: 3 })).toEqual(
+  expect(await storeWith({ claim }).claim({ owner: 'me', names: ['n'], leaseMs: 70, limit: 3 })).toEqual(
     await get(['a', 'c']),
   );
   expect(claim).toHaveBeenCalledWith('me', ['n'], 70, 3);
@@ -27,14 +31,14 @@ it.each([
   [true, null],
   [false, { id: 'a', owner: 'me' }],
 ])('create returns a transaction only if it already existed (new: %s)', async (isNew, found) => {
-  expect(await over({ create: async () => isNew }).create({ id: 'a', name: 'n', input: '1', dueInMs: 0 })).toEqual(
+  expect(await storeWith({ create: async () => isNew }).create({ id: 'a', name: 'n', input: '1', dueInMs: 0 })).toEqual(
     found,
   );
 });
 
 it('a replicated store forwards arguments to the state, and returns its results', async () => {
   const call = vi.fn(async () => false);
-  const store = over({ renew: call, update: call, list: call, clean: call });
+  const store = storeWith({ renew: call, update: call, list: call, clean: call });
   await store.renew('me', [], 70);
   await store.renew('me', ['a'], 70);
   expect(await store.update('a', 3, { state: 'aborting' })).toBe(false);
@@ -52,8 +56,8 @@ it('a replicated store forwards arguments to the state, and returns its results'
 
 it("a replicated store's list honours a limit of 0, and rounds a fractional limit down", async () => {
   const list = vi.fn(async () => ['a', 'b']);
-  expect(await over({ list }).list({ limit: 0 })).toEqual([]);
-  await over({ list }).list({ limit: 2.5 });
+  expect(await storeWith({ list }).list({ limit: 0 })).toEqual([]);
+  await storeWith({ list }).list({ limit: 2.5 });
   expect(list.mock.calls).toEqual([[false, 2]]);
 });
 
@@ -63,18 +67,18 @@ it.each([
   ['unknown-function', 'paid', false, [3_600_000]],
 ])('suspend falls back to updates after %s (record: %s, allowed: %s)', async (code, name, isAllowed, dues) => {
   const update = vi.fn(async () => isAllowed);
-  const store = over({ suspend: refuse(code), update, get: async () => [{ steps: [{ name }] }] });
+  const store = storeWith({ suspend: refuse(code), update, get: async () => [{ steps: [{ name }] }] });
   expect(await store.suspend!('a', 3, { dueInMs: 1e9 }, ['paid'])).toBe(isAllowed);
   expect(update.mock.calls).toEqual(dues.map((dueInMs) => ['a', 3, { dueInMs }]));
 });
 
 it('a timeout does not trigger the fallback for older members', async () => {
-  await expect(over({ page: refuse('timeout') }).get('a')).rejects.toMatchObject({ code: 'timeout' });
+  await expect(storeWith({ page: refuse('timeout') }).get('a')).rejects.toMatchObject({ code: 'timeout' });
 });
 
 it('overdueNames falls back to `count` on older members', async () => {
   const count = async () => [4, 5, 6].map((overdueMs) => ({ name: `${overdueMs}`, overdueMs }));
-  expect(await over({ count }).overdueNames!(5)).toEqual(['6']);
+  expect(await storeWith({ count }).overdueNames!(5)).toEqual(['6']);
 });
 
 it('list omits transactions that finished or recovered between its two queries', async () => {
@@ -83,7 +87,7 @@ it('list omits transactions that finished or recovered between its two queries',
     { id: 'b', state: 'open', problem: null },
     { id: 'c', state: 'open', problem: 'stuck' },
   ];
-  const store = over({ listIds: async () => [...'abc'], page: async () => ({ items, next: null }) });
+  const store = storeWith({ listIds: async () => [...'abc'], page: async () => ({ items, next: null }) });
   expect(await store.list({ stuck: true })).toEqual([items[2]]);
 });
 

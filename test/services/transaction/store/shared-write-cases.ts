@@ -10,8 +10,8 @@ import {
 import { MAX_BULK_LENGTH, MAX_BULK_STEPS } from '../../../../src/services/transaction/store/bulk-writes.js';
 import { BATCH_SIZE } from '../../../../src/services/transaction/store/shared-writes.js';
 import { seedsFor } from '../../../support/budget.js';
-import type { DatabasesHere } from '../databases.js';
-import { cut, intercept } from '../intercept.js';
+import type { DatabaseFixture } from '../databases.js';
+import { connectionReset, intercept } from '../intercept.js';
 
 export const HOUR_MS = 3_600_000;
 
@@ -35,33 +35,33 @@ function randomChange(random: () => number): TransactionChange {
 }
 
 /** Normalizes a history by removing time-dependent values. */
-function lasting(history: TransactionHistory | null): unknown {
+function normalize(history: TransactionHistory | null): unknown {
   const { dueInMs, steps } = history!;
   const results = steps.map(({ name, value }) => `${name} ${value}`).sort();
   return { ...history, ageMs: 0, dueInMs: dueInMs && Math.round(dueInMs / HOUR_MS), steps: results };
 }
 
-export function sharedWriteCases(here: DatabasesHere): void {
+export function sharedWriteCases(fixture: DatabaseFixture): void {
   let store: TransactionTable;
   let statements: string[] = [];
   beforeAll(async () => {
-    store = new TransactionTable(intercept(here.database, (text, run) => (statements.push(text), run())));
+    store = new TransactionTable(intercept(fixture.database, (text, run) => (statements.push(text), run())));
     await store.createTables();
   });
-  const created = async (length: number): Promise<string[]> => {
+  const createMany = async (length: number): Promise<string[]> => {
     const ids = newIds(length);
     await Promise.all(ids.map((id) => create(store, id)));
     statements = [];
     return ids;
   };
-  const counted = (start: string): number => statements.filter((text) => text.includes(start)).length;
+  const countStatements = (start: string): number => statements.filter((text) => text.includes(start)).length;
 
   it.each(seedsFor(3, 20))(
     'concurrent updates match the same updates applied sequentially in memory (seed %i)',
     async (seed) => {
       const random = seededRandom(seed);
       const twin = new MemoryTransactionStore();
-      const ids = await created(40);
+      const ids = await createMany(40);
       for (const id of ids) await create(twin, id);
       const calls = Array.from({ length: 250 }, () => {
         const id = ids[Math.floor(random() * (ids.length + 1))] ?? 'unknown';
@@ -70,12 +70,12 @@ export function sharedWriteCases(here: DatabasesHere): void {
       const expected: boolean[] = [];
       for (const call of calls) expected.push(await twin.update(...call));
       expect(await Promise.all(calls.map((call) => store.update(...call)))).toEqual(expected);
-      for (const id of ids) expect(lasting(await store.get(id))).toEqual(lasting(await twin.get(id)));
+      for (const id of ids) expect(normalize(await store.get(id))).toEqual(normalize(await twin.get(id)));
     },
   );
 
   it('concurrent creates keep the first transaction with each id', async () => {
-    const [old] = await created(1);
+    const [old] = await createMany(1);
     const [alone, a, b] = newIds(3);
     const found = await Promise.all([alone, a, old, b, a].map((id, at) => create(store, id!, `call ${at}`)));
     expect(found.map((record) => record?.input)).toEqual([undefined, undefined, '', undefined, 'call 1']);
@@ -84,14 +84,14 @@ export function sharedWriteCases(here: DatabasesHere): void {
   it('concurrent creates share one INSERT per batch', async () => {
     statements = [];
     await Promise.all(newIds(1 + BATCH_SIZE + 3).map((id) => create(store, id)));
-    expect(counted('INSERT')).toBe(3); // the first write runs alone
+    expect(countStatements('INSERT')).toBe(3); // the first write runs alone
   });
 
   it('batched updates use one statement for step results and one for final states', async () => {
     const end = (id: string) =>
       store.update(id, 1, { state: 'committed', output: id, steps: [{ name: 'a', value: id }] });
-    await Promise.all((await created(1 + BATCH_SIZE)).map(end));
-    expect([counted('INSERT'), counted('SET output')]).toEqual([2, 2]);
+    await Promise.all((await createMany(1 + BATCH_SIZE)).map(end));
+    expect([countStatements('INSERT'), countStatements('SET output')]).toEqual([2, 2]);
   });
 
   it.each([
@@ -101,25 +101,25 @@ export function sharedWriteCases(here: DatabasesHere): void {
     [1, MAX_BULK_STEPS + 1, 5],
   ])('updates are batched only if they are small: %i characters, %i results', async (length, results, updates) => {
     const steps = Array.from({ length: results }, (_, at) => ({ name: `${at}`, value: '' }));
-    const ids = await created(5);
+    const ids = await createMany(5);
     await Promise.all(ids.map((id) => store.update(id, 1, { output: 'x'.repeat(length), steps })));
-    expect([counted('SET output'), (await store.get(ids[4]!))!.steps.length]).toEqual([updates, results]);
+    expect([countStatements('SET output'), (await store.get(ids[4]!))!.steps.length]).toEqual([updates, results]);
   });
 
   it('creates with large inputs are not batched', async () => {
     statements = [];
     await Promise.all(newIds(5).map((id) => create(store, id, 'x'.repeat(MAX_BULK_LENGTH + 1))));
-    expect(counted('INSERT')).toBe(5);
+    expect(countStatements('INSERT')).toBe(5);
   });
 
   it('batched writes are not retried when the response to their COMMIT is lost', async () => {
-    const ids = await created(4);
+    const ids = await createMany(4);
     let commits = 0;
     let isShared = false;
     const cutting = new TransactionTable(
-      intercept(here.database, async (text, run) => {
+      intercept(fixture.database, async (text, run) => {
         const rows = await run();
-        if (text === 'COMMIT' && isShared && ++commits === 1) throw cut();
+        if (text === 'COMMIT' && isShared && ++commits === 1) throw connectionReset();
         return rows;
       }),
     );
@@ -132,7 +132,7 @@ export function sharedWriteCases(here: DatabasesHere): void {
   });
 
   it('an invalid step name in one write does not fail the rest of the batch', async () => {
-    const ids = await created(5);
+    const ids = await createMany(5);
     const ends = await Promise.allSettled(
       ids.map((id, at) => store.update(id, 1, { steps: [{ name: at === 2 ? 'NUL \0' : 'a', value: '' }] })),
     );

@@ -1,27 +1,27 @@
 import { beforeAll, expect, it } from 'vitest';
 import { TransactionTable } from '../../../../src/entries/transaction.js';
-import { cutConnection } from '../cut.js';
-import type { DatabasesHere } from '../databases.js';
+import { cutConnection } from '../cut-connection.js';
+import type { DatabaseFixture } from '../databases.js';
 import { storeConformance } from './conformance.js';
 
-export function tableCases(here: DatabasesHere): void {
+export function tableCases(fixture: DatabaseFixture): void {
   let store: TransactionTable;
   beforeAll(async () => {
-    store = new TransactionTable(here.database);
+    store = new TransactionTable(fixture.database);
     await store.createTables();
   });
   /** Simulates passing time by shifting the stored timestamps. */
   const pass = async (ms: number) => {
     const due = `CASE WHEN due > 0 THEN due - ${ms} ELSE due + ${ms} END`;
-    await here.database.transaction((query) =>
+    await fixture.database.transaction((query) =>
       query(`UPDATE quorate_transactions SET began = began - ${ms}, due = ${due}`),
     );
   };
   it('does not report a write as failed when only its response was lost', async () => {
     for (let at = 0; at < 3; at++) {
       const id = `cut at ${at}`;
-      const cut = new TransactionTable(cutConnection(here.database, at, 'after').database, { table: 'cut' });
-      const whole = new TransactionTable(here.database, { table: 'cut' });
+      const cut = new TransactionTable(cutConnection(fixture.database, at, 'after').database, { table: 'cut' });
+      const whole = new TransactionTable(fixture.database, { table: 'cut' });
       await whole.createTables();
       const creation = cut.create({ id, name: 'cut', input: '', dueInMs: 0 });
       const outcome = await creation.catch((error: { readonly outcome: string }) => error.outcome);

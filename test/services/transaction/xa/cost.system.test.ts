@@ -3,7 +3,7 @@ import { VirtualClock } from '../../../../src/entries/testing.js';
 import { openCoordinator, saga, TransactionTable, XaBranches, type Step } from '../../../../src/entries/transaction.js';
 import { onEachServer } from '../databases.js';
 import { intercept } from '../intercept.js';
-import { Moment } from '../moment.js';
+import { Latch } from '../latch.js';
 
 const coordinator = 'the-coordinator-of-costs';
 
@@ -12,7 +12,7 @@ onEachServer('a saga with two XA branches', (here) => {
   beforeAll(async () => {
     await new XaBranches(here.database, { coordinator }).createTable();
     await new TransactionTable(here.database).createTables();
-    const isAtRest = new Moment();
+    const isAtRest = new Latch();
     const note = async (text: string, run: () => Promise<unknown>): Promise<unknown> => {
       statements.push(text);
       const result = await run();

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { mysqlXa } from '../../../../src/services/transaction/xa/mysql.js';
 import { postgresXa } from '../../../../src/services/transaction/xa/postgres.js';
-import { refusal, script } from '../script.js';
+import { driverError, scriptedDatabase } from '../scripted-database.js';
 
 const coordinator = 'sixteen-letters-';
 const id = { coordinator, transaction: 't', branch: 'b' };
@@ -13,19 +13,19 @@ describe('XA in MySQL', () => {
     [7697013, 1],
     [1, 7697013],
   ])('an engine with formatId %i can also commit a branch with formatId %i', async (own, other) => {
-    const { query, sent } = script('mysql', { [`',${own}`]: refusal(1397) });
+    const { query, sent } = scriptedDatabase('mysql', { [`',${own}`]: driverError(1397) });
     expect(await mysqlXa('fence', own).end(query, id, 'commit', true)).toBe(true);
     expect(sent.at(-1)).toBe(`XA COMMIT 't','${coordinator}:b',${other}`);
   });
 
   it.each([true, false])('trusts a commit from another connection only if the fence shows it: %s', async (shows) => {
-    const { query, sent } = script('mysql', { 'FROM fence': shows ? [{}] : [] });
+    const { query, sent } = scriptedDatabase('mysql', { 'FROM fence': shows ? [{}] : [] });
     expect(await engine.end(query, id, 'commit', false)).toBe(shows);
     expect(sent.join()).toContain('READ COMMITTED,SELECT 1 FROM fence');
   });
 
   it('counts a rollback by the server as an abort, and not as a commit', async () => {
-    const { query } = script('mysql', { XA: refusal(1402) });
+    const { query } = scriptedDatabase('mysql', { XA: driverError(1402) });
     expect([await engine.end(query, id, 'abort', true), await engine.end(query, id, 'commit', true)]).toEqual([
       true,
       false,
@@ -33,7 +33,7 @@ describe('XA in MySQL', () => {
   });
 
   it('rolls back although XA END fails', async () => {
-    const { query, sent } = script('mysql', { 'XA END': refusal(1399) });
+    const { query, sent } = scriptedDatabase('mysql', { 'XA END': driverError(1399) });
     await engine.bounds(id, 1).undo(query);
     expect(sent.join()).toMatch(/^XA END.*XA ROLLBACK/);
   });
@@ -41,29 +41,31 @@ describe('XA in MySQL', () => {
   it('lists branches of both formats, if their uncommitted rows are in this database', async () => {
     const data = new TextEncoder().encode(`t%3A${coordinator}:b`);
     const prepared = { 'XA RECOVER': [1, 2, 7697013].map((formatID) => ({ formatID, gtrid_length: 4, data })) };
-    const { query, sent } = script('mysql', { ...prepared, 'AS age': [{ age: '17' }] });
+    const { query, sent } = scriptedDatabase('mysql', { ...prepared, 'AS age': [{ age: '17' }] });
     expect(await engine.list(query)).toMatchObject(
       [1, 7697013].map((format) => ({ transaction: 't:', ageMs: 17, name: `'t%3A','${coordinator}:b',${format}` })),
     );
     expect(sent.join()).toMatch(/READ UNCOMMITTED,SELECT .* \* 1000 AS age/);
-    expect(await engine.list(script('mysql', prepared).query)).toEqual([]);
+    expect(await engine.list(scriptedDatabase('mysql', prepared).query)).toEqual([]);
   });
 
   it('rethrows unrecognized errors', async () => {
-    const error = refusal(1399);
-    const { query } = script('mysql', { XA: error });
+    const error = driverError(1399);
+    const { query } = scriptedDatabase('mysql', { XA: error });
     await expect(engine.bounds(id, 1).begin(query)).rejects.toBe(error);
     await expect(engine.list(query)).rejects.toBe(error);
   });
 
   it("skips other programs' branches, and reports age 0 if the clock was set back", async () => {
     const rows = ['tother', `t${coordinator}:b`].map((data) => ({ formatID: 1, gtrid_length: 1, data }));
-    const { query } = script('mysql', { 'XA RECOVER': rows, 'AS age': [{ age: -5 }] });
+    const { query } = scriptedDatabase('mysql', { 'XA RECOVER': rows, 'AS age': [{ age: -5 }] });
     expect(await engine.list(query)).toMatchObject([{ ...id, ageMs: 0 }]);
   });
 
   it('reports `no-permission` when XA RECOVER is denied', async () => {
-    await expect(engine.list(script('mysql', { 'XA RECOVER': refusal(1401) }).query)).rejects.toMatchObject({
+    await expect(
+      engine.list(scriptedDatabase('mysql', { 'XA RECOVER': driverError(1401) }).query),
+    ).rejects.toMatchObject({
       code: 'no-permission',
     });
   });
@@ -79,7 +81,7 @@ describe('XA in MySQL', () => {
 
 describe('XA in PostgreSQL', () => {
   it('leaves no transaction open when the branch exists', async () => {
-    const { query, sent } = script('postgres', { advisory: [{ is_free: false }] });
+    const { query, sent } = scriptedDatabase('postgres', { advisory: [{ is_free: false }] });
     await expect(postgresXa.bounds(id, 1).begin(query)).rejects.toMatchObject({
       code: 'branch-prepared',
       outcome: 'unknown',
@@ -88,35 +90,35 @@ describe('XA in PostgreSQL', () => {
   });
 
   it('checks the catalog if the driver does not confirm the PREPARE', async () => {
-    const { query } = script('postgres', { [`gid = 'quorate:${coordinator}:t:b'`]: [{}] });
+    const { query } = scriptedDatabase('postgres', { [`gid = 'quorate:${coordinator}:t:b'`]: [{}] });
     await expect(postgresXa.bounds(id, 1).end(query)).resolves.toBeUndefined();
   });
 
   it('fails if neither the driver nor the catalog confirms the PREPARE', async () => {
-    await expect(postgresXa.bounds(id, 1).end(script('postgres').query)).rejects.toMatchObject({
+    await expect(postgresXa.bounds(id, 1).end(scriptedDatabase('postgres').query)).rejects.toMatchObject({
       code: 'transaction-over',
     });
   });
 
   it('lists an undecodable name unchanged', async () => {
-    const { query } = script('postgres', { SELECT: [{ gid: 'quorate:c:100%:b' }] });
+    const { query } = scriptedDatabase('postgres', { SELECT: [{ gid: 'quorate:c:100%:b' }] });
     expect(await postgresXa.list(query)).toMatchObject([{ transaction: '100%' }]);
   });
 
   it('does not count a busy branch as ended', async () => {
-    expect(await postgresXa.end(script('postgres', { COMMIT: refusal('55000') }).query, id, 'commit', false)).toBe(
-      false,
-    );
+    expect(
+      await postgresXa.end(scriptedDatabase('postgres', { COMMIT: driverError('55000') }).query, id, 'commit', false),
+    ).toBe(false);
   });
 
   it('lists only well-formed branches of its own database, with decoded names', async () => {
     const rows = ['quorate:other', 'quorate:c:t%3A:b%25'].map((gid) => ({ gid, age: 3, tables: ['x'] }));
-    const { query } = script('postgres', { 'database = current_database() AND': rows });
+    const { query } = scriptedDatabase('postgres', { 'database = current_database() AND': rows });
     expect(await postgresXa.list(query)).toMatchObject([{ transaction: 't:', branch: 'b%', ageMs: 3, tables: ['x'] }]);
   });
 
   it('escapes each character that could end or split a name', async () => {
-    const { query, sent } = script('postgres');
+    const { query, sent } = scriptedDatabase('postgres');
     await postgresXa.end(query, { ...id, branch: "''\\%:😀" }, 'abort', false);
     expect(sent).toEqual([`ROLLBACK PREPARED 'quorate:${coordinator}:t:%27%27%5C%25%3A%F0%9F%98%80'`]);
   });

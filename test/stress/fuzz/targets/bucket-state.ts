@@ -1,6 +1,6 @@
 import { AnchorHash, MementoHash, type BucketState, type Key } from '../../../../src/entries/hashing.js';
 import type { Random } from '../random.js';
-import { decoded, ensure, ensureSame, type Target, type Verdict } from '../target.js';
+import { tryDecode, ensure, ensureSame, type Target, type Verdict } from '../target.js';
 import { decodeValue, encodeValue, mutateOften } from '../values.js';
 
 /** How to create and restore a {@link MementoHash} or an {@link AnchorHash}. */
@@ -36,26 +36,26 @@ function stateTarget<Hash extends MementoHash | AnchorHash>(name: string, algori
     valid: (random) => encodeValue(random, state(random)),
     generate(random) {
       const mutated = mutateOften(random, state(random));
-      return encodeValue(random, random.oneIn(2) ? mutated : counted(mutated));
+      return encodeValue(random, random.oneIn(2) ? mutated : withBucketCount(mutated));
     },
     check: (input) => check(input, algorithm.from),
   };
 }
 
 /** Sets `buckets` to match the lists, so that the state passes the first validation step. */
-function counted(state: unknown): unknown {
+function withBucketCount(state: unknown): unknown {
   const { nodes, removed } = (state ?? {}) as Partial<BucketState>;
   if (!Array.isArray(nodes) || !Array.isArray(removed)) return state;
   return { ...(state as object), buckets: nodes.length + removed.length };
 }
 
 function check<Hash extends MementoHash | AnchorHash>(input: Uint8Array, from: (state: unknown) => Hash): Verdict {
-  const given = decodeValue(input);
-  const result = given && decoded(() => from(given.value));
+  const decodedInput = decodeValue(input);
+  const result = decodedInput && tryDecode(() => from(decodedInput.value));
   if (result === undefined) return 'rejected';
   const hash = result.value;
   const state = hash.toJSON();
-  const { algorithm, buckets, nodes, removed } = given!.value as BucketState;
+  const { algorithm, buckets, nodes, removed } = decodedInput!.value as BucketState;
   ensureSame('given, taken', { algorithm, buckets, nodes, removed }, state);
   ensure(buckets <= input.length, `${buckets} buckets came out of ${input.length} bytes`);
   ensureSame('its nodes', [...nodes].sort(), hash.nodes);
@@ -76,14 +76,14 @@ function check<Hash extends MementoHash | AnchorHash>(input: Uint8Array, from: (
     ensureSame('where the copy has them', preferred, copy.getN(key, 4));
   }
 
-  for (const node of nodes.slice(0, 2)) ensureGoesAndComesBack(hash, node, keys);
-  if (algorithm === 'memento' || removed.length > 0) ensureComesAndGoes(hash, keys);
+  for (const node of nodes.slice(0, 2)) checkRemoveThenAdd(hash, node, keys);
+  if (algorithm === 'memento' || removed.length > 0) checkAddThenRemove(hash, keys);
   ensureSame('as before', state, hash.toJSON());
   return 'accepted';
 }
 
 /** Checks that removing a node moves only its keys, and that adding it again moves them back. */
-function ensureGoesAndComesBack(hash: MementoHash | AnchorHash, node: string, keys: readonly Key[]): void {
+function checkRemoveThenAdd(hash: MementoHash | AnchorHash, node: string, keys: readonly Key[]): void {
   const before = keys.map((key) => hash.get(key));
   hash.remove(node);
   for (const [i, key] of keys.entries())
@@ -97,7 +97,7 @@ function ensureGoesAndComesBack(hash: MementoHash | AnchorHash, node: string, ke
 }
 
 /** Checks that adding a node moves keys only to that node, and that removing it moves them back. */
-function ensureComesAndGoes(hash: MementoHash | AnchorHash, keys: readonly Key[]): void {
+function checkAddThenRemove(hash: MementoHash | AnchorHash, keys: readonly Key[]): void {
   const before = keys.map((key) => hash.get(key));
   const node = `${hash.nodes.join('')}+`; // a name that no node has
   hash.add(node);

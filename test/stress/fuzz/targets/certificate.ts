@@ -11,8 +11,8 @@ const encoder = new TextEncoder();
 /** Tags of subject alternative names (RFC 5280, section 4.2.1.6). The first three are strings. */
 const [MAIL, DNS, URI, IP, REGISTERED_ID, OTHER, DIRECTORY] = [0x81, 0x82, 0x86, 0x87, 0x88, 0xa0, 0xa4];
 /** Tags of the string types allowed in a common name: UTF8String, PrintableString, T61String, IA5String, BMPString. */
-const TEXTS = [0x0c, 0x13, 0x14, 0x16, 0x1e];
-const TAGS = [MAIL, DNS, URI, IP, REGISTERED_ID, OTHER, DIRECTORY, ...TEXTS];
+const STRING_TAGS = [0x0c, 0x13, 0x14, 0x16, 0x1e];
+const TAGS = [MAIL, DNS, URI, IP, REGISTERED_ID, OTHER, DIRECTORY, ...STRING_TAGS];
 /** OIDs for `otherName`: two that OpenSSL knows (XMPP address, SRV name), and an unknown OID. */
 const OTHER_KINDS = ['2b06010505070805', '2b06010505070807', '2a0304'];
 const MAX_PARTS = 32;
@@ -33,15 +33,15 @@ export const certificateNames: Target = {
   generate: (random) => concatenate(random.list(6, () => encode(oddPart(random)))),
   check(input) {
     const parts = decode(input);
-    const certificate = parsed(parts);
+    const certificate = tryParse(parts);
     if (certificate === undefined) return 'rejected';
     const names = namesIn(certificate);
     const found = [...names.hosts, ...names.ids];
-    ensureSame('the names', expected(readable(certificate, parts)) ?? found, found);
+    ensureSame('the names', expectedNames(readableParts(certificate, parts)) ?? found, found);
     for (const id of ['node', 'quorate:node']) {
-      const stranger = findCertificateMismatch(id, { names, problem: null });
-      ensure((stranger === null) === found.includes(id), `${id} is taken for somebody else`);
-      ensure(stranger === null || stranger.detail.length < 500, 'the detail is short');
+      const mismatch = findCertificateMismatch(id, { names, problem: null });
+      ensure((mismatch === null) === found.includes(id), `${id} is taken for somebody else`);
+      ensure(mismatch === null || mismatch.detail.length < 500, 'the detail is short');
     }
     return found.length > 0 ? 'accepted' : 'rejected';
   },
@@ -51,7 +51,7 @@ function part(random: Random): Part {
   const id = random.oneIn(3) ? 'node' : random.name();
   switch (random.below(8)) {
     case 0:
-      return { tag: random.pick(TEXTS), value: encoder.encode(id) };
+      return { tag: random.pick(STRING_TAGS), value: encoder.encode(id) };
     case 1:
       return nested(random, encoder.encode(id));
     case 2:
@@ -72,19 +72,31 @@ function nested(random: Random, text: Uint8Array): Part {
     case 1:
       return { tag: REGISTERED_ID, value: text };
     case 2:
-      return { tag: DIRECTORY, value: sequence(commonName({ tag: random.pick(TEXTS), value: text })) };
+      return { tag: DIRECTORY, value: sequence(commonName({ tag: random.pick(STRING_TAGS), value: text })) };
     default: {
-      const value = der(0xa0, der(random.pick(TEXTS), text));
+      const value = der(0xa0, der(random.pick(STRING_TAGS), text));
       return { tag: OTHER, value: concatenate([objectId(random.pick(OTHER_KINDS)), value]) };
     }
   }
 }
 
 /** Strings that could be misparsed as several names, or as another type of name. */
-const ODD = [', DNS:node', '"', '\\', '\0', '\n', '\u00e9', ' ', ',', 'DNS:node', '", DNS:"node', 'URI:quorate:node'];
+const AMBIGUOUS_STRINGS = [
+  ', DNS:node',
+  '"',
+  '\\',
+  '\0',
+  '\n',
+  '\u00e9',
+  ' ',
+  ',',
+  'DNS:node',
+  '", DNS:"node',
+  'URI:quorate:node',
+];
 
 function oddPart(random: Random): Part {
-  const odd = encoder.encode(random.pick(ODD));
+  const odd = encoder.encode(random.pick(AMBIGUOUS_STRINGS));
   if (random.oneIn(4)) return nested(random, odd);
   const { tag, value } = part(random);
   const at = random.below(value.length + 1);
@@ -109,16 +121,16 @@ function decode(input: Uint8Array): Part[] {
 }
 
 /** The names that Node.js exposes. If any name is malformed, Node.js omits all alternative names or throws. */
-function readable(certificate: X509Certificate, parts: readonly Part[]): readonly Part[] {
+function readableParts(certificate: X509Certificate, parts: readonly Part[]): readonly Part[] {
   try {
-    return certificate.subjectAltName ? parts : parts.filter(({ tag }) => TEXTS.includes(tag));
+    return certificate.subjectAltName ? parts : parts.filter(({ tag }) => STRING_TAGS.includes(tag));
   } catch {
     return [];
   }
 }
 
 /** Builds and parses an unsigned certificate. */
-function parsed(parts: readonly Part[]): X509Certificate | undefined {
+function tryParse(parts: readonly Part[]): X509Certificate | undefined {
   try {
     return new X509Certificate(certificate(parts));
   } catch {
@@ -130,12 +142,12 @@ function parsed(parts: readonly Part[]): X509Certificate | undefined {
  * A reference implementation, based on the names that OpenSSL could read. Returns `null` if the common name applies,
  * because OpenSSL converts it from several character sets.
  */
-function expected(parts: readonly Part[]): string[] | null {
+function expectedNames(parts: readonly Part[]): string[] | null {
   const texts = parts.map(({ tag, value }) => ({ tag, text: Buffer.from(value).toString('latin1') }));
   const hosts = texts.filter(({ tag }) => tag === DNS).map(({ text }) => text.toLowerCase());
   const uris = texts.filter(({ tag, text }) => tag === URI && text.startsWith('quorate:'));
   if (hosts.length + uris.length > 0) return [...hosts, ...uris.map(({ text }) => text.slice('quorate:'.length))];
-  return texts.some(({ tag }) => TEXTS.includes(tag)) ? null : [];
+  return texts.some(({ tag }) => STRING_TAGS.includes(tag)) ? null : [];
 }
 
 function commonName({ tag, value }: Part): Uint8Array {
@@ -159,9 +171,9 @@ const SIGNATURE = der(0x03, Uint8Array.of(0), sequence(der(0x02, Uint8Array.of(1
  * become alternative names.
  */
 function certificate(parts: readonly Part[]): Uint8Array {
-  const texts = parts.filter(({ tag }) => TEXTS.includes(tag));
+  const texts = parts.filter(({ tag }) => STRING_TAGS.includes(tag));
   const commonNames = texts.map(commonName);
-  const others = parts.filter(({ tag }) => !TEXTS.includes(tag)).map(({ tag, value }) => der(tag, value));
+  const others = parts.filter(({ tag }) => !STRING_TAGS.includes(tag)).map(({ tag, value }) => der(tag, value));
   const alternativeNames = sequence(objectId('551d11'), der(0x04, sequence(...others)));
   const version3 = der(0xa0, der(0x02, Uint8Array.of(2)));
   const serial = der(0x02, Uint8Array.of(1));

@@ -12,7 +12,7 @@ import {
 import { canonicalIp } from '../../../../src/entries/id.js';
 import { concatenate } from '../mutate.js';
 import type { Random } from '../random.js';
-import { decoded, ensure, ensureSame, type Target } from '../target.js';
+import { tryDecode, ensure, ensureSame, type Target } from '../target.js';
 
 const SIGNATURE = Uint8Array.of(0x0d, 0x0a, 0x0d, 0x0a, 0x00, 0x0d, 0x0a, 0x51, 0x55, 0x49, 0x54, 0x0a);
 const MAX_PROXY_HEADER_BYTES = 16 + 65_535;
@@ -44,7 +44,7 @@ export const proxyHeader: Target = {
   valid: (random) =>
     concatenate([random.oneIn(2) ? version1(random) : version2(random), random.bytes(random.length(8))]),
   check(input) {
-    const result = decoded(() => parseProxyHeader(input));
+    const result = tryDecode(() => parseProxyHeader(input));
     if (result === undefined) return 'rejected';
     if (result.value === 'incomplete') {
       ensure(input.length < (input[0] === 0x50 ? 107 : MAX_PROXY_HEADER_BYTES), 'more is wanted than there can be');
@@ -95,7 +95,7 @@ export const rdpCookies: Target = {
     return concatenate([Uint8Array.of(3, 0, size >> 8, size & 255, size - 5, 0xe0, 0, 0, 0, 0, 0), data]);
   },
   check(input) {
-    const result = decoded(() => rdpCookie(input));
+    const result = tryDecode(() => rdpCookie(input));
     if (result === undefined) return 'rejected';
     if (result.value === 'incomplete') {
       ensure(input.length < MAX_RDP_BYTES, 'more is wanted than there can be');
@@ -169,7 +169,7 @@ export const proxyList: Target = {
   },
   check(input) {
     const text = latin1(input);
-    const result = decoded(() => trustedProxies([text]), 'invalid-option');
+    const result = tryDecode(() => trustedProxies([text]), 'invalid-option');
     if (result === undefined) return 'rejected';
     const [address, length] = text.split('/') as [string, string?];
     ensure(result.value(address), `${address} is not in ${text}`);

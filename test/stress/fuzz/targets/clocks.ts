@@ -11,14 +11,14 @@ import {
 } from '../../../../src/entries/clock.js';
 import { answerComparison, beginComparison, RangeSet } from '../../../../src/entries/merge/ranges.js';
 import type { Random } from '../random.js';
-import { decoded, ensure, ensureSame, sizeOf, type Target } from '../target.js';
+import { tryDecode, ensure, ensureSame, sizeOf, type Target } from '../target.js';
 
 /** Fuzzes encoded version vectors. */
 export const versionVector: Target = {
   name: 'version-vector',
   valid: (random) => encodeVector(Object.fromEntries(random.list(6, () => [random.name(), 1 + random.below(1000)]))),
   check(input) {
-    const result = decoded(() => decodeVector(input));
+    const result = tryDecode(() => decodeVector(input));
     if (result === undefined) return 'rejected';
     ensure(isVersionVector(result.value), 'what came out is not a vector');
     ensure(sizeOf(result.value) <= 3 * input.length, `${sizeOf(result.value)} came out of ${input.length} bytes`);
@@ -32,7 +32,7 @@ export const causalContext: Target = {
   name: 'causal-context',
   valid: (random) => encodeContext(anyContext(random)),
   check(input) {
-    const result = decoded(() => decodeContext(input));
+    const result = tryDecode(() => decodeContext(input));
     if (result === undefined) return 'rejected';
     ensure(isCausalContext(result.value), 'what came out is not a context');
     ensure(sizeOf(result.value) <= 4 * input.length + 20, `${sizeOf(result.value)} came out of ${input.length} bytes`);
@@ -66,7 +66,7 @@ export const rangeComparison: Target = {
     return message;
   },
   check(input) {
-    const result = decoded(() => answerComparison(ours, input, { maxBytes: 8192, maxKeys: 100 }));
+    const result = tryDecode(() => answerComparison(ours, input, { maxBytes: 8192, maxKeys: 100 }));
     if (result === undefined) return 'rejected';
     const { keys, reply } = result.value;
     ensure(keys.length <= 100 && new Set(keys).size === keys.length, `${keys.length} keys, or one twice`);

@@ -18,10 +18,10 @@ const WORDS = [
   ...['--', '-', '', '=', '--no-json', '--json=true', '-hx', '--__proto__', '__proto__', '--member=__proto__=1', '..'],
 ];
 /** A command that operates on files. */
-type Work = Exclude<Command, { type: 'help' | 'version' }>;
+type FileCommand = Exclude<Command, { type: 'help' | 'version' }>;
 
 /** A usage error must match this, so that the user knows which argument to fix. */
-const NAMED = /DIRECTORY|TARGET|BACKUP|--as-new-cluster|--member|command|[Oo]ption|argument|needs .+, found/;
+const NAMES_ARGUMENT = /DIRECTORY|TARGET|BACKUP|--as-new-cluster|--member|command|[Oo]ption|argument|needs .+, found/;
 /** A path under which no file can exist or be created. */
 const NOWHERE = '/dev/null/';
 
@@ -35,13 +35,13 @@ export const commandLine: Target = {
   generate: (random) => encode(mutateCall(random, call(random))),
   async check(input) {
     const args = decode(input);
-    const command = understood(args);
+    const command = tryParse(args);
     if (command === undefined) {
-      await ensureWrongCall(args);
+      await ensureUsageError(args);
       return 'rejected';
     }
     ensureComplete(command);
-    if (command.type !== 'help' && command.type !== 'version') await ensureFindsNothing(command);
+    if (command.type !== 'help' && command.type !== 'version') await ensureFailsCleanly(command);
     return 'accepted';
   },
 };
@@ -70,7 +70,7 @@ function decode(input: Uint8Array): string[] {
   return args.at(-1) === '' ? args.slice(0, -1) : args;
 }
 
-function understood(args: readonly string[]): Command | undefined {
+function tryParse(args: readonly string[]): Command | undefined {
   try {
     return parseCommand(args);
   } catch (error) {
@@ -92,7 +92,7 @@ async function run(args: readonly string[]): Promise<Outcome> {
 }
 
 /** Checks for one readable message on stderr and, with `--json`, one JSON line on stdout. */
-function ensureTold({ error, out }: Outcome, json: boolean): void {
+function ensureErrorOutput({ error, out }: Outcome, json: boolean): void {
   ensure(/^quorate: \S/.test(error) && error.endsWith('\n'), `it says ${JSON.stringify(error)}`);
   ensure(!/\n +at /.test(error), `a stack trace: ${error}`);
   if (!json) return ensure(out === '', 'nothing is on standard output');
@@ -101,11 +101,11 @@ function ensureTold({ error, out }: Outcome, json: boolean): void {
   ensure(line.ok === false && typeof line.code === 'string' && typeof line.message === 'string', `it tells ${out}`);
 }
 
-async function ensureWrongCall(args: readonly string[]): Promise<void> {
+async function ensureUsageError(args: readonly string[]): Promise<void> {
   const outcome = await run(args);
   ensure(outcome.code === 2, `a wrong call ends with exit code ${outcome.code}`);
-  ensureTold(outcome, args.includes('--json'));
-  ensure(NAMED.test(outcome.error), `it names no argument: ${outcome.error}`);
+  ensureErrorOutput(outcome, args.includes('--json'));
+  ensure(NAMES_ARGUMENT.test(outcome.error), `it names no argument: ${outcome.error}`);
   ensure(!/ (?:found|command|journal) (?:; see|\s)/.test(outcome.error), `it shows nothing: ${outcome.error}`);
 }
 
@@ -116,10 +116,10 @@ function ensureComplete(command: Command): void {
   if (command.type === 'restore') ensure(Object.keys(command.members).length > 0, 'there is a member');
 }
 
-function argumentsOf(command: Work, place: (path: string) => string): string[] {
+function argumentsOf(command: FileCommand, mapPath: (path: string) => string): string[] {
   const json = command.json ? ['--json'] : [];
   const journal = (...paths: readonly string[]): string[] => {
-    return [...json, ...options(command), '--', 'journal', command.type, ...paths.map(place)];
+    return [...json, ...options(command), '--', 'journal', command.type, ...paths.map(mapPath)];
   };
   if (command.type === 'check') return journal(command.directory);
   if (command.type === 'backup') return journal(command.directory, command.target);
@@ -133,8 +133,8 @@ function options(command: Command): string[] {
 }
 
 /** Runs the command on nonexistent paths, and checks that it fails with a proper error. */
-async function ensureFindsNothing(command: Work): Promise<void> {
+async function ensureFailsCleanly(command: FileCommand): Promise<void> {
   const outcome = await run(argumentsOf(command, (path) => NOWHERE + path.replaceAll(/[./]/g, '_')));
   ensure(outcome.code === 1 || outcome.code === 2, `it ends with exit code ${outcome.code}`);
-  ensureTold(outcome, command.json);
+  ensureErrorOutput(outcome, command.json);
 }

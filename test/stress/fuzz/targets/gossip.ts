@@ -12,7 +12,7 @@ import {
 import { encodePacket, parsePacket } from '../../../../src/io/transport/gossip/packet.js';
 import { isChannelName } from '../../../../src/io/transport/port.js';
 import type { Random } from '../random.js';
-import { decoded, ensure, ensureSame, type Target } from '../target.js';
+import { tryDecode, ensure, ensureSame, type Target } from '../target.js';
 
 /** Fuzzes the packets of the gossip transport. */
 export const gossipPacket: Target = {
@@ -45,7 +45,7 @@ export const membershipMessage: Target = {
   name: 'membership-message',
   valid: (random) => codec.encode(packMessage(anyMessage(random))),
   check(input) {
-    const value = decoded(() => codec.decode(input));
+    const value = tryDecode(() => codec.decode(input));
     const message = value && parseMessage(value.value);
     if (message === undefined) return 'rejected';
     ensureSame('parsed, packed, parsed', message, parseMessage(packMessage(message)));

@@ -11,7 +11,7 @@ import {
   type Hello,
 } from '../../../../src/io/transport/stream/hello.js';
 import type { Random } from '../random.js';
-import { decoded, ensure, ensureSame, isCount, isWellFormed, type Target } from '../target.js';
+import { tryDecode, ensure, ensureSame, isCount, isWellFormed, type Target } from '../target.js';
 import { mutateValue } from '../values.js';
 
 const codec = messagePackCodec();
@@ -25,7 +25,7 @@ export const handshake: Target = {
   check(input) {
     const verdict = new Handshake(SELF, null, () => null).receive(input);
     ensure(!(verdict instanceof Promise), 'there is nothing to wait for without a secret');
-    const result = decoded(() => parseHandshakeFrame(input));
+    const result = tryDecode(() => parseHandshakeFrame(input));
     if (result === undefined) {
       ensure(verdict.type === 'refused' && verdict.reason === 'malformed', 'a malformed frame is refused as such');
       return 'rejected';

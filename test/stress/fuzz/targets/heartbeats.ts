@@ -9,7 +9,7 @@ import {
 } from '../../../../src/entries/detector/heartbeats.js';
 import { formatGpid, parseGpid } from '../../../../src/entries/id.js';
 import type { Random } from '../random.js';
-import { decoded, ensure, ensureSame, sizeOf, type Target } from '../target.js';
+import { tryDecode, ensure, ensureSame, sizeOf, type Target } from '../target.js';
 import { mutateValue } from '../values.js';
 
 const codec = messagePackCodec();
@@ -25,13 +25,13 @@ export const heartbeats: Target = {
   valid: (random) => codec.encode(script(random)),
   generate: (random) => codec.encode(mutateValue(random, script(random))),
   check(input) {
-    const result = decoded(() => codec.decode(input));
+    const result = tryDecode(() => codec.decode(input));
     if (result === undefined || !Array.isArray(result.value)) return 'rejected';
     const run = new ForgedRun();
-    let taken = 0;
-    for (const step of result.value as readonly unknown[]) if (run.step(step)) taken++;
+    let accepted = 0;
+    for (const step of result.value as readonly unknown[]) if (run.step(step)) accepted++;
     run.finish();
-    return taken > 0 ? 'accepted' : 'rejected';
+    return accepted > 0 ? 'accepted' : 'rejected';
   },
 };
 
@@ -59,17 +59,17 @@ class ForgedRun {
   readonly #machine: HeartbeatMachine = create(OPTIONS, initialState(OPTIONS));
   #now = 0;
   #sequence = 0;
-  #said: string[] = [];
+  #honestEvents: string[] = [];
 
   constructor() {
     this.#input({ type: 'wake' });
-    this.#pass(1000);
+    this.#advance(1000);
   }
 
   /** Runs one step, and returns whether it was a valid message. */
   step(step: unknown): boolean {
     if (typeof step === 'number') {
-      this.#pass(Math.min(Math.abs(step), 3000) || 1);
+      this.#advance(Math.min(Math.abs(step), 3000) || 1);
       return false;
     }
     if (!Array.isArray(step)) return false;
@@ -84,17 +84,17 @@ class ForgedRun {
 
   /** Checks that the honest peer stays trusted, and that the forgers lose trust once they fall silent. */
   finish(): void {
-    ensureSame('what was said of the honest peer', ['trusted'], this.#said);
-    for (let second = 0; second < 60; second++) this.#pass(1000);
+    ensureSame('what was said of the honest peer', ['trusted'], this.#honestEvents);
+    for (let second = 0; second < 60; second++) this.#advance(1000);
     for (const { id, condition, run } of this.#machine.peers(this.#now)) {
       if (id !== 'honest') ensure(condition !== 'trusted', `${id} is trusted, silent as it is`);
       if (run !== null) ensureSame('a run that is known', run, formatGpid(parseGpid(run)));
     }
-    ensureSame('what was said of the honest peer', ['trusted'], this.#said);
+    ensureSame('what was said of the honest peer', ['trusted'], this.#honestEvents);
   }
 
   /** Advances time, with a heartbeat from the honest peer every second. */
-  #pass(ms: number): void {
+  #advance(ms: number): void {
     for (const end = this.#now + ms; this.#now < end;) {
       const beatAt = 1000 * (this.#sequence + 1);
       this.#now = Math.min(end, beatAt, Math.max(this.#machine.wakeAt, this.#now));
@@ -115,6 +115,6 @@ class ForgedRun {
     this.#machine.step(input, this.#now);
     for (let effects = this.#machine.take(); effects !== NOTHING; effects = this.#machine.take())
       for (const { output } of effects.outputs)
-        if ('peer' in output && output.peer === 'honest') this.#said.push(output.type);
+        if ('peer' in output && output.peer === 'honest') this.#honestEvents.push(output.type);
   }
 }

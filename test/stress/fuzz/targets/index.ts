@@ -26,7 +26,7 @@ import { secretHandshake } from './secret-handshake.js';
 import { sessionCookies } from './session-cookies.js';
 import { shardMap } from './shard-map.js';
 import { stream } from './stream.js';
-import { address, gpid, ip, messageId } from './texts.js';
+import { address, gpid, ip, messageId } from './identifiers.js';
 import { upgrade } from './upgrade.js';
 import { workerHello, workerPacket } from './worker-packet.js';
 

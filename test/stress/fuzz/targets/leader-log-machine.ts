@@ -7,7 +7,7 @@ import type { LeaderLogMachine } from '../../../../src/replication/consensus/lea
 import type { LeaderLogState } from '../../../../src/replication/consensus/leader-log/state.js';
 import { raftMessage } from '../raft-messages.js';
 import type { Random } from '../random.js';
-import { decoded, ensure, type Target } from '../target.js';
+import { tryDecode, ensure, type Target } from '../target.js';
 import { mutateValue } from '../values.js';
 import { zabMessage } from '../zab-messages.js';
 
@@ -24,19 +24,19 @@ interface Protocol {
 
 type Machine = LeaderLogMachine<unknown, LeaderLogCommand, LeaderLogOutput, LeaderLogState>;
 
-export const raftMachine = forged('raft-machine', {
+export const raftMachine = machineTarget('raft-machine', {
   message: raftMessage,
   parse: raft.parseMessage,
-  start: () => raft.create(OPTIONS, founded(raft.initialState(OPTIONS))),
+  start: () => raft.create(OPTIONS, bootstrap(raft.initialState(OPTIONS))),
 });
 
-export const zabMachine = forged('zab-machine', {
+export const zabMachine = machineTarget('zab-machine', {
   message: zabMessage,
   parse: zab.parseMessage,
-  start: () => zab.create(OPTIONS, founded(zab.initialState(OPTIONS))),
+  start: () => zab.create(OPTIONS, bootstrap(zab.initialState(OPTIONS))),
 });
 
-function founded<State extends LeaderLogState>(state: State): State {
+function bootstrap<State extends LeaderLogState>(state: State): State {
   raft.replay(state, { type: 'configuration', index: 1, term: 1, data: raft.configurationOf(VOTERS) });
   return state;
 }
@@ -45,18 +45,18 @@ function founded<State extends LeaderLogState>(state: State): State {
  * Fuzzes one server of a three-server cluster with forged messages. Each step is `[from, message]` or a delay in
  * milliseconds.
  */
-function forged(name: string, protocol: Protocol): Target {
+function machineTarget(name: string, protocol: Protocol): Target {
   return {
     name,
     valid: (random) => codec.encode(script(random, protocol)),
     generate: (random) => codec.encode(mutateValue(random, script(random, protocol))),
     check(input) {
-      const result = decoded(() => codec.decode(input));
+      const result = tryDecode(() => codec.decode(input));
       if (result === undefined || !Array.isArray(result.value)) return 'rejected';
       const run = new ForgedRun(protocol);
-      let taken = 0;
-      for (const step of result.value as readonly unknown[]) if (run.step(step)) taken++;
-      return taken > 0 ? 'accepted' : 'rejected';
+      let accepted = 0;
+      for (const step of result.value as readonly unknown[]) if (run.step(step)) accepted++;
+      return accepted > 0 ? 'accepted' : 'rejected';
     },
   };
 }

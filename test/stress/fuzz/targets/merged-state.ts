@@ -1,6 +1,6 @@
 import { counter, map, MergeState, register, set } from '../../../../src/entries/merge.js';
 import type { Random } from '../random.js';
-import { decoded, ensure, ensureSame, type Target } from '../target.js';
+import { tryDecode, ensure, ensureSame, type Target } from '../target.js';
 
 const shape = { tags: set<string | number>(), title: register<unknown>(), counts: map(counter()) };
 
@@ -32,7 +32,7 @@ export const mergedState: Target = {
   valid,
   check(input) {
     const state = stateOf('c', () => 0.5);
-    if (decoded(() => state.merge(input)) === undefined) return 'rejected';
+    if (tryDecode(() => state.merge(input)) === undefined) return 'rejected';
     const { data } = state;
     for (const key of data.counts.keys()) ensure(Number.isFinite(data.counts.get(key).value), 'a counter is a number');
     void [...data.tags, data.title.get()];

@@ -3,7 +3,7 @@ import type { Codec } from '../../../../src/entries/core.js';
 import { multiPaxosCodec } from '../../../../src/replication/paxos/multi-paxos/message-codec.js';
 import { parseMultiPaxosMessage } from '../../../../src/replication/paxos/multi-paxos/parse.js';
 import { multiPaxosMessage } from '../multi-paxos-messages.js';
-import { decoded, ensure, ensureSame, isWellFormed, type Target, type Verdict } from '../target.js';
+import { tryDecode, ensure, ensureSame, isWellFormed, type Target, type Verdict } from '../target.js';
 import { mutateValue } from '../values.js';
 
 const general = messagePackCodec();
@@ -25,7 +25,7 @@ export const multiPaxosMessageValue: Target = {
 };
 
 function check(codec: Codec, input: Uint8Array): Verdict {
-  const result = decoded(() => codec.decode(input));
+  const result = tryDecode(() => codec.decode(input));
   if (result === undefined) return 'rejected';
   // Entries share their ballot object, so the entry count is the measure of memory use.
   const { entries } = Object(result.value) as { entries?: unknown };

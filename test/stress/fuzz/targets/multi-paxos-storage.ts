@@ -9,7 +9,7 @@ import { anyBallot, anyEntry, anyMembership } from '../multi-paxos-messages.js';
 import { concatenate } from '../mutate.js';
 import type { Random } from '../random.js';
 import { checkSnapshot } from '../snapshots.js';
-import { decoded, ensure, ensureSame, isWellFormed, type Target } from '../target.js';
+import { tryDecode, ensure, ensureSame, isWellFormed, type Target } from '../target.js';
 
 /** Fuzzes Multi-Paxos journal records. The first input byte is the record's journal index. */
 export const multiPaxosRecord: Target = {
@@ -20,7 +20,7 @@ export const multiPaxosRecord: Target = {
   },
   check(input) {
     const stored: JournalRecord = { group: 'paxos', index: input[0] ?? 0, data: input.subarray(1) };
-    const result = decoded(() => decodeRecord(stored));
+    const result = tryDecode(() => decodeRecord(stored));
     if (result === undefined) return 'rejected';
     const again = encodeRecords('paxos', [result.value])[0]!;
     ensure(again.index === stored.index, `index ${stored.index} became ${again.index}`);

@@ -15,7 +15,7 @@ import {
 import { decodeRecord, encodeRecord } from '../../../../src/replication/paxos/single-decree/record-codec.js';
 import { anyBallot } from '../multi-paxos-messages.js';
 import type { Random } from '../random.js';
-import { decoded, ensure, ensureSame, isWellFormed, type Target } from '../target.js';
+import { tryDecode, ensure, ensureSame, isWellFormed, type Target } from '../target.js';
 import { mutateValue } from '../values.js';
 
 const codec = messagePackCodec();
@@ -26,7 +26,7 @@ export const paxosMessage: Target = {
   valid: (random) => codec.encode(anyMessage(random)),
   generate: (random) => codec.encode(mutateValue(random, anyMessage(random))),
   check(input) {
-    const result = decoded(() => codec.decode(input));
+    const result = tryDecode(() => codec.decode(input));
     const message = result && parsePaxosMessage(result.value);
     if (message === undefined) return 'rejected';
     ensureSame('parsed, parsed', message, parsePaxosMessage(message));
@@ -40,7 +40,7 @@ export const paxosRecord: Target = {
   name: 'paxos-record',
   valid: (random) => encodeRecord('paxos', anyRecord(random)).data,
   check(input) {
-    const result = decoded(() => decodeRecord({ group: 'paxos', index: 0, data: input }));
+    const result = tryDecode(() => decodeRecord({ group: 'paxos', index: 0, data: input }));
     if (result === undefined) return 'rejected';
     if (!isWellFormed(result.value)) return 'accepted';
     ensureSame('decoded, encoded, decoded', result.value, decodeRecord(encodeRecord('paxos', result.value)));
@@ -57,7 +57,7 @@ export const paxosMachine: Target = {
   valid: (random) => codec.encode(script(random)),
   generate: (random) => codec.encode(mutateValue(random, script(random))),
   check(input) {
-    const result = decoded(() => codec.decode(input));
+    const result = tryDecode(() => codec.decode(input));
     if (result === undefined || !Array.isArray(result.value)) return 'rejected';
     const run = new ForgedRun();
     let taken = 0;

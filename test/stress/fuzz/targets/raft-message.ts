@@ -5,7 +5,7 @@ import { parseMessage, raftCodec } from '../../../../src/entries/raft.js';
 import { parseMessage as parseZabMessage } from '../../../../src/entries/zab.js';
 import { primaryBackupMessage } from '../primary-backup-messages.js';
 import { raftMessage } from '../raft-messages.js';
-import { decoded, ensure, ensureSame, isWellFormed, sizeOf, type Target, type Verdict } from '../target.js';
+import { tryDecode, ensure, ensureSame, isWellFormed, sizeOf, type Target, type Verdict } from '../target.js';
 import { mutateValue } from '../values.js';
 import { zabMessage } from '../zab-messages.js';
 
@@ -44,7 +44,7 @@ export const primaryBackupMessageValue: Target = {
 };
 
 function check(codec: Codec, input: Uint8Array, parse: (value: unknown) => unknown = parseMessage): Verdict {
-  const result = decoded(() => codec.decode(input));
+  const result = tryDecode(() => codec.decode(input));
   if (result === undefined) return 'rejected';
   // The worst case: an empty command is 5 bytes, but decodes to an object with four fields.
   ensure(sizeOf(result.value) <= 40 * input.length + 200, `much came out of ${input.length} bytes`);

@@ -9,7 +9,7 @@ import { concatenate } from '../mutate.js';
 import { configuration } from '../raft-messages.js';
 import type { Random } from '../random.js';
 import { checkSnapshot } from '../snapshots.js';
-import { decoded, ensure, ensureSame, isCount, isWellFormed, type Target } from '../target.js';
+import { tryDecode, ensure, ensureSame, isCount, isWellFormed, type Target } from '../target.js';
 
 /** Fuzzes Raft journal records. The first input byte is the record's journal index. */
 export const raftRecord: Target = {
@@ -20,7 +20,7 @@ export const raftRecord: Target = {
   },
   check(input) {
     const stored: JournalRecord = { group: 'raft', index: input[0] ?? 0, data: input.subarray(1) };
-    const result = decoded(() => decodeRecord(stored));
+    const result = tryDecode(() => decodeRecord(stored));
     if (result === undefined) return 'rejected';
     const again = encodeRecord('raft', result.value);
     ensure(again.index === stored.index, `index ${stored.index} became ${again.index}`);

@@ -5,7 +5,7 @@ import {
   type RecordedEvent,
 } from '../../../../src/tools/testing/recorder/recording.js';
 import type { Random } from '../random.js';
-import { decoded, ensure, ensureSame, type Target } from '../target.js';
+import { tryDecode, ensure, ensureSame, type Target } from '../target.js';
 import { anyValue } from '../values.js';
 
 const encoder = new TextEncoder();
@@ -16,18 +16,18 @@ export const recording: Target = {
   name: 'recording',
   valid(random) {
     let at = 0;
-    const events = random.list(4, () => recorded(random, (at += random.below(9))));
+    const events = random.list(4, () => randomEvent(random, (at += random.below(9))));
     return encoder.encode(formatRecording({ node: random.name(), events, cut: random.oneIn(4) }));
   },
   check(input) {
-    const result = decoded(() => parseRecording(decoder.decode(input)));
+    const result = tryDecode(() => parseRecording(decoder.decode(input)));
     if (result === undefined) return 'rejected';
     ensureSame('parsed, formatted, parsed', result.value, parseRecording(formatRecording(result.value)));
     return 'accepted';
   },
 };
 
-function recorded(random: Random, at: number): RecordedEvent {
+function randomEvent(random: Random, at: number): RecordedEvent {
   const [channel, peer] = ['c', random.name()];
   if (random.oneIn(4)) return { type: 'peer', at, channel, peer, up: random.oneIn(2) };
   const message = anyValue(random, 2);
@@ -40,7 +40,7 @@ export const history: Target = {
   name: 'history',
   valid: (random) => encoder.encode(lines(random).join('\n')),
   check(input) {
-    const result = decoded(() => parseKeyValueHistory(decoder.decode(input).split('\n')));
+    const result = tryDecode(() => parseKeyValueHistory(decoder.decode(input).split('\n')));
     if (result === undefined) return 'rejected';
     let before = -Infinity;
     for (const { calledAt, returnedAt, outcome } of result.value) {

@@ -13,7 +13,7 @@ import {
 import { decodeRecord, encodeRecords } from '../../../../src/replication/paxos/register/journal.js';
 import type { Random } from '../random.js';
 import { registerMessage, registerRecord } from '../register-messages.js';
-import { decoded, ensure, ensureSame, type Target } from '../target.js';
+import { tryDecode, ensure, ensureSame, type Target } from '../target.js';
 import { mutateValue } from '../values.js';
 
 const codec = messagePackCodec();
@@ -24,7 +24,7 @@ export const registerMessageValue: Target = {
   valid: (random) => codec.encode(registerMessage(random)),
   generate: (random) => codec.encode(mutateValue(random, registerMessage(random))),
   check(input) {
-    const result = decoded(() => codec.decode(input));
+    const result = tryDecode(() => codec.decode(input));
     const message = result && parseRegisterMessage(result.value);
     if (message === undefined) return 'rejected';
     ensureSame('parsed, parsed', message, parseRegisterMessage(message));
@@ -39,7 +39,7 @@ export const registerRecordBytes: Target = {
   valid: (random) => codec.encode(registerRecord(random)),
   generate: (random) => codec.encode(mutateValue(random, registerRecord(random))),
   check(input) {
-    const result = decoded(() => decodeRecord(input));
+    const result = tryDecode(() => decodeRecord(input));
     if (result === undefined) return 'rejected';
     const [again] = encodeRecords('registers', [result.value]);
     ensureSame('decoded, encoded, decoded', result.value, decodeRecord(again!.data));
@@ -65,13 +65,13 @@ export const registerMachine: Target = {
   valid: (random) => codec.encode(script(random)),
   generate: (random) => codec.encode(mutateValue(random, script(random))),
   check(input) {
-    const result = decoded(() => codec.decode(input));
+    const result = tryDecode(() => codec.decode(input));
     if (result === undefined || !Array.isArray(result.value)) return 'rejected';
     const [isBlank, ...steps] = result.value as readonly unknown[];
     const run = new ForgedRun(isBlank === true);
-    let taken = 0;
-    for (const step of steps) if (run.step(step)) taken++;
-    return taken > 0 ? 'accepted' : 'rejected';
+    let accepted = 0;
+    for (const step of steps) if (run.step(step)) accepted++;
+    return accepted > 0 ? 'accepted' : 'rejected';
   },
 };
 
@@ -90,7 +90,7 @@ class ForgedRun {
   readonly #machine: RegisterMachine;
   #now = 0;
   #written = 0;
-  #asked = 0;
+  #changeCount = 0;
 
   constructor(isBlank: boolean) {
     const state = initialRegisterState(OPTIONS);
@@ -107,7 +107,7 @@ class ForgedRun {
       return false;
     }
     if (typeof step === 'string') {
-      const id = ++this.#asked;
+      const id = ++this.#changeCount;
       const key = step.slice(0, 1) || 'k';
       this.#input({ type: 'command', command: { type: 'change', id, key, name: 'add', argument: 1, once: null } });
       return false;
@@ -138,7 +138,7 @@ class ForgedRun {
     const keys = Object.keys(registers);
     ensure(keys.length === registerCount, `${registerCount} registers are counted, of ${keys.length}`);
     ensure(registerCount <= MEMBERS.length * MAX_REGISTERS, `there are ${registerCount} registers`);
-    ensure(pending >= 0 && pending <= this.#asked + registerCount, `${pending} changes are pending`);
+    ensure(pending >= 0 && pending <= this.#changeCount + registerCount, `${pending} changes are pending`);
     for (const key of keys) {
       const { promised, accepted } = registers[key]!;
       ensure(compareBallots(accepted, promised) <= 0, `${key} has accepted more than it promised`);

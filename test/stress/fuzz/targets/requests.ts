@@ -4,7 +4,7 @@ import { openRequests } from '../../../../src/entries/host.js';
 import { VirtualClock } from '../../../../src/entries/testing.js';
 import { parseEnvelope, type Envelope } from '../../../../src/io/requests/request-envelope.js';
 import type { Random } from '../random.js';
-import { decoded, ensure, ensureSame, isCount, type Target } from '../target.js';
+import { tryDecode, ensure, ensureSame, isCount, type Target } from '../target.js';
 import { anyValue, mutateValue } from '../values.js';
 
 const codec = messagePackCodec();
@@ -29,7 +29,7 @@ export const requests: Target = {
       ),
     ),
   async check(input) {
-    const result = decoded(() => codec.decode(input));
+    const result = tryDecode(() => codec.decode(input));
     if (result === undefined || !Array.isArray(result.value)) return 'rejected';
     const messages = result.value as readonly unknown[];
     const good = messages.map((message) => ensureEnvelope(message)).filter((one) => one);

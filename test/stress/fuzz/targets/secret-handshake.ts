@@ -15,10 +15,10 @@ const REASONS = ['malformed', 'refused-by-peer', 'version', 'cluster', 'own-id',
 /** The actions of a man in the middle. */
 const KINDS = ['pass', 'damage', 'repeat', 'repeat of another connection', 'make up'] as const;
 /** A flag for a step that does not wait for the receiver to compute its response. */
-const HASTY = 0x80;
+const NO_WAIT = 0x80;
 
 /** The steps of a complete handshake: 0 delivers the next frame to the acceptor, and 1 to the dialer. */
-const WHOLE = [0, 1, 1, 0, 1];
+const FULL_HANDSHAKE = [0, 1, 1, 0, 1];
 
 /**
  * Fuzzes a shared-secret handshake with a man in the middle who lacks the secret. It forwards, corrupts and fabricates
@@ -27,9 +27,9 @@ const WHOLE = [0, 1, 1, 0, 1];
  */
 export const secretHandshake: Target = {
   name: 'secret-handshake',
-  valid: (random) => concatenate([secretsOf(random), ...WHOLE.map((to) => Uint8Array.of(to, random.byte()))]),
+  valid: (random) => concatenate([secretsOf(random), ...FULL_HANDSHAKE.map((to) => Uint8Array.of(to, random.byte()))]),
   generate(random) {
-    const steps: Uint8Array[] = WHOLE.map((to) => Uint8Array.of(to, random.byte()));
+    const steps: Uint8Array[] = FULL_HANDSHAKE.map((to) => Uint8Array.of(to, random.byte()));
     for (let left = 1 + random.below(3); left > 0; left--)
       steps.splice(random.below(steps.length + 1), 0, step(random));
     return concatenate([secretsOf(random), ...steps]);
@@ -38,7 +38,7 @@ export const secretHandshake: Target = {
     const wire = new Wire(input[0] ?? 0);
     for (let at = 1; at < input.length;) at = await wire.step(input, at);
     await wire.settled();
-    wire.ensureOpenIfNothingHappened();
+    wire.ensureOpenIfUntampered();
     return wire.sides.every(({ state }) => state === 'open') ? 'accepted' : 'rejected';
   },
 };
@@ -50,15 +50,15 @@ function secretsOf(random: Random): Uint8Array {
 
 function step(random: Random): Uint8Array {
   const kind = random.below(KINDS.length);
-  const head = Uint8Array.of((random.oneIn(3) ? HASTY : 0) + kind * 2 + random.below(2), random.below(64));
+  const head = Uint8Array.of((random.oneIn(3) ? NO_WAIT : 0) + kind * 2 + random.below(2), random.below(64));
   return kind === KINDS.indexOf('make up') ? concatenate([head, random.bytes(head[1]!)]) : head;
 }
 
 /** A connection whose frame delivery is controlled by the input's steps. */
 class Wire {
   readonly sides: readonly [acceptor: Side, dialer: Side];
-  #touched = false;
-  readonly #underWay: Promise<void>[] = [];
+  #tampered = false;
+  readonly #pending: Promise<void>[] = [];
 
   constructor(secrets: number) {
     const [acceptor, dialer] = [secrets % SECRETS.length, Math.floor(secrets / SECRETS.length) % SECRETS.length];
@@ -73,21 +73,21 @@ class Wire {
     const end = start + 2 + (kind === 'make up' ? at : 0);
     const [side, other] = head % 2 === 0 ? this.sides : ([this.sides[1], this.sides[0]] as const);
     const body = kind === 'make up' ? input.slice(start + 2, end) : await this.#find(kind, at, side, other);
-    if (kind !== 'pass') this.#touched = true;
+    if (kind !== 'pass') this.#tampered = true;
     const computed = body === undefined ? undefined : side.receive(body, other);
-    if (head >= HASTY && computed !== undefined) this.#underWay.push(computed);
+    if (head >= NO_WAIT && computed !== undefined) this.#pending.push(computed);
     else await computed;
     return end;
   }
 
   async settled(): Promise<void> {
-    await Promise.all(this.#underWay);
+    await Promise.all(this.#pending);
   }
 
   /** Checks that an untampered handshake succeeds if the secrets are compatible, and is refused otherwise. */
-  ensureOpenIfNothingHappened(): void {
+  ensureOpenIfUntampered(): void {
     const [a, b] = this.sides;
-    if (this.#touched || a.taken < b.said.length || b.taken < a.said.length) return;
+    if (this.#tampered || a.taken < b.said.length || b.taken < a.said.length) return;
     const fits = a.secrets.includes(b.secrets[0]!) && b.secrets.includes(a.secrets[0]!);
     const states = `${a.state} and ${b.state}`;
     if (fits) ensure(states === 'open and open', `an untouched handshake ends ${states}`);
@@ -95,7 +95,7 @@ class Wire {
   }
 
   async #find(kind: string, at: number, side: Side, other: Side): Promise<Uint8Array | undefined> {
-    if (kind === 'repeat of another connection') return (await recorded())[at % WHOLE.length];
+    if (kind === 'repeat of another connection') return (await earlierFrames())[at % FULL_HANDSHAKE.length];
     if (kind === 'repeat') return this.sides.flatMap(({ said }) => said)[at % 8];
     const body = other.said[side.taken];
     if (body === undefined) return undefined;
@@ -110,13 +110,13 @@ class Wire {
 let recording: Promise<Uint8Array[]> | null = null;
 
 /** The frames of an earlier handshake between the same nodes, using the first secret. */
-function recorded(): Promise<Uint8Array[]> {
+function earlierFrames(): Promise<Uint8Array[]> {
   return (recording ??= record());
 }
 
 async function record(): Promise<Uint8Array[]> {
   const wire = new Wire(0);
-  for (const to of WHOLE) await wire.step(Uint8Array.of(to, 0), 0);
+  for (const to of FULL_HANDSHAKE) await wire.step(Uint8Array.of(to, 0), 0);
   const [acceptor, dialer] = wire.sides;
   return [...dialer.said, ...acceptor.said];
 }
@@ -145,11 +145,11 @@ class Side {
     if (this.state !== 'waiting') return;
     this.heard.push(body);
     const verdict = this.handshake.receive(body);
-    if (verdict instanceof Promise) return verdict.then((later) => this.#carryOut(later, other));
-    this.#carryOut(verdict, other);
+    if (verdict instanceof Promise) return verdict.then((later) => this.#apply(later, other));
+    this.#apply(verdict, other);
   }
 
-  #carryOut(verdict: Verdict, other: Side): void {
+  #apply(verdict: Verdict, other: Side): void {
     if (this.state !== 'waiting') return;
     if (verdict.type === 'continue') {
       this.said.push(...verdict.send);
@@ -177,9 +177,9 @@ function ensureProven(side: Side, other: Side): void {
     'the hellos are as they were said',
   );
   ensure(side.heard.length > 1 && other.said.length > 1, 'who is accepted has said a proof');
-  const [heard, said] = [side.heard[1]!, other.said[1]!].map(parseHandshakeFrame);
+  const [receivedProof, sentProof] = [side.heard[1]!, other.said[1]!].map(parseHandshakeFrame);
   ensure(
-    heard?.type === 'proof' && said?.type === 'proof' && isSame(heard.proof, said.proof),
+    receivedProof?.type === 'proof' && sentProof?.type === 'proof' && isSame(receivedProof.proof, sentProof.proof),
     "the proof is the other side's",
   );
 }

@@ -49,9 +49,9 @@ export const sessionCookies: Target = {
         ensure((forward ?? '').length <= text.length, 'more is passed on than came');
         if (mode === 'insert') ensure(!/(^|;)\s*S\s*=/.test(forward ?? ''), 'the cookie is passed on');
         if (mode === 'rewrite') ensureSame('what is passed on', text, forward);
-        const given = respond([text]);
-        if (mode !== 'insert') ensure(given.length === 1, 'a field is lost, or added');
-        const back = given.find((field) => /^\s*S\s*=/.test(field))?.split(';')[0];
+        const setCookies = respond([text]);
+        if (mode !== 'insert') ensure(setCookies.length === 1, 'a field is lost, or added');
+        const back = setCookies.find((field) => /^\s*S\s*=/.test(field))?.split(';')[0];
         if (back !== undefined)
           ensureSame('back at the same node', lease.node, sessions.pick(undefined, back).lease.node);
       }

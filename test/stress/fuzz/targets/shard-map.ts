@@ -1,7 +1,7 @@
 import type { Key } from '../../../../src/entries/hashing.js';
 import { newerMap, ShardMap, type Shard } from '../../../../src/entries/hashing/sharding.js';
 import type { Random } from '../random.js';
-import { decoded, ensure, ensureSame, sizeOf, type Target } from '../target.js';
+import { tryDecode, ensure, ensureSame, sizeOf, type Target } from '../target.js';
 import { decodeValue, encodeValue, mutateOften } from '../values.js';
 
 const ALPHABET = ['a', 'b', 'z', '~', ' ', '\u00e9', '\uffee', '\u{1f600}'];
@@ -16,32 +16,32 @@ export const shardMap: Target = {
   valid: (random) => encodeValue(random, anyMap(random).toJSON()),
   generate: (random) => encodeValue(random, mutateOften(random, anyMap(random).toJSON())),
   check(input) {
-    const given = decodeValue(input);
-    const result = given && decoded(() => ShardMap.from(given.value));
+    const decodedInput = decodeValue(input);
+    const result = decodedInput && tryDecode(() => ShardMap.from(decodedInput.value));
     if (result === undefined) return 'rejected';
     const map = result.value;
     const json = map.toJSON();
-    const places = map.shards.reduce((sum, { nodes }) => sum + 1 + nodes.length, 0);
-    ensure(places <= input.length, `${places} shards and replicas came out of ${input.length} bytes`);
+    const itemCount = map.shards.reduce((sum, { nodes }) => sum + 1 + nodes.length, 0);
+    ensure(itemCount <= input.length, `${itemCount} shards and replicas came out of ${input.length} bytes`);
     ensure(sizeOf(json) <= 3 * input.length + 200, `${sizeOf(json)} came out of ${input.length} bytes`);
 
     const back = ShardMap.from(JSON.parse(JSON.stringify(map)));
     ensureSame('as JSON and back', JSON.stringify(json), JSON.stringify(back));
     ensureSame('as JSON and back, its shards', map.shards, back.shards);
     ensure(map.hasSameShards(back) && newerMap(map, back) === map, 'a map is another one than itself');
-    ensureWhole(map);
+    ensureConsistent(map);
     const starts = map.shards.slice(0, 8).map(({ range }) => range?.start ?? '');
     for (const key of ['key', '\ud800', '\u{10ffff}', input.slice(0, 40), input.slice(-3), ...starts]) {
-      ensureHolds(map, map.locate(key), key);
+      ensureContains(map, map.locate(key), key);
       ensure(back.locate(key).id === map.locate(key).id, 'a key is in another shard of a copy');
     }
-    ensureGoesOn(map);
+    ensureChangeable(map);
     return 'accepted';
   },
 };
 
 /** Checks that each shard's replicas are on distinct nodes, and that the ranges cover all keys without gaps. */
-function ensureWhole({ by, shards }: ShardMap): void {
+function ensureConsistent({ by, shards }: ShardMap): void {
   for (const [i, { nodes, range }] of shards.entries()) {
     ensure(new Set(nodes).size === nodes.length, `two replicas are on one node of ${nodes.join()}`);
     ensure((range === null) === (by === 'hash'), `a range by ${by}`);
@@ -53,7 +53,7 @@ function ensureWhole({ by, shards }: ShardMap): void {
   }
 }
 
-function ensureHolds(map: ShardMap, shard: Shard, key: Key): void {
+function ensureContains(map: ShardMap, shard: Shard, key: Key): void {
   ensure(map.shards.includes(shard) && map.shard(shard.id) === shard, `shard ${shard.id} is none of the map`);
   if (shard.range === null) return;
   const { start, end } = shard.range;
@@ -66,7 +66,7 @@ function ensureHolds(map: ShardMap, shard: Shard, key: Key): void {
 }
 
 /** Checks that changing the map yields a valid map, unless its counters are already at the maximum. */
-function ensureGoesOn(map: ShardMap): void {
+function ensureChangeable(map: ShardMap): void {
   const last = map.shards.at(-1)!;
   const json = map.toJSON();
   if (map.epoch === MAX_NUMBER || (json.by === 'range' && json.nextId === MAX_NUMBER)) return;
@@ -84,7 +84,7 @@ function anyMap(random: Random): ShardMap {
   const names = [...new Set(random.list(6, () => random.name(1024)))];
   const some = (): string[] => names.filter(() => random.oneIn(2));
   let map = (random.oneIn(2) ? byHash(random) : byRange(random)).assignEach(some);
-  for (let changes = random.below(4); changes > 0; changes--) map = changed(random, map, some);
+  for (let changes = random.below(4); changes > 0; changes--) map = randomChange(random, map, some);
   return map;
 }
 
@@ -102,7 +102,7 @@ function splitKey(random: Random): string {
   return random.pick(ALPHABET) + random.list(4, () => random.pick(ALPHABET)).join('');
 }
 
-function changed(random: Random, map: ShardMap, some: () => string[]): ShardMap {
+function randomChange(random: Random, map: ShardMap, some: () => string[]): ShardMap {
   const { id, range } = random.pick(map.shards);
   const at = splitKey(random);
   if (range === null || random.oneIn(3)) return map.assign(id, some());

@@ -28,16 +28,16 @@ export const stream: Target = {
   name: 'stream',
   valid: (random) => concatenate([random.bytes(1), ...random.list(6, () => part(random))]),
   async check(input) {
-    const pieceBytes = 1 + (input[0] ?? 0);
-    const node = new Listening();
+    const chunkBytes = 1 + (input[0] ?? 0);
+    const node = new ListeningNode();
     const good = node.accept();
     good.feed(hello('good'));
     const bad = node.accept();
-    if (pieceBytes % 2 === 1) bad.feed(hello('x'));
-    for (let at = 1; at < input.length; at += pieceBytes) bad.feed(input.slice(at, at + pieceBytes));
+    if (chunkBytes % 2 === 1) bad.feed(hello('x'));
+    for (let at = 1; at < input.length; at += chunkBytes) bad.feed(input.slice(at, at + chunkBytes));
     good.feed(concatenate([name(7, 'c'), frame(7, codec.encode('still here'))]));
     ensure(!good.over, 'another connection is over');
-    ensureSame('what another peer sent', ['still here'], node.heardFrom('good'));
+    ensureSame('what another peer sent', ['still here'], node.receivedFrom('good'));
     const { refused } = node.transport.status();
     ensure(
       Object.keys(refused).every((reason) => REASONS.includes(reason)),
@@ -89,10 +89,10 @@ function frame(channel: number, body: Uint8Array): Uint8Array {
 }
 
 /** A listening node whose streams are fed by the test. */
-class Listening implements StreamConnector {
+class ListeningNode implements StreamConnector {
   readonly address = 'here';
   readonly transport: StreamNode;
-  readonly #heard: { readonly from: string; readonly message: unknown }[] = [];
+  readonly #received: { readonly from: string; readonly message: unknown }[] = [];
   #accepted: (stream: ByteStream) => void = () => {};
 
   constructor() {
@@ -101,17 +101,17 @@ class Listening implements StreamConnector {
       checkStreamOptions(options, (_option, address) => String(address)),
       this,
     );
-    this.transport.channel('c').listen({ message: (from, message) => this.#heard.push({ from, message }) });
+    this.transport.channel('c').listen({ message: (from, message) => this.#received.push({ from, message }) });
     this.transport.channel('silent');
   }
 
-  heardFrom(id: string): unknown[] {
-    return this.#heard.filter(({ from }) => from === id).map(({ message }) => message);
+  receivedFrom(id: string): unknown[] {
+    return this.#received.filter(({ from }) => from === id).map(({ message }) => message);
   }
 
   /** Simulates an incoming connection. */
-  accept(): FedStream {
-    const fed = new FedStream();
+  accept(): FakeStream {
+    const fed = new FakeStream();
     this.#accepted(fed);
     return fed;
   }
@@ -131,7 +131,7 @@ class Listening implements StreamConnector {
   async close(): Promise<void> {}
 }
 
-class FedStream implements ByteStream {
+class FakeStream implements ByteStream {
   readonly remote = 'somewhere:1';
   readonly host = 'somewhere';
   readonly certificate = null;

@@ -4,7 +4,7 @@ import type { ByteStream, StreamRefusal } from '../../../../src/io/transport/str
 import { Acceptor } from '../../../../src/io/transport/websocket/node/acceptor.js';
 import { loadWs } from '../../../../src/io/transport/websocket/node/load-ws.js';
 import { checkWebSocketOptions } from '../../../../src/io/transport/websocket/node/options.js';
-import { FedSocket } from '../fed-socket.js';
+import { FakeHttpSocket } from '../fake-socket.js';
 import { concatenate } from '../mutate.js';
 import type { Random } from '../random.js';
 import { ensure, type Target } from '../target.js';
@@ -14,7 +14,7 @@ const ORIGINS = ['https://app.example', 'http://localhost:8080'];
 const REASONS = ['malformed', 'origin', 'tls'];
 const ANSWERS = /^HTTP\/1\.1 (?:101|400|403|404|417|426|100 Continue\r\n\r\nHTTP\/1\.1 426) /;
 /** The status with which the shared server answers requests that are not WebSocket upgrades. */
-const NOT_OURS = 501;
+const APP_STATUS = 501;
 
 /**
  * Fuzzes the bytes that a WebSocket server receives before the upgrade. In the first input byte, the lowest bit selects
@@ -25,21 +25,21 @@ export const upgrade: Target = {
   valid: (random) => concatenate([random.bytes(1), Buffer.from(request(random), 'latin1')]),
   generate: (random) => concatenate([random.bytes(1), Buffer.from(oddRequest(random), 'latin1')]),
   async check(input) {
-    const alone = (input[0] ?? 0) % 2 === 0;
-    const arrival = new Arrival(await (alone ? serverAlone() : serverBesides()));
-    const pieceBytes = (input[0] ?? 0) >> 1 || input.length;
-    for (let at = 1; at < input.length; at += pieceBytes) arrival.feed(input.subarray(at, at + pieceBytes));
+    const dedicated = (input[0] ?? 0) % 2 === 0;
+    const arrival = new FakeConnection(await (dedicated ? dedicatedServer() : sharedServer()));
+    const chunkBytes = (input[0] ?? 0) >> 1 || input.length;
+    for (let at = 1; at < input.length; at += chunkBytes) arrival.feed(input.subarray(at, at + chunkBytes));
     const answer = await arrival.end();
     const open = answer.startsWith('HTTP/1.1 101 ');
     if (open) ensure(mayUpgrade(Buffer.from(input).toString('latin1', 1)), 'it upgrades what it must not');
-    if (alone) ensure(answer === '' || ANSWERS.test(answer), `it answers ${JSON.stringify(answer.slice(0, 100))}`);
+    if (dedicated) ensure(answer === '' || ANSWERS.test(answer), `it answers ${JSON.stringify(answer.slice(0, 100))}`);
     return open ? 'accepted' : 'rejected';
   },
 };
 
 const KEY = 'Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==';
 const HEADERS = ['Host: a:1', 'Connection: Upgrade', 'Upgrade: websocket', 'Sec-WebSocket-Version: 13', KEY];
-const MORE = [
+const EXTRA_HEADERS = [
   ...['https://app.example', 'http://localhost:8080', 'https://evil.example', 'null', ''].map(
     (from) => `Origin: ${from}`,
   ),
@@ -62,7 +62,7 @@ function request(random: Random): string {
 function oddRequest(random: Random): string {
   const headers = [...HEADERS];
   for (let left = random.below(4); left > 0; left--) {
-    headers.splice(random.below(headers.length + 1), random.oneIn(3) ? 1 : 0, random.pick(MORE));
+    headers.splice(random.below(headers.length + 1), random.oneIn(3) ? 1 : 0, random.pick(EXTRA_HEADERS));
   }
   const line = random.oneIn(3) ? random.pick(ODD_LINES) : random.pick(LINES);
   const whole = [line, ...headers, '', ''].join('\r\n');
@@ -83,19 +83,19 @@ function mayUpgrade(text: string): boolean {
 }
 
 /** An HTTP server, and the callback for its accepted streams. */
-interface Listening {
+interface Listener {
   readonly server: Server;
   accept: (stream: ByteStream) => void;
 }
 
 /** One fake connection to a server. Counts the accepted and closed streams. */
-class Arrival {
+class FakeConnection {
   static #count = 0;
-  readonly #socket = new FedSocket(Arrival.#count++ % 65_536);
+  readonly #socket = new FakeHttpSocket(FakeConnection.#count++ % 65_536);
   #streams = 0;
   #closed = 0;
 
-  constructor(listening: Listening) {
+  constructor(listening: Listener) {
     listening.accept = (stream) => this.#begin(stream);
     listening.server.emit('connection', this.#socket);
   }
@@ -138,26 +138,26 @@ function ensureRefusal(refusal: StreamRefusal | undefined): void {
   ensure(refusal.detail !== '' && refusal.detail.length < 1000, `the detail has ${refusal.detail.length} characters`);
 }
 
-let alone: Promise<Listening> | null = null;
-let besides: Promise<Listening> | null = null;
+let dedicated: Promise<Listener> | null = null;
+let shared: Promise<Listener> | null = null;
 
 /** An HTTP server that the transport creates itself. */
-function serverAlone(): Promise<Listening> {
-  return (alone ??= open({ host: '127.0.0.1', port: 0, path: PATH }));
+function dedicatedServer(): Promise<Listener> {
+  return (dedicated ??= open({ host: '127.0.0.1', port: 0, path: PATH }));
 }
 
 /** An application's HTTP server, shared with the transport. */
-function serverBesides(): Promise<Listening> {
-  const server = createServer((_request, response) => void response.writeHead(NOT_OURS).end());
-  return (besides ??= open({ server, path: PATH }, server));
+function sharedServer(): Promise<Listener> {
+  const server = createServer((_request, response) => void response.writeHead(APP_STATUS).end());
+  return (shared ??= open({ server, path: PATH }, server));
 }
 
-type Place = NonNullable<Parameters<typeof checkWebSocketOptions>[0]['listen']>;
+type ListenOption = NonNullable<Parameters<typeof checkWebSocketOptions>[0]['listen']>;
 
-async function open(listen: Place, server?: Server): Promise<Listening> {
+async function open(listen: ListenOption, server?: Server): Promise<Listener> {
   const options = checkWebSocketOptions({ id: 'a', cluster: 'test', listen, origins: ORIGINS });
   const acceptor = (await Acceptor.open(options, await loadWs()))!;
-  const listening: Listening = { server: server ?? (await serverOf(acceptor)), accept: (stream) => stream.destroy() };
+  const listening: Listener = { server: server ?? (await serverOf(acceptor)), accept: (stream) => stream.destroy() };
   acceptor.listen(
     (stream) => listening.accept(stream),
     () => {},
@@ -170,9 +170,9 @@ async function open(listen: Place, server?: Server): Promise<Listening> {
  */
 async function serverOf({ address }: Acceptor): Promise<Server> {
   const server = await new Promise<Server>((resolve, reject) => {
-    const started = (told: unknown): void => {
+    const started = (event: unknown): void => {
       unsubscribe('http.server.request.start', started);
-      resolve((told as { readonly server: Server }).server);
+      resolve((event as { readonly server: Server }).server);
     };
     subscribe('http.server.request.start', started);
     get(address!.replace('ws:', 'http:'), { agent: false }).once('error', reject).end();

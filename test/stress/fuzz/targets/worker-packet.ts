@@ -3,7 +3,7 @@ import { isNodeId } from '../../../../src/entries/core.js';
 import { encodeHello, parseHello, type Hello } from '../../../../src/io/transport/worker/hello.js';
 import { PacketReader, PacketWriter } from '../../../../src/io/transport/worker/packet.js';
 import type { Random } from '../random.js';
-import { decoded, ensure, ensureSame, isCount, isWellFormed, type Target } from '../target.js';
+import { tryDecode, ensure, ensureSame, isCount, isWellFormed, type Target } from '../target.js';
 import { mutateValue } from '../values.js';
 
 const codec = messagePackCodec();
@@ -18,7 +18,7 @@ export const workerPacket: Target = {
     return writer.take(random.below(2 ** 32));
   },
   check(input) {
-    const result = decoded(() => readAll(input));
+    const result = tryDecode(() => readAll(input));
     if (result === undefined) return 'rejected';
     const { taken, messages } = result.value;
     const writer = new PacketWriter();
@@ -43,7 +43,7 @@ export const workerHello: Target = {
   valid: (random) => encodeHello(hello(random)),
   generate: (random) => codec.encode(mutateValue(random, hello(random))),
   check(input) {
-    const result = decoded(() => parseHello(input));
+    const result = tryDecode(() => parseHello(input));
     if (result === undefined) return 'rejected';
     const { version, cluster, id, to, maxMessageBytes } = result.value;
     ensure(isNodeId(id) && isNodeId(to) && cluster.length > 0, 'names are valid');

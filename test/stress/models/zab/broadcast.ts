@@ -6,7 +6,16 @@ import type { LeaderLogCommand } from '../../../../src/replication/consensus/lea
 import type { Entry } from '../../../../src/replication/consensus/leader-log/entry.js';
 import { newElection } from '../../../../src/replication/zab/state.js';
 import { applyAtOnce, describe, FIRST_TERM, normalize, renumber, serverIds, sortById } from '../leader-log.js';
-import { ARMED, founded, server, type Bug, type ModelOf, type Server, type StateOf, type Timed } from './harness.js';
+import {
+  ARMED,
+  bootstrapState,
+  createServer,
+  type Bug,
+  type ModelOf,
+  type Server,
+  type StateOf,
+  type TimedZabState,
+} from './harness.js';
 import {
   invariants,
   withSequence,
@@ -38,7 +47,7 @@ export interface ZabModelOptions {
 }
 
 /** A server's state plus its host's. A crash loses the delivered updates and the primary session. */
-interface Hosted extends Timed {
+interface HostedState extends TimedZabState {
   delivered: Sequence;
   /** The last update that the server sent as primary. */
   sent: Broadcast | null;
@@ -52,9 +61,9 @@ type Output =
   | { readonly type: 'delivered'; readonly sequence: Sequence };
 
 /** A model of the production Zab machine, without leader election. */
-export type ZabModel = ModelOf<Command, Output, Hosted, ZabHistory>;
+export type ZabModel = ModelOf<Command, Output, HostedState, ZabHistory>;
 
-type All = StateOf<ZabModel>;
+type GlobalState = StateOf<ZabModel>;
 
 /**
  * Models discovery, synchronisation and broadcast. As in the paper, an oracle replaces the election: with one timer per
@@ -69,11 +78,11 @@ export function zab(options: ZabModelOptions): ZabModel {
   return {
     nodes,
     initialState: (id) => {
-      const state = founded(id, nodes);
+      const state = bootstrapState(id, nodes);
       const timers = { ...state.timers, ...Object.fromEntries(nodes.map((name) => [name, ARMED])) };
       return { ...state, timers, delivered: [], sent: null };
     },
-    create: (id, state) => hosted(server({ id, maxUncommittedBytes }, state, bug), state, nodes),
+    create: (id, state) => wrapMachine(createServer({ id, maxUncommittedBytes }, state, bug), state, nodes),
     replay,
     network: options.network,
     crashes: options.crashes ?? 0,
@@ -84,15 +93,17 @@ export function zab(options: ZabModelOptions): ZabModel {
       // No message is sent while a promise is being written, so the oracle can wait until the write ends.
       return nodes.includes(timer) && hardStateWrite === 0 && mayName(id, timer, currentTerm);
     },
-    within: (all) => Object.values(all.nodes).every(({ state }) => state.currentTerm <= lastEpoch) && isAwaited(all),
+    within: (all) =>
+      Object.values(all.nodes).every(({ state }) => state.currentTerm <= lastEpoch) && isFollowerInfoBounded(all),
     maxCommands: updates,
-    commands: (_, state, given) => nextUpdates(state, given + 1, mayBegin).map((update) => ({ type: 'send', update })),
+    commands: (_, state, commandCount) =>
+      nextUpdates(state, commandCount + 1, mayBegin).map((update) => ({ type: 'send', update })),
     answer: (id, output) => (output.type === 'apply' ? applyAtOnce(id, output) : []),
-    normalize: forgetDetails,
+    normalize: normalizeHosted,
     renumber,
-    history: { initial: { leaders: {}, broadcasts: [], sequences: [] }, output: remember },
+    history: { initial: { leaders: {}, broadcasts: [], sequences: [] }, output: recordOutput },
     properties: [
-      ...Object.entries(invariants).map(([name, holds]) => always<All>(name, ({ history }) => holds(history))),
+      ...Object.entries(invariants).map(([name, holds]) => always<GlobalState>(name, ({ history }) => holds(history))),
       ...expectations(options),
     ],
     describe,
@@ -108,10 +119,10 @@ export function zabSymmetry(servers: number): NonNullable<ZabModel['symmetry']> 
 /** Reachability goals, which show that the model is not vacuous. */
 function expectations({ epochs, updates }: ZabModelOptions): NonNullable<ZabModel['properties']> {
   return [
-    sometimes<All>('all deliver every update', ({ nodes }) =>
+    sometimes<GlobalState>('all deliver every update', ({ nodes }) =>
       Object.values(nodes).every(({ state }) => state.delivered.length > updates),
     ),
-    sometimes<All>('every epoch is established', ({ history }) =>
+    sometimes<GlobalState>('every epoch is established', ({ history }) =>
       history.sequences.some((sequence) => sequence.filter(({ id }) => id === 0).length === epochs),
     ),
   ];
@@ -121,7 +132,7 @@ function expectations({ epochs, updates }: ZabModelOptions): NonNullable<ZabMode
  * Stops the oracle from flooding the network: allows one FOLLOWERINFO in flight, and only to a server that can count
  * it.
  */
-function isAwaited({ nodes, messages }: All): boolean {
+function isFollowerInfoBounded({ nodes, messages }: GlobalState): boolean {
   const [first, second] = messages.filter(({ message }) => message.type === 'followerInfo');
   return (
     first === undefined || (second === undefined && ['elected', 'prospective'].includes(nodes[first.to]!.state.role))
@@ -137,15 +148,15 @@ function isSettled({ lastApplied, log }: ZabState): boolean {
  * The first update of a new primary session, or the next update of the previous session, since the application may not
  * yet know that it has ended.
  */
-function nextUpdates(state: Hosted, id: number, mayBegin: (state: ZabState) => boolean): readonly Broadcast[] {
+function nextUpdates(state: HostedState, id: number, mayBegin: (state: ZabState) => boolean): readonly Broadcast[] {
   const { role, currentTerm: epoch, sent, delivered } = state;
   if (role !== 'leader') return [];
   const first = sent?.epoch !== epoch && mayBegin(state) ? [{ epoch, id, basis: delivered }] : [];
   return sent === null ? first : [...first, { ...sent, id }];
 }
 
-function hosted(machine: Server, state: Hosted, names: readonly NodeId[]): ReturnType<ZabModel['create']> {
-  const notes: Decision<Output>[] = [];
+function wrapMachine(machine: Server, state: HostedState, names: readonly NodeId[]): ReturnType<ZabModel['create']> {
+  const extraOutputs: Decision<Output>[] = [];
   return {
     wakeAt: machine.wakeAt,
     state: () => state,
@@ -154,7 +165,7 @@ function hosted(machine: Server, state: Hosted, names: readonly NodeId[]): Retur
       if (named !== undefined) settleOn(state, named);
       if (input.type !== 'command') return machine.step(input, now);
       const { command } = input;
-      if (command.type === 'send') notes.push({ output: { type: 'sent', update: command.update }, after: 0 });
+      if (command.type === 'send') extraOutputs.push({ output: { type: 'sent', update: command.update }, after: 0 });
       machine.step({ type: 'command', command: command.type === 'send' ? bind(state, command.update) : command }, now);
     },
     take: () => {
@@ -163,23 +174,23 @@ function hosted(machine: Server, state: Hosted, names: readonly NodeId[]): Retur
       for (const { output, after } of effects.outputs) {
         if (output.type !== 'apply') continue;
         state.delivered = [...state.delivered, ...output.entries.flatMap(transactionOf)];
-        notes.push({ output: { type: 'delivered', sequence: state.delivered }, after });
+        extraOutputs.push({ output: { type: 'delivered', sequence: state.delivered }, after });
       }
       const messages = effects.messages.filter(({ message }) => message.type !== 'notification');
-      return { ...effects, messages, outputs: [...notes.splice(0), ...effects.outputs] };
+      return { ...effects, messages, outputs: [...extraOutputs.splice(0), ...effects.outputs] };
     },
   };
 }
 
 /** Applies the oracle's choice: the server's election ends with this leader. */
-function settleOn(state: Hosted, leader: NodeId): void {
+function settleOn(state: HostedState, leader: NodeId): void {
   state.timers[leader] = ARMED;
   state.role = 'looking';
   state.election = { ...newElection(0), vote: { leader, epoch: 0, index: 0 }, decideAt: 0 };
 }
 
 /** Chains an update to its predecessor in the same epoch, as `lead()` does. */
-function bind(state: Hosted, update: Broadcast): LeaderLogCommand {
+function bind(state: HostedState, update: Broadcast): LeaderLogCommand {
   const order = { term: update.epoch, after: state.sent?.epoch === update.epoch ? state.sent.id : 0 };
   state.sent = update;
   return { type: 'proposeInOrder', id: update.id, payloads: [payloadOf(update)], order };
@@ -198,7 +209,7 @@ function transactionOf(entry: Entry): readonly Transaction[] {
  * Normalizes a state: followers count as silent for long, and `joining` becomes `follower`, since the two differ only
  * in elections.
  */
-function forgetDetails(state: Hosted): void {
+function normalizeHosted(state: HostedState): void {
   normalize(state);
   for (const peer of state.peers) peer.heardAt = -Infinity;
   if (state.role !== 'leader') Object.assign(state, { termStartIndex: 0, backlogBytes: 0, settledIndex: 0 });
@@ -207,7 +218,7 @@ function forgetDetails(state: Hosted): void {
   state.election = newElection(0);
 }
 
-function remember(history: ZabHistory, id: NodeId, output: Output): ZabHistory {
+function recordOutput(history: ZabHistory, id: NodeId, output: Output): ZabHistory {
   if (output.type === 'delivered') return withSequence(history, output.sequence);
   if (output.type === 'sent') return { ...history, broadcasts: [...history.broadcasts, output.update] };
   if (output.type !== 'role' || output.role !== 'leader') return history;

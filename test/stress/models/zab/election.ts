@@ -2,7 +2,16 @@ import { NOTHING, type NodeId } from '../../../../src/entries/core.js';
 import { always, eventually, sometimes, type Envelope, type NetworkModel } from '../../../../src/entries/testing.js';
 import { replay, type ZabMessage, type ZabState } from '../../../../src/entries/zab.js';
 import { describe, normalize, serverIds } from '../leader-log.js';
-import { ARMED, founded, server, type Bug, type ModelOf, type Server, type StateOf, type Timed } from './harness.js';
+import {
+  ARMED,
+  bootstrapState,
+  createServer,
+  type Bug,
+  type ModelOf,
+  type Server,
+  type StateOf,
+  type TimedZabState,
+} from './harness.js';
 
 /** Options for {@link zabElection}. */
 export interface ElectionModelOptions {
@@ -24,7 +33,7 @@ export interface ElectionModelOptions {
 }
 
 /** The result of a server's election. */
-interface Settled {
+interface ElectionResult {
   readonly round: number;
   readonly leader: NodeId;
 }
@@ -39,9 +48,9 @@ interface ElectionHistory {
 }
 
 /** A model of the production Zab machine, up to the end of its election. */
-export type ElectionModel = ModelOf<never, Settled, Timed, ElectionHistory>;
+export type ElectionModel = ModelOf<never, ElectionResult, TimedZabState, ElectionHistory>;
 
-type All = StateOf<ElectionModel>;
+type GlobalState = StateOf<ElectionModel>;
 type Properties = NonNullable<ElectionModel['properties']>;
 
 /** The longest history is from an old epoch, and the best history belongs to the lowest id. */
@@ -55,52 +64,57 @@ export function zabElection(options: ElectionModelOptions): ElectionModel {
   return {
     nodes,
     initialState: (id) => {
-      const state = founded(id, voters);
+      const state = bootstrapState(id, voters);
       histories[voters.indexOf(id)]!.forEach((term, i) =>
         replay(state, { type: 'noop', index: i + 2, term, data: null }),
       );
       return { ...state, timers: { ...state.timers, decide: Infinity, resend: Infinity } };
     },
-    create: (id, state) => untilSettled(server({ id }, state, bug), state),
+    create: (id, state) => untilSettled(createServer({ id }, state, bug), state),
     network: trouble?.network ?? {},
     mayFire: (_, timer, { election, votes }) => {
       if (timer === 'election') return election.round < (trouble?.rounds ?? 1);
       return trouble !== undefined || (timer === 'decide' && nodes.every((id) => votes[id] === true));
     },
-    normalize: showDeadlines,
+    normalize: exposeDeadlines,
     history: {
       initial: { cast: {}, elected: {}, isGroundless: false },
-      sent: noteVote,
+      sent: recordVote,
       output: (history, id, settled) =>
-        hasGround(history, id, settled, voters) ? history : { ...history, isGroundless: true },
+        isJustified(history, id, settled, voters) ? history : { ...history, isGroundless: true },
     },
     properties: [
-      always<All>('a server settles on a majority of equal votes, or on the word of the elected one', ({ history }) => {
-        return !history.isGroundless;
-      }),
-      always<All>('no server votes for a history that is behind its own', (all) =>
+      always<GlobalState>(
+        'a server settles on a majority of equal votes, or on the word of the elected one',
+        ({ history }) => {
+          return !history.isGroundless;
+        },
+      ),
+      always<GlobalState>('no server votes for a history that is behind its own', (all) =>
         Object.entries(all.nodes).every(([id, { state }]) => !isBehind(state.election.vote?.leader ?? id, id, options)),
       ),
-      ...(trouble === undefined ? whenQuiet : inTrouble)(ranking.findLast((id) => nodes.includes(id))!),
+      ...(trouble === undefined ? propertiesWithoutFaults : propertiesWithFaults)(
+        ranking.findLast((id) => nodes.includes(id))!,
+      ),
     ],
     describe,
   };
 }
 
-function whenQuiet(best: NodeId): Properties {
+function propertiesWithoutFaults(best: NodeId): Properties {
   return [
-    always<All>('only the best history wins', (all) =>
+    always<GlobalState>('only the best history wins', (all) =>
       choices(all).every((leader) => leader === null || leader === best),
     ),
-    eventually<All>('all settle', (all) => !choices(all).includes(null)),
+    eventually<GlobalState>('all settle', (all) => !choices(all).includes(null)),
   ];
 }
 
-function inTrouble(best: NodeId): Properties {
+function propertiesWithFaults(best: NodeId): Properties {
   return [
-    sometimes<All>('all settle on the best history', (all) => choices(all).every((leader) => leader === best)),
+    sometimes<GlobalState>('all settle on the best history', (all) => choices(all).every((leader) => leader === best)),
     // This is why discovery must compare the histories again, and grant each epoch to only one server.
-    sometimes<All>('two servers are elected at once', ({ nodes }) => {
+    sometimes<GlobalState>('two servers are elected at once', ({ nodes }) => {
       return Object.values(nodes).filter(({ state }) => state.role === 'elected').length > 1;
     }),
   ];
@@ -111,7 +125,7 @@ function isBehind(one: NodeId, other: NodeId, { histories, ranking }: ElectionMo
   return ranking.indexOf(one) < ranking.indexOf(other) && historyOf(one) !== historyOf(other);
 }
 
-function choices({ nodes }: All): readonly (NodeId | null)[] {
+function choices({ nodes }: GlobalState): readonly (NodeId | null)[] {
   return Object.values(nodes).map(({ state }) => choiceOf(state));
 }
 
@@ -120,13 +134,13 @@ function choiceOf({ role, election }: ZabState): NodeId | null {
 }
 
 /** Exposes the deadlines in `election` as timers for the explorer. */
-function showDeadlines(state: Timed): void {
+function exposeDeadlines(state: TimedZabState): void {
   normalize(state);
   state.timers['decide'] = state.election.decideAt < Infinity ? ARMED : Infinity;
   state.timers['resend'] = state.election.resendAt < Infinity ? ARMED : Infinity;
 }
 
-function untilSettled(machine: Server, state: Timed): ReturnType<ElectionModel['create']> {
+function untilSettled(machine: Server, state: TimedZabState): ReturnType<ElectionModel['create']> {
   const [choice, round] = [choiceOf(state), state.election.round];
   return {
     wakeAt: machine.wakeAt,
@@ -150,20 +164,20 @@ function untilSettled(machine: Server, state: Timed): ReturnType<ElectionModel['
   };
 }
 
-function keyOf(voter: NodeId, { round, leader }: Settled): string {
+function keyOf(voter: NodeId, { round, leader }: ElectionResult): string {
   return `${voter} for ${leader} in round ${round}`;
 }
 
-function noteVote(history: ElectionHistory, { from, message }: Envelope<ZabMessage>): ElectionHistory {
+function recordVote(history: ElectionHistory, { from, message }: Envelope<ZabMessage>): ElectionHistory {
   if (message.type !== 'notification') return history;
   const elected = message.state === 'leading' ? { ...history.elected, [from]: true as const } : history.elected;
   return { ...history, elected, cast: { ...history.cast, [keyOf(from, message)]: true } };
 }
 
-function hasGround(
+function isJustified(
   { cast, elected }: ElectionHistory,
   id: NodeId,
-  settled: Settled,
+  settled: ElectionResult,
   voters: readonly NodeId[],
 ): boolean {
   if (settled.leader !== id && settled.leader in elected) return true;

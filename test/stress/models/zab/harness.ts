@@ -3,7 +3,7 @@ import type { MachineModel } from '../../../../src/entries/testing.js';
 import * as zab from '../../../../src/entries/zab.js';
 import type { LeaderLogCommand } from '../../../../src/replication/consensus/leader-log/commands.js';
 import type { LeaderLogRecord } from '../../../../src/replication/consensus/leader-log/entry.js';
-import { foundingEntry } from '../leader-log.js';
+import { bootstrapEntry } from '../leader-log.js';
 
 /** An input of a `ZabMachine`. */
 export type ZabInput = Input<zab.ZabMessage, LeaderLogCommand>;
@@ -34,15 +34,15 @@ export interface Bug {
 }
 
 /** A Zab state whose `timers` also include the model's timers. */
-export type Timed = zab.ZabState & { timers: Record<string, number> };
+export type TimedZabState = zab.ZabState & { timers: Record<string, number> };
 
 /** The deadline of a timer that the explorer may fire. */
 export const ARMED = 1;
 
 /** The state of an initial member. */
-export function founded(id: NodeId, voters: readonly NodeId[]): zab.ZabState {
+export function bootstrapState(id: NodeId, voters: readonly NodeId[]): zab.ZabState {
   const state = zab.initialState({ id });
-  zab.replay(state, foundingEntry(voters));
+  zab.replay(state, bootstrapEntry(voters));
   return state;
 }
 
@@ -50,14 +50,14 @@ export function founded(id: NodeId, voters: readonly NodeId[]): zab.ZabState {
  * Creates the production machine. Check-quorum is a timing rule that suppresses elections, so it is enabled only for
  * the step in which its timer fires.
  */
-export function server(options: zab.ZabOptions, state: zab.ZabState, { input, effects }: Bug = {}): Server {
+export function createServer(options: zab.ZabOptions, state: zab.ZabState, { input, effects }: Bug = {}): Server {
   const machine = zab.create({ ...options, checkQuorum: state.timers.quorum === 0 }, state);
   return {
     get wakeAt() {
       return machine.wakeAt;
     },
     state: () => state,
-    step: (given, now) => machine.step(input?.(given, state) ?? given, now),
+    step: (original, now) => machine.step(input?.(original, state) ?? original, now),
     take: () => {
       const taken = machine.take();
       return taken === NOTHING ? taken : (effects?.(taken) ?? taken);

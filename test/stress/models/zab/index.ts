@@ -10,12 +10,12 @@ const inFlight = { sizeOf: 'messages in flight', maxSize: 10 };
 
 /** The Zab models by name. Each lists the planted bugs that it finds at its default size. */
 export const zabModels: Readonly<Record<string, NamedModel>> = {
-  zab: ofZab(2, { servers: 2, epochs: 2, updates: 3, crashes: 2, storage: 'later' }, ['orderNotChecked']),
-  'zab-recovery': ofZab(2, { servers: 3, epochs: 2, updates: 0, crashes: 1, storage: 'later' }, [
+  zab: zabEntry(2, { servers: 2, epochs: 2, updates: 3, crashes: 2, storage: 'later' }, ['orderNotChecked']),
+  'zab-recovery': zabEntry(2, { servers: 3, epochs: 2, updates: 0, crashes: 1, storage: 'later' }, [
     'promiseNotStored',
     'earlyAck',
   ]),
-  'zab-rivals': ofZab(3, { servers: 3, epochs: 2, updates: 1 }, ['promisedTwice', 'aheadCounted']),
+  'zab-rivals': zabEntry(3, { servers: 3, epochs: 2, updates: 1 }, ['promisedTwice', 'aheadCounted']),
   'zab-election': {
     ...inFlight,
     defaultSize: 2,
@@ -28,7 +28,7 @@ export const zabModels: Readonly<Record<string, NamedModel>> = {
   },
 };
 
-function ofZab(
+function zabEntry(
   defaultSize: number,
   world: Omit<ZabModelOptions, 'network'>,
   bugs: readonly BroadcastBug[],

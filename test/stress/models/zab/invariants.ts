@@ -41,7 +41,7 @@ export const invariants = {
   /** An update is delivered only if it was sent, and only once. */
   integrity: ({ sequences, broadcasts }) =>
     sequences.every((sequence) =>
-      sequence.every((one, place) => placeOf(one, sequence) === place && (one.id === 0 || has(broadcasts, one))),
+      sequence.every((one, index) => indexOf(one, sequence) === index && (one.id === 0 || has(broadcasts, one))),
     ),
 
   /** If one server delivers a and another b, then the first delivers b or the second a. */
@@ -62,7 +62,7 @@ export const invariants = {
 
   /** Lower epochs are delivered first. */
   'global primary order': ({ sequences }) =>
-    sequences.every((sequence) => sequence.every(({ epoch }, place) => epoch >= (sequence[place - 1]?.epoch ?? 0))),
+    sequences.every((sequence) => sequence.every(({ epoch }, index) => epoch >= (sequence[index - 1]?.epoch ?? 0))),
 
   /** Before it broadcasts, a primary has delivered every transaction from earlier epochs that is ever delivered. */
   'primary integrity': ({ sequences, broadcasts }) =>
@@ -76,15 +76,15 @@ function isSame(one: Transaction, other: Transaction | undefined): boolean {
 }
 
 function isPrefix(one: Sequence, other: Sequence): boolean {
-  return one.every((transaction, place) => isSame(transaction, other[place]));
+  return one.every((transaction, index) => isSame(transaction, other[index]));
 }
 
-function placeOf(transaction: Transaction, sequence: Sequence): number {
+function indexOf(transaction: Transaction, sequence: Sequence): number {
   return sequence.findIndex((other) => isSame(transaction, other));
 }
 
 function has(sequence: Sequence, transaction: Transaction): boolean {
-  return placeOf(transaction, sequence) >= 0;
+  return indexOf(transaction, sequence) >= 0;
 }
 
 function hasAll(sequence: Sequence, wanted: Sequence): boolean {
@@ -92,7 +92,7 @@ function hasAll(sequence: Sequence, wanted: Sequence): boolean {
 }
 
 function before(transaction: Transaction, sequence: Sequence): Sequence {
-  return sequence.slice(0, placeOf(transaction, sequence));
+  return sequence.slice(0, indexOf(transaction, sequence));
 }
 
 function everyPair(all: readonly Sequence[], holds: (one: Sequence, other: Sequence) => boolean): boolean {

@@ -13,12 +13,12 @@ import { gzip, gzipSync } from 'node:zlib';
 import { exploreFaults, openTestApp } from 'quorate/app/testing';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
-const one = { members: 1 };
+const singleMember = { members: 1 };
 const { setTimeout: realTimer, setImmediate: realImmediate } = globalThis;
 const copiedSleep = promisify(realTimer);
 
 it('all timers and clocks of the platform are virtual', async () => {
-  await using world = await openTestApp(one);
+  await using world = await openTestApp(singleMember);
   const waits = [
     () => delay(300),
     () => scheduler.wait(300),
@@ -51,8 +51,8 @@ it('all timers and clocks of the platform are virtual', async () => {
 it('timers keep their async context, and globals are restored when the last test app closes', async () => {
   const globals = () => [Date, Date.now, Math.random, performance.now, delay, fetch, globalThis.setTimeout];
   const real = globals();
-  const first = await openTestApp(one);
-  await (await openTestApp(one)).close();
+  const first = await openTestApp(singleMember);
+  await (await openTestApp(singleMember)).close();
   expect(new Date().toISOString()).toMatch(/^2025-01-01/);
   const own = new AsyncLocalStorage();
   expect(await own.run(7, () => new Promise((resolve) => setImmediate(() => resolve(own.getStore()))))).toBe(7);
@@ -66,7 +66,7 @@ it.each<[string, () => unknown]>([
   ['fetch', () => fetch('data:,').catch(() => {})],
   ['the thread pool', () => promisify(gzip)('a')],
 ])('detects and reports real I/O through %s', async (name, main) => {
-  await expect(openTestApp(one, main)).rejects.toMatchObject({
+  await expect(openTestApp(singleMember, main)).rejects.toMatchObject({
     code: 'not-deterministic',
     message: expect.stringContaining(`a uses real I/O (${name})`),
     stack: expect.stringContaining('platform.test'),
@@ -79,11 +79,11 @@ it('reports a write to a socket that was opened before the test app', async () =
   const socket = connect((server.address() as AddressInfo).port, '127.0.0.1');
   onTestFinished(() => void socket.end(() => server.close()));
   await once(socket, 'connect');
-  await expect(openTestApp(one, () => socket.write('x'))).rejects.toThrow('real I/O (a socket)');
+  await expect(openTestApp(singleMember, () => socket.write('x'))).rejects.toThrow('real I/O (a socket)');
 });
 
 it("allows synchronous work, and pauses the clock during the test's own I/O", async () => {
-  await using world = await openTestApp(one, () => gzipSync(pbkdf2Sync('a', 'b', 1, 8, 'sha1')));
+  await using world = await openTestApp(singleMember, () => gzipSync(pbkdf2Sync('a', 'b', 1, 8, 'sha1')));
   await world.client().store.put('key', 'value');
   const before = Date.now();
   await stat('.');
@@ -93,7 +93,7 @@ it("allows synchronous work, and pauses the clock during the test's own I/O", as
 it("works on top of vitest's fake timers, and does not reinstall them once removed", async () => {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
-  await using world = await openTestApp(one);
+  await using world = await openTestApp(singleMember);
   await world.runOn('a', () => new Promise((resolve) => globalThis.setTimeout(resolve, 2000)));
   vi.useRealTimers();
   await world.advance(3000);
@@ -103,8 +103,9 @@ it("works on top of vitest's fake timers, and does not reinstall them once remov
 
 it("real I/O in a handler rejects a client's pending call", async () => {
   const warnings: string[] = [];
-  const world = await openTestApp({ ...one, onError() {}, log: (_, text) => void warnings.push(text) }, ({ jobs }) =>
-    jobs.queue('q').work(() => fetch('data:,')),
+  const world = await openTestApp(
+    { ...singleMember, onError() {}, log: (_, text) => void warnings.push(text) },
+    ({ jobs }) => jobs.queue('q').work(() => fetch('data:,')),
   );
   const queue = world.client().jobs.queue('q');
   const { id } = await queue.add(1, { delayMs: 100 });
@@ -118,14 +119,14 @@ it('Intl.DateTimeFormat reads the virtual clock, unless it gets a date', async (
   const years = new Intl.DateTimeFormat('en', { year: 'numeric', timeZone: 'UTC' });
   const read = () => [years.format(), years.formatToParts()[0]!.value, years.format(0)];
   const real = read();
-  const world = await openTestApp(one);
+  const world = await openTestApp(singleMember);
   const virtual = read();
   await world.close();
   expect([virtual, read()]).toEqual([['2025', '2025', '1970'], real]);
 });
 
 it('clears timers created through saved references to the real timer functions', async () => {
-  await using world = await openTestApp(one);
+  await using world = await openTestApp(singleMember);
   const fired: string[] = [];
   const start = (name: string) =>
     [realTimer(() => fired.push(name), 5), realImmediate(() => fired.push(name))] as const;
@@ -143,11 +144,11 @@ it.each<[string, () => unknown]>([
   ['an HTTP response in memory', () => new ServerResponse({ method: 'GET' } as IncomingMessage).writeHead(200)],
   ['a write to standard output', () => promisify(write)(1, '')],
 ])('allows %s', async (_, main) => {
-  await expect((await openTestApp(one, main)).close()).resolves.toBeUndefined();
+  await expect((await openTestApp(singleMember, main)).close()).resolves.toBeUndefined();
 });
 
 it('async crypto calls complete in call order, within one virtual millisecond', async () => {
-  await using world = await openTestApp(one);
+  await using world = await openTestApp(singleMember);
   const events: string[] = [];
   await world.runOn('a', () =>
     Promise.all([
@@ -183,7 +184,7 @@ it.each([
 ])('a second run of a seed gets the same ids from code like %s', async (file, source) => {
   const next = runInThisContext(`{${source}}`, `/node_modules/${file}`) as (fill: unknown) => unknown;
   const idOf = async (seed: number) => {
-    await using world = await openTestApp({ ...one, seed });
+    await using world = await openTestApp({ ...singleMember, seed });
     return await world.runOn('a', () => next(randomFillSync));
   };
   const first = await idOf(1);
@@ -191,7 +192,7 @@ it.each([
   expect(await idOf(1)).toBe(first);
 });
 
-const endless = async () => (await openTestApp(one, () => globalThis.setInterval(() => {}, 1))).advance(1e12);
+const endless = async () => (await openTestApp(singleMember, () => globalThis.setInterval(() => {}, 1))).advance(1e12);
 
 describe.each([
   ['a test app', endless],

@@ -8,11 +8,11 @@ import { holdProcess, processHolds } from '../../../../src/base/waiting/process-
 import { tearingFiles } from '../../../../src/tools/testing/app/files.js';
 import { sleep } from './shop.js';
 
-const one = { members: 1 };
+const singleMember = { members: 1 };
 
 it('the same seed reproduces a run within one process, and a different seed does not', async () => {
   const run = async (seed: number) => {
-    await using world = await openTestApp({ ...one, seed });
+    await using world = await openTestApp({ ...singleMember, seed });
     const { store } = world.client();
     const drawn = [Math.random(), randomUUID(), crypto.randomUUID(), randomInt(5, 1e9), randomBytes(8), new Date()];
     await new Mutex(store, 'lock').run(() => store.put('drawn', JSON.stringify(drawn)));
@@ -26,7 +26,7 @@ it('the same seed reproduces a run within one process, and a different seed does
 it('a crash stops all code, rejects the pending request, and loses the in-flight write', async () => {
   const seen: string[] = [];
   const holds = processHolds();
-  await using world = await openTestApp(one, () => seen.push('main'));
+  await using world = await openTestApp(singleMember, () => seen.push('main'));
   await world.runOn('a', ({ store }) => store.put('key', 'durable'));
   world.disturb({ maxWriteMs: 100_000 });
   const request = world.runOn('a', ({ store }) => {
@@ -47,7 +47,9 @@ it('a crash stops all code, rejects the pending request, and loses the in-flight
 
 it('a graceful stop lets a running job finish', async () => {
   let ended = 0;
-  await using world = await openTestApp(one, ({ jobs }) => jobs.queue('q').work(() => sleep(900).then(() => ended++)));
+  await using world = await openTestApp(singleMember, ({ jobs }) =>
+    jobs.queue('q').work(() => sleep(900).then(() => ended++)),
+  );
   await world.client().jobs.queue('q').add(1);
   await world.advance(100);
   await world.stop('a');
@@ -55,7 +57,7 @@ it('a graceful stop lets a running job finish', async () => {
 });
 
 it('a freeze delays timers but keeps their order, and a delayed timer can be cancelled', async () => {
-  await using world = await openTestApp(one);
+  await using world = await openTestApp(singleMember);
   const fired: number[][] = [];
   await world.runOn('a', () => {
     const began = Date.now();
@@ -73,7 +75,7 @@ it('a freeze delays timers but keeps their order, and a delayed timer can be can
 
 it('messages keep their order under delays', async () => {
   const received: unknown[] = [];
-  await using world = await openTestApp(one, (_, { transport }) =>
+  await using world = await openTestApp(singleMember, (_, { transport }) =>
     transport.channel('own').listen({ message: (_from, message) => received.push(message) }),
   );
   world.disturb({ maxDelayMs: 100 });
@@ -86,14 +88,14 @@ it('messages keep their order under delays', async () => {
 it('restarts a program after a transient error, and fails the test on any other error', async () => {
   const { setTimeout: real } = globalThis;
   const errors = [new QuorateError('timeout', 'late'), new Error('wrong')];
-  await expect(openTestApp({ ...one, seed: 9 }, () => Promise.reject(errors.shift()))).rejects.toThrow(
+  await expect(openTestApp({ ...singleMember, seed: 9 }, () => Promise.reject(errors.shift()))).rejects.toThrow(
     /^wrong\nin the simulation with seed 9,[^]*a exits: late/,
   );
   expect(globalThis.setTimeout).toBe(real);
 });
 
 it('`close` throws an unreported uncaught error, only the first time', async () => {
-  const world = await openTestApp({ ...one, log() {} });
+  const world = await openTestApp({ ...singleMember, log() {} });
   await world.runOn('a', () => void globalThis.setTimeout(() => JSON.parse('{'), 5));
   await sleep(10);
   await expect(world.close()).rejects.toThrow(SyntaxError);
@@ -101,7 +103,7 @@ it('`close` throws an unreported uncaught error, only the first time', async () 
 });
 
 it('withFaults injects a fault inside a handler that starts after the workload has ended', async () => {
-  await using world = await openTestApp({ ...one, onError() {} }, ({ jobs }) =>
+  await using world = await openTestApp({ ...singleMember, onError() {} }, ({ jobs }) =>
     jobs.queue('q').work(async () => {
       for (let wait = 0; wait < 200; wait++) await sleep(1);
     }),
@@ -111,7 +113,7 @@ it('withFaults injects a fault inside a handler that starts after the workload h
 });
 
 it('withFaults times out a workload that hangs', async () => {
-  await using world = await openTestApp(one);
+  await using world = await openTestApp(singleMember);
   await expect(world.withFaults(() => new Promise(() => {}), { timeoutMs: 500 })).rejects.toThrow(/500 ms[^]*seed 1/);
 });
 
@@ -119,7 +121,7 @@ it("warns when a process calls another process's app, but not when the test does
   let shared!: App;
   const warnings: string[] = [];
   await using world = await openTestApp(
-    { ...one, log: (_, text) => void warnings.push(text) },
+    { ...singleMember, log: (_, text) => void warnings.push(text) },
     (app) => (shared ??= app),
   );
   await shared.store.put('key', 'value');

@@ -8,7 +8,7 @@ import { runCases } from './run-cases.js';
 
 const OWNER = { cluster: 'cluster', node: 'node' };
 
-async function directory(options: Partial<FileJournalOptions> = {}): Promise<JournalPlace> {
+async function directoryFixture(options: Partial<FileJournalOptions> = {}): Promise<JournalPlace> {
   const root = await mkdtemp(join(tmpdir(), 'quorate-journal-'));
   return {
     open: () => openFileJournal({ ...OWNER, directory: join(root, 'journal'), ...options }),
@@ -17,10 +17,10 @@ async function directory(options: Partial<FileJournalOptions> = {}): Promise<Jou
 }
 
 describe('the file journal', () => {
-  runCases(journalCases({ place: () => directory() }, { persistent: true, exclusive: true, crashes: false }));
+  runCases(journalCases({ place: () => directoryFixture() }, { persistent: true, exclusive: true, crashes: false }));
 });
 
 describe('the file journal with tiny segments', () => {
-  const place = (): Promise<JournalPlace> => directory({ segmentBytes: 4096 });
-  runCases(journalCases({ place }, { persistent: true, exclusive: true, crashes: false }));
+  const createFixture = (): Promise<JournalPlace> => directoryFixture({ segmentBytes: 4096 });
+  runCases(journalCases({ place: createFixture }, { persistent: true, exclusive: true, crashes: false }));
 });

@@ -8,7 +8,7 @@ const ALL = { persistent: true, exclusive: true, crashes: true };
 /** Returns replacements for some methods of a memory journal. */
 type Wrap = (journal: Journal, store: MemoryStore) => Partial<Journal>;
 
-function changed(journal: Journal, members: Partial<Journal>): Journal {
+function withOverrides(journal: Journal, members: Partial<Journal>): Journal {
   return new Proxy(journal, {
     get(_, name) {
       const value: unknown = Reflect.get(Object.hasOwn(members, name) ? members : journal, name);
@@ -17,13 +17,13 @@ function changed(journal: Journal, members: Partial<Journal>): Journal {
   });
 }
 
-function placeOf(wrap: Wrap): JournalPlace {
+function faultyFixture(wrap: Wrap): JournalPlace {
   const store = new MemoryStore();
-  return { open: () => ((journal) => changed(journal, wrap(journal, store)))(new MemoryJournal({ store })) };
+  return { open: () => ((journal) => withOverrides(journal, wrap(journal, store)))(new MemoryJournal({ store })) };
 }
 
 /** Wraps `checkpoint` to alter its options. */
-function checkpointing(change: (options: CheckpointOptions) => CheckpointOptions): Wrap {
+function withCheckpointOptions(change: (options: CheckpointOptions) => CheckpointOptions): Wrap {
   return (journal) => ({
     checkpoint: (group, chunks, options) => journal.checkpoint(group, chunks, change(options)),
   });
@@ -133,22 +133,22 @@ const faults: readonly { readonly name: string; readonly found: string; readonly
   {
     name: 'drops what a checkpoint carries',
     found: 'puts a checkpoint and what it carries in the place of what is below keepFrom',
-    wrap: checkpointing((options) => ({ ...options, carry: [] })),
+    wrap: withCheckpointOptions((options) => ({ ...options, carry: [] })),
   },
   {
     name: 'carries in another order',
     found: 'replays the checkpoint of each group, then what it carried, before the records of the group',
-    wrap: checkpointing(({ keepFrom, carry }) => ({ keepFrom, carry: [...carry].reverse() })),
+    wrap: withCheckpointOptions(({ keepFrom, carry }) => ({ keepFrom, carry: [...carry].reverse() })),
   },
   {
     name: 'takes keepFrom for the last entry that goes',
     found: 'puts a checkpoint and what it carries in the place of what is below keepFrom',
-    wrap: checkpointing(({ keepFrom, carry }) => ({ keepFrom: keepFrom + 1, carry })),
+    wrap: withCheckpointOptions(({ keepFrom, carry }) => ({ keepFrom: keepFrom + 1, carry })),
   },
   {
     name: 'takes Infinity for the entry behind the last',
     found: 'takes any next entry after keepFrom Infinity',
-    wrap: checkpointing(({ keepFrom, carry }) => ({ keepFrom: Math.min(keepFrom, 3), carry })),
+    wrap: withCheckpointOptions(({ keepFrom, carry }) => ({ keepFrom: Math.min(keepFrom, 3), carry })),
   },
   {
     name: 'replaces the state before the chunks have ended',
@@ -219,8 +219,8 @@ const faults: readonly { readonly name: string; readonly found: string; readonly
   },
 ];
 
-async function complaintOf(found: string, place: () => JournalPlace): Promise<string> {
-  const { run } = journalCases({ place }, ALL).find(({ name }) => name === found)!;
+async function failureMessage(found: string, createFixture: () => JournalPlace): Promise<string> {
+  const { run } = journalCases({ place: createFixture }, ALL).find(({ name }) => name === found)!;
   return run().then(
     () => 'nothing',
     (error: Error) => error.message,
@@ -229,7 +229,7 @@ async function complaintOf(found: string, place: () => JournalPlace): Promise<st
 
 describe('journal conformance suite', () => {
   it.each(faults)('detects a journal that $name', async ({ found, wrap }) => {
-    expect(await complaintOf(found, () => placeOf(wrap))).toMatch(/expected|index is|closed/);
+    expect(await failureMessage(found, () => faultyFixture(wrap))).toMatch(/expected|index is|closed/);
   });
 
   it('detects a journal that loses acknowledged records or tears a checkpoint on power loss', async () => {
@@ -250,10 +250,10 @@ describe('journal conformance suite', () => {
     const lost = 'keeps all that it acknowledged when the power goes';
     const prefix = 'keeps a prefix of what was under way when the power went';
     const torn = 'has the old state or the new one, whole, when the power goes during a checkpoint';
-    expect(await complaintOf(lost, forgetful)).toMatch('what has survived');
-    expect(await complaintOf(prefix, forgetful)).toMatch('all that was acknowledged to survive');
+    expect(await failureMessage(lost, forgetful)).toMatch('what has survived');
+    expect(await failureMessage(prefix, forgetful)).toMatch('all that was acknowledged to survive');
     kept = 29;
-    expect(await complaintOf(torn, forgetful)).toMatch('expected the old state or the new one');
+    expect(await failureMessage(torn, forgetful)).toMatch('expected the old state or the new one');
   });
 
   it('omits the cases for capabilities that the journal does not declare', async () => {

@@ -29,23 +29,23 @@ const casesOf: typeof journalCases = (...setup) =>
   journalCases(...setup).filter(({ name }) => isThorough || !name.includes('records of a megabyte'));
 
 describe('the memory journal', () => {
-  const place = (): JournalPlace => {
+  const createFixture = (): JournalPlace => {
     const store = new MemoryStore();
     return { open: () => new MemoryJournal({ store }) };
   };
-  runCases(casesOf({ place }, { persistent: true, exclusive: false, crashes: false }));
+  runCases(casesOf({ place: createFixture }, { persistent: true, exclusive: false, crashes: false }));
 });
 
 describe('an encrypted journal', () => {
-  const place = (): JournalPlace => {
+  const createFixture = (): JournalPlace => {
     const store = new MemoryStore();
     return { open: () => new EncryptedJournal(new MemoryJournal({ store }), { keys: [new Uint8Array(32)] }) };
   };
-  runCases(casesOf({ place }, { persistent: true, exclusive: false, crashes: false }));
+  runCases(casesOf({ place: createFixture }, { persistent: true, exclusive: false, crashes: false }));
 });
 
 describe.each(seedsFor(1, 5))('the file journal on a disk that loses unsynced writes, seed %i', (seed) => {
-  const place = (): JournalPlace => forgetfulDisk(seed);
-  const cases = casesOf({ place }, { persistent: true, exclusive: true, crashes: true });
+  const createFixture = (): JournalPlace => forgetfulDisk(seed);
+  const cases = casesOf({ place: createFixture }, { persistent: true, exclusive: true, crashes: true });
   runCases(seed === FIRST_SEED ? cases : cases.filter(({ name }) => name.includes('power')));
 });

@@ -155,10 +155,10 @@ const toys: readonly { readonly name: string; readonly found: string; readonly t
     name: 'knows what its state does not say',
     found: 'goes on alike from a copy of its state, at every step',
     toy: class extends Toy {
-      #told = 0;
+      #commandCount = 0;
 
       protected override add(command: Command): void {
-        super.add(this.#told++ % 3 === 2 ? { add: [] } : command);
+        super.add(this.#commandCount++ % 3 === 2 ? { add: [] } : command);
       }
     },
   },

@@ -7,7 +7,7 @@ import { runCases } from './run-cases.js';
 
 const seen = { leader: 0, candidate: 0, reads: 0, receiving: 0 };
 
-function look({ role, reads, install }: RaftState): void {
+function countState({ role, reads, install }: RaftState): void {
   if (role === 'leader') seen.leader++;
   if (role === 'candidate') seen.candidate++;
   if (reads.length > 0) seen.reads++;
@@ -15,7 +15,7 @@ function look({ role, reads, install }: RaftState): void {
 }
 
 describe('the Raft machine', () => {
-  runCases(machineCases({ ...raftSetup(look), runs: budget(4, 20) }, { earlyWakesIdle: true }));
+  runCases(machineCases({ ...raftSetup(countState), runs: budget(4, 20) }, { earlyWakesIdle: true }));
 
   it('was exercised as leader and candidate, with pending reads and snapshot installs', () => {
     for (const count of Object.values(seen)) expect(count).toBeGreaterThan(budget(50, 100));

@@ -44,9 +44,9 @@ describe('productionCases', () => {
   it('detects a cluster that changes its name during a failover', async () => {
     const caps = { ...new MemoryEngine(systemClock).caps, keepsTtl: false };
     const killedLeader = (): DisruptedPlace => {
-      const place = endingSessions({ caps, cluster: 'first' });
-      const renamed = async () => Object.defineProperty(await place.open(), 'cluster', { value: 'second' });
-      return { ...place, open: renamed };
+      const fixture = endingSessions({ caps, cluster: 'first' });
+      const renamed = async () => Object.defineProperty(await fixture.open(), 'cluster', { value: 'second' });
+      return { ...fixture, open: renamed };
     };
     const cases = productionCases({ killedLeader, ttlMs: 60_000 });
     expect(await failureOf(cases, 'keeps its promises when the leader is killed')).toContain('the same cluster');

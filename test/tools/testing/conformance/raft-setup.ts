@@ -10,12 +10,12 @@ import {
   type RaftState,
 } from '../../../../src/entries/raft.js';
 import type { MachineSetup } from '../../../../src/entries/testing.js';
-import { NARROW, RandomInputs, votes } from '../../../replication/raft/random-inputs.js';
+import { SMALL_LIMITS, RandomInputs, raftElectionMessages } from '../../../replication/raft/random-inputs.js';
 import { configurationOf, entry } from '../../../replication/raft/script.js';
 
 /** A server whose journal holds a configuration and some entries. */
-function recovered(seed: number): RaftState {
-  const state = initialState({ ...NARROW, seed });
+function recoveredState(seed: number): RaftState {
+  const state = initialState({ ...SMALL_LIMITS, seed });
   replay(state, { type: 'configuration', index: 1, term: 1, data: configurationOf(['a', 'b', 'c']) });
   for (let index = 2; index <= 4; index++) replay(state, entry(index, 1));
   return state;
@@ -26,21 +26,21 @@ function recovered(seed: number): RaftState {
  * @param onState - called with each state before the next input is generated
  */
 export function raftSetup(
-  look: (state: RaftState) => void = () => {},
+  onState: (state: RaftState) => void = () => {},
 ): MachineSetup<RaftMessage, RaftCommand, RaftOutput, RaftRecord, RaftState> {
   return {
-    start: (seed) => create({ ...NARROW, seed }, recovered(seed)),
-    resume: (state, seed) => create({ ...NARROW, seed }, state),
+    start: (seed) => create({ ...SMALL_LIMITS, seed }, recoveredState(seed)),
+    resume: (state, seed) => create({ ...SMALL_LIMITS, seed }, state),
     inputs(random) {
       let current: RaftState | undefined;
-      const drawn = new RandomInputs(random, () => current!, votes);
+      const drawn = new RandomInputs(random, () => current!, raftElectionMessages);
       return {
         next(state) {
           current = state;
-          look(state);
+          onState(state);
           return drawn.next();
         },
-        did: (effects) => drawn.note([effects]),
+        did: (effects) => drawn.record([effects]),
       };
     },
     parseMessage,

@@ -10,7 +10,7 @@ type Wrap = (transport: Transport, network: MemoryNetwork) => Partial<Transport>
 type WrapChannel = (channel: Channel) => Partial<Channel>;
 
 /** Returns a proxy of `target` with some members replaced. */
-function changed<T extends object>(target: T, members: Partial<T>): T {
+function withOverrides<T extends object>(target: T, members: Partial<T>): T {
   return new Proxy(target, {
     get(_, name) {
       if (Object.hasOwn(members, name)) return Reflect.get(members, name) as unknown;
@@ -21,11 +21,11 @@ function changed<T extends object>(target: T, members: Partial<T>): T {
 }
 
 /** Replaces members of every channel, keeping one channel object per name. */
-function inChannels(wrap: WrapChannel): Wrap {
+function wrapChannels(wrap: WrapChannel): Wrap {
   return (transport) => {
     const channels = new Map<string, Channel>();
     const channel = (name: string): Channel => {
-      const known = channels.get(name) ?? changed(transport.channel(name), wrap(transport.channel(name)));
+      const known = channels.get(name) ?? withOverrides(transport.channel(name), wrap(transport.channel(name)));
       channels.set(name, known);
       return known;
     };
@@ -34,8 +34,8 @@ function inChannels(wrap: WrapChannel): Wrap {
 }
 
 /** Intercepts the calls to each channel listener. */
-function inListeners(wrap: (listener: ChannelListener) => Partial<ChannelListener>): Wrap {
-  return inChannels((channel) => ({
+function wrapListeners(wrap: (listener: ChannelListener) => Partial<ChannelListener>): Wrap {
+  return wrapChannels((channel) => ({
     listen: (listener) => channel.listen({ ...listener, ...wrap(listener) }),
   }));
 }
@@ -49,7 +49,7 @@ const faults: readonly { readonly name: string; readonly found: string; readonly
   {
     name: 'delivers inside listen',
     found: 'never calls a listener inside send or listen',
-    wrap: inChannels((channel) => ({
+    wrap: wrapChannels((channel) => ({
       listen(listener) {
         listener.peer?.('a', true);
         return channel.listen(listener);
@@ -59,14 +59,14 @@ const faults: readonly { readonly name: string; readonly found: string; readonly
   {
     name: 'takes what is too large for an absent peer',
     found: 'says why it drops a message, and how large one may be, where it says so at all',
-    wrap: inChannels((channel) => ({
+    wrap: wrapChannels((channel) => ({
       trySend: (to, message) => (channel.send(to, message) ? null : 'unreachable'),
     })),
   },
   {
     name: 'says what a peer takes that is not there',
     found: 'says why it drops a message, and how large one may be, where it says so at all',
-    wrap: inChannels(() => ({ maxBytesTo: () => 1000 })),
+    wrap: wrapChannels(() => ({ maxBytesTo: () => 1000 })),
   },
   {
     name: 'delivers inside send',
@@ -74,7 +74,7 @@ const faults: readonly { readonly name: string; readonly found: string; readonly
     wrap: (() => {
       const listeners = new Map<string, ChannelListener>();
       return (transport: Transport): Partial<Transport> =>
-        inChannels((channel) => ({
+        wrapChannels((channel) => ({
           listen(listener) {
             listeners.set(`${transport.id} ${channel.name}`, listener);
             return channel.listen({ peer: (id, up) => listener.peer?.(id, up), message: () => {} });
@@ -89,7 +89,7 @@ const faults: readonly { readonly name: string; readonly found: string; readonly
   {
     name: 'lets messages overtake each other',
     found: 'keeps the order of thousands of messages',
-    wrap: inListeners((listener) => {
+    wrap: wrapListeners((listener) => {
       let held: (() => void) | null = null;
       return {
         message(from, message) {
@@ -104,14 +104,14 @@ const faults: readonly { readonly name: string; readonly found: string; readonly
   {
     name: 'loses a message',
     found: 'loses none of the messages that it took',
-    wrap: inListeners((listener) => ({
+    wrap: wrapListeners((listener) => ({
       message: (from, message) => (message === 50 ? undefined : listener.message(from, message)),
     })),
   },
   {
     name: 'delivers twice',
     found: 'loses none of the messages that it took',
-    wrap: inListeners((listener) => ({
+    wrap: wrapListeners((listener) => ({
       message(from, message) {
         listener.message(from, message);
         if (message === 50) listener.message(from, message);
@@ -121,7 +121,7 @@ const faults: readonly { readonly name: string; readonly found: string; readonly
   {
     name: 'takes what is too large and drops it',
     found: 'carries a message as large as it says, and drops and counts a larger one',
-    wrap: inChannels((channel) => ({
+    wrap: wrapChannels((channel) => ({
       supports: small,
       send: (to, message) => isLarge(message) || channel.send(to, message),
     })),
@@ -129,7 +129,7 @@ const faults: readonly { readonly name: string; readonly found: string; readonly
   {
     name: 'does not count what is too large',
     found: 'carries a message as large as it says, and drops and counts a larger one',
-    wrap: inChannels((channel) => ({
+    wrap: wrapChannels((channel) => ({
       supports: small,
       send: (to, message) => !isLarge(message) && channel.send(to, message),
     })),
@@ -137,7 +137,7 @@ const faults: readonly { readonly name: string; readonly found: string; readonly
   {
     name: 'throws for a peer that nobody knows',
     found: 'returns false for peers that nobody knows, and never throws',
-    wrap: inChannels((channel) => ({
+    wrap: wrapChannels((channel) => ({
       send(to, message) {
         if (to === 'nobody') throw new Error('who?');
         return channel.send(to, message);
@@ -148,18 +148,18 @@ const faults: readonly { readonly name: string; readonly found: string; readonly
     name: 'mixes channels',
     found: 'keeps channels apart',
     wrap: (transport, network) =>
-      inChannels(() => ({ send: (to, message) => transport.channel('one').send(to, message) }))(transport, network),
+      wrapChannels(() => ({ send: (to, message) => transport.channel('one').send(to, message) }))(transport, network),
   },
   {
     name: 'makes a channel anew each time',
     found: 'has one channel of a name, which says what it supports',
-    wrap: (transport) => ({ channel: (name) => changed(transport.channel(name), {}) }),
+    wrap: (transport) => ({ channel: (name) => withOverrides(transport.channel(name), {}) }),
   },
   {
     name: 'delivers to everybody',
     found: 'carries messages between three nodes, each to the one that it is for',
     wrap: (transport) =>
-      inChannels((channel) => ({
+      wrapChannels((channel) => ({
         send: (to, message) =>
           counts(transport)
             .peers!.map(({ id }) => channel.send(id, message))
@@ -169,14 +169,14 @@ const faults: readonly { readonly name: string; readonly found: string; readonly
   {
     name: 'turns bytes into arrays',
     found: 'carries every kind of value',
-    wrap: inChannels((channel) => ({
+    wrap: wrapChannels((channel) => ({
       send: (to, message) => channel.send(to, message instanceof Uint8Array ? [...message] : message),
     })),
   },
   {
     name: 'reuses the buffer that it decodes from',
     found: 'keeps bytes that have arrived as they are while others arrive',
-    wrap: inListeners((listener) => {
+    wrap: wrapListeners((listener) => {
       const buffer = new Uint8Array(3000);
       return {
         message(from, message) {
@@ -200,7 +200,7 @@ const faults: readonly { readonly name: string; readonly found: string; readonly
   {
     name: 'has two listeners',
     found: 'has one listener a channel, and another one when that has stopped',
-    wrap: inChannels((channel) => {
+    wrap: wrapChannels((channel) => {
       let stop = (): void => {};
       return {
         listen(listener) {
@@ -213,7 +213,7 @@ const faults: readonly { readonly name: string; readonly found: string; readonly
   {
     name: 'keeps delivering to a listener that has stopped',
     found: 'has one listener a channel, and another one when that has stopped',
-    wrap: inChannels((channel) => {
+    wrap: wrapChannels((channel) => {
       const all = new Set<ChannelListener>();
       let stop: (() => void) | null = null;
       return {
@@ -254,7 +254,7 @@ const faults: readonly { readonly name: string; readonly found: string; readonly
   {
     name: 'has a queue without a bound',
     found: 'bounds the queue of a peer, and counts what it drops',
-    wrap: inChannels((channel) => ({ send: (to, message) => channel.send(to, message) || true })),
+    wrap: wrapChannels((channel) => ({ send: (to, message) => channel.send(to, message) || true })),
   },
   {
     name: 'takes any id',
@@ -282,12 +282,12 @@ const faults: readonly { readonly name: string; readonly found: string; readonly
   {
     name: 'never says that a peer has gone',
     found: 'tells listeners of peers that come and go',
-    wrap: inListeners((listener) => ({ peer: (id, up) => (up ? listener.peer?.(id, up) : undefined) })),
+    wrap: wrapListeners((listener) => ({ peer: (id, up) => (up ? listener.peer?.(id, up) : undefined) })),
   },
   {
     name: 'tells late listeners nothing',
     found: 'tells those who listen late of the peers that are there',
-    wrap: inChannels((channel) => ({
+    wrap: wrapChannels((channel) => ({
       listen(listener) {
         let late = channel.name === 'late';
         queueMicrotask(() => queueMicrotask(() => (late = false)));
@@ -301,11 +301,11 @@ const faults: readonly { readonly name: string; readonly found: string; readonly
  * Runs a case against a faulty transport and returns the error message. Unlike `failureOf`, also accepts errors thrown
  * by the transport itself.
  */
-async function complaintOf(found: string, wrap: Wrap): Promise<string> {
+async function failureMessage(found: string, wrap: Wrap): Promise<string> {
   const all = { ...memorySupports, copies: true, checksValues: true };
   const network = (): { open: MemoryNetwork['transport'] } => {
     const memory = new MemoryNetwork({ maxQueuedMessages: 300 });
-    return { open: (id) => ((transport) => changed(transport, wrap(transport, memory)))(memory.transport(id)) };
+    return { open: (id) => ((transport) => withOverrides(transport, wrap(transport, memory)))(memory.transport(id)) };
   };
   const cases = transportCases({ network, timeoutMs: 100 }, all);
   const { run } = cases.find(({ name }) => name === found)!;
@@ -317,7 +317,7 @@ async function complaintOf(found: string, wrap: Wrap): Promise<string> {
 
 describe('transport conformance suite', () => {
   it.each(faults)('detects a transport that $name', async ({ found, wrap }) => {
-    const complaint = await complaintOf(found, wrap);
+    const complaint = await failureMessage(found, wrap);
     expect(complaint).not.toBe('nothing');
     expect(complaint).toMatch(/expected|who\?|closed already/);
   });
@@ -341,7 +341,7 @@ describe('transport conformance suite', () => {
 
   it('accepts lost and duplicated messages only if the transport declares them', async () => {
     let sent = 0;
-    const unreliable = inChannels((channel) => ({
+    const unreliable = wrapChannels((channel) => ({
       send(to, message) {
         sent++;
         if (sent % 3 === 0) return true;
@@ -350,7 +350,9 @@ describe('transport conformance suite', () => {
     }));
     const network = (): { open: MemoryNetwork['transport'] } => {
       const memory = new MemoryNetwork({ codec: messagePackCodec() });
-      return { open: (id) => ((transport) => changed(transport, unreliable(transport, memory)))(memory.transport(id)) };
+      return {
+        open: (id) => ((transport) => withOverrides(transport, unreliable(transport, memory)))(memory.transport(id)),
+      };
     };
     const supports = { ...memorySupports, loss: true, duplicates: true, queuedMessages: null };
     const names = ['counts messages by peer', 'returns false for peers that nobody knows, and never throws'];

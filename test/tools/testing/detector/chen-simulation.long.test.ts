@@ -35,8 +35,8 @@ function measure(method: Method, bound: number): MeasuredDetector {
  * The distance between an estimate and the expected value, in standard errors. The expected value may have its own
  * standard error.
  */
-const errorsFrom = ({ value, standardError }: Estimate, expected: number, itsError = 0): number =>
-  Math.abs(value - expected) / Math.hypot(standardError, itsError);
+const zScore = ({ value, standardError }: Estimate, expected: number, referenceError = 0): number =>
+  Math.abs(value - expected) / Math.hypot(standardError, referenceError);
 
 // The last two bounds need a trace that is ten times as long.
 describe.each(rows)('detection within $bound ms', ({ bound, recurrence }) => {
@@ -45,17 +45,17 @@ describe.each(rows)('detection within $bound ms', ({ bound, recurrence }) => {
     (method) => {
       const { heartbeats, mistakes, mistakeRecurrenceMs } = measure(method, bound);
       expect(mistakes).toBeGreaterThanOrEqual(400);
-      const itsError = mistakeRecurrenceMs.standardError * Math.sqrt(heartbeats / REFERENCE_HEARTBEATS) + 5; // the reference is rounded
-      expect(errorsFrom(mistakeRecurrenceMs, 1000 * recurrence[method], itsError)).toBeLessThan(3);
+      const referenceError = mistakeRecurrenceMs.standardError * Math.sqrt(heartbeats / REFERENCE_HEARTBEATS) + 5; // the reference is rounded
+      expect(zScore(mistakeRecurrenceMs, 1000 * recurrence[method], referenceError)).toBeLessThan(3);
     },
   );
 
   it('NFD-S matches the predicted false positive rate, duration and detection time', () => {
     const found = measure('NFD-S', bound);
     const { mistakeRecurrenceMs, mistakeDurationMs } = analytic(bound);
-    expect(errorsFrom(found.mistakeRecurrenceMs, mistakeRecurrenceMs)).toBeLessThan(3);
-    expect(errorsFrom(found.mistakeDurationMs, mistakeDurationMs)).toBeLessThan(3);
-    expect(errorsFrom(found.queryAccuracy, 1 - mistakeDurationMs / mistakeRecurrenceMs)).toBeLessThan(3);
+    expect(zScore(found.mistakeRecurrenceMs, mistakeRecurrenceMs)).toBeLessThan(3);
+    expect(zScore(found.mistakeDurationMs, mistakeDurationMs)).toBeLessThan(3);
+    expect(zScore(found.queryAccuracy, 1 - mistakeDurationMs / mistakeRecurrenceMs)).toBeLessThan(3);
     expect(found.maxDetectionTimeMs).toBeCloseTo(bound, 3);
   });
 

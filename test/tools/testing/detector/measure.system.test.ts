@@ -38,7 +38,7 @@ const traceOf = (...arrivedAt: number[]): HeartbeatTrace => ({
 const mean = (values: readonly number[]): number => values.reduce((a, b) => a + b, 0) / values.length;
 
 /** Rounds a detector's deadlines up to whole milliseconds, which a 1 ms poller cannot distinguish. */
-function whole(detector: FailureDetector): FailureDetector {
+function withRoundedDeadlines(detector: FailureDetector): FailureDetector {
   const deadline = detector.deadline.bind(detector);
   return Object.assign(detector, { deadline: () => Math.ceil(deadline()) });
 }
@@ -48,7 +48,7 @@ describe('measureDetector compared with polling', () => {
     fc.assert(
       fc.property(tracesOf(5), (trace) => {
         const polled = pollDetector(() => make(INTERVAL), trace, { warmUp: WARM_UP, silence: 2000 });
-        const measured = measureDetector(whole(make(INTERVAL)), trace, { warmUpHeartbeats: WARM_UP });
+        const measured = measureDetector(withRoundedDeadlines(make(INTERVAL)), trace, { warmUpHeartbeats: WARM_UP });
         expect(measured.mistakes).toBe(polled.mistakes);
         expect(measured.mistakeDurationMs.value * measured.mistakes).toBeCloseTo(polled.suspectedMs, 6);
         expect(measured.queryAccuracy.value).toBeCloseTo(1 - polled.suspectedMs / measured.observedMs, 9);

@@ -2,7 +2,7 @@ import type { FailureDetector } from 'quorate/detector';
 import type { HeartbeatTrace } from 'quorate/testing';
 
 /** The measurements of a naive monitor that calls `isSuspect` every millisecond. */
-export interface Polled {
+export interface PollMeasurements {
   readonly mistakes: number;
   readonly suspectedMs: number;
   /** The detection time for a crash right after each heartbeat that follows the warm-up. */
@@ -44,7 +44,7 @@ export function pollDetector(
   make: () => FailureDetector,
   trace: HeartbeatTrace,
   { warmUp, silence }: { warmUp: number; silence: number },
-): Polled {
+): PollMeasurements {
   const { sentAt } = trace;
   const [start, end] = [sentAt[warmUp]!, sentAt[sentAt.length - 1]!];
   let mistakes = 0;

@@ -1,7 +1,7 @@
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { describe, expect, it } from 'vitest';
-import { exploreCall } from '../../../support/commands/explore-call.js';
+import { parseExploreArgs } from '../../../support/commands/explore-call.js';
 import { models } from '../../../stress/models/index.js';
 import { bundledForTests } from '../../../e2e/process/bundle.js';
 
@@ -55,7 +55,7 @@ describe('npm run explore', () => {
     [['raft', '--bug', 'lowest'], '--bug is "lowest"; raft has none'],
     [['ping-pong', '--symmetry'], 'ping-pong has no symmetry'],
   ])('refuses %j', (args, message) => {
-    expect(() => exploreCall(args)).toThrow(message);
+    expect(() => parseExploreArgs(args)).toThrow(message);
   });
 
   it('exits with 2 and a one-line error for invalid arguments', () => {
@@ -105,17 +105,17 @@ describe('npm run explore, several runs', () => {
 
 describe('npm run explore, interrupted', () => {
   /** Starts two long runs and waits until the first reports progress. */
-  async function searching(): Promise<ChildProcess> {
+  async function startLongSearch(): Promise<ChildProcess> {
     const args = [program('explore'), 'raft', 'two-phase-commit', '--size', '8'];
     const child = spawn(process.execPath, args, { stdio: ['ignore', 'ignore', 'pipe'] });
-    let told = '';
+    let stderr = '';
     for await (const text of child.stderr.iterator({ destroyOnReturn: false })) {
-      told += String(text);
-      if (!/^raft 8: \d+ s, \d+ states, /m.test(told)) continue;
+      stderr += String(text);
+      if (!/^raft 8: \d+ s, \d+ states, /m.test(stderr)) continue;
       child.stderr.resume();
       return child;
     }
-    throw new Error(told);
+    throw new Error(stderr);
   }
 
   // The stderr pipe closes only when its last writer exits, so the `close` event proves that no process is left.
@@ -125,7 +125,7 @@ describe('npm run explore, interrupted', () => {
     ['SIGKILL', null, 'SIGKILL'],
   ] as const;
   it.each(signals)('leaves no process behind after %s', async (signal, ...expected) => {
-    const child = await searching();
+    const child = await startLongSearch();
     child.kill(signal);
     expect(await once(child, 'close')).toEqual(expected);
   });

@@ -16,9 +16,9 @@ function counts({ distinct, generated, depth }: ExploreResult<unknown>): Counts 
 }
 
 // The counts come from tlaplus/Examples, and from stateright for five resource managers.
-published('transaction commit, 3 resource managers', transactionCommit(3), [34, 94, 7]);
-published('two-phase commit, 3 resource managers', twoPhaseCommit(3), [288, 1146, 11]);
-if (isThorough) published('two-phase commit, 5 resource managers', twoPhaseCommit(5), [8832, 58_146, 17]);
+testPublishedCounts('transaction commit, 3 resource managers', transactionCommit(3), [34, 94, 7]);
+testPublishedCounts('two-phase commit, 3 resource managers', twoPhaseCommit(3), [288, 1146, 11]);
+if (isThorough) testPublishedCounts('two-phase commit, 5 resource managers', twoPhaseCommit(5), [8832, 58_146, 17]);
 const paxosCommitCounts: readonly [managers: number, acceptors: number, ballots: number, Counts][] = [
   [2, 1, 1, [44, 168, 8]],
   [2, 3, 1, [545, 4413, 12]],
@@ -26,15 +26,21 @@ const paxosCommitCounts: readonly [managers: number, acceptors: number, ballots:
 ];
 for (const [managers, acceptors, ballots, expected] of paxosCommitCounts.slice(0, budget(1, 3))) {
   const name = `Paxos Commit, ${managers} resource managers, acceptors: ${acceptors}, ballots: ${ballots}`;
-  published(name, paxosCommit({ managers, acceptors, ballots }), expected);
+  testPublishedCounts(name, paxosCommit({ managers, acceptors, ballots }), expected);
 }
-if (isThorough) published('two-phase commit with a backup, 3 resource managers', backupManager(3), [1245, 5841, 15]);
-if (isThorough) published('atomic commitment, 3 participants', atomicCommitment(3), [54_944, 218_352, 21]);
 if (isThorough)
-  published('atomic commitment that does not block, 2 participants', atomicCommitment(2, 'first'), [4284, 23_988, 19]);
-if (isThorough) published('Paxos, 3 acceptors, 2 values, ballots 0 and 1', paxos({ ballots: 2 }), [3921, 23_563, 17]);
+  testPublishedCounts('two-phase commit with a backup, 3 resource managers', backupManager(3), [1245, 5841, 15]);
+if (isThorough) testPublishedCounts('atomic commitment, 3 participants', atomicCommitment(3), [54_944, 218_352, 21]);
+if (isThorough)
+  testPublishedCounts(
+    'atomic commitment that does not block, 2 participants',
+    atomicCommitment(2, 'first'),
+    [4284, 23_988, 19],
+  );
+if (isThorough)
+  testPublishedCounts('Paxos, 3 acceptors, 2 values, ballots 0 and 1', paxos({ ballots: 2 }), [3921, 23_563, 17]);
 
-function published<State>(name: string, model: Model<State>, expected: Counts): void {
+function testPublishedCounts<State>(name: string, model: Model<State>, expected: Counts): void {
   describe(name, () => suite(model, expected));
 }
 

@@ -5,33 +5,33 @@ import { renameBy } from '../../../../src/tools/testing/explorer/machine-symmetr
 import { budget, isThorough } from '../../../support/budget.js';
 import { raft, serversSymmetry, type RaftModel } from '../../../stress/models/raft.js';
 import { clientsSymmetry, singleCopyRegister } from '../../../stress/models/register.js';
-import { naiveMachines, settled, successors, type Plain } from './naive-machines.js';
-import { sorted, type Held, type NaiveModel } from './naive-node.js';
+import { naiveMachines, normalizeMessages, successors, type NaiveSystemState } from './naive-machines.js';
+import { sortHeldEvents, type HeldEvent, type NaiveModel } from './naive-node.js';
 import { canonical } from './naive.js';
 import * as raftModule from '../../../../src/entries/raft.js';
 
 type Symmetry = MachineSymmetry<unknown, unknown, unknown, unknown, unknown>;
 
-function orders<T>(items: readonly T[]): readonly (readonly T[])[] {
+function permutations<T>(items: readonly T[]): readonly (readonly T[])[] {
   if (items.length === 0) return [[]];
-  return items.flatMap((item, i) => orders(items.toSpliced(i, 1)).map((rest) => [item, ...rest]));
+  return items.flatMap((item, i) => permutations(items.toSpliced(i, 1)).map((rest) => [item, ...rest]));
 }
 
 /** Renames every occurrence of each node `id` in a state to `names.get(id)`. */
-function renamed(model: NaiveModel, state: Plain, names: ReadonlyMap<NodeId, NodeId>): Plain {
+function renamed(model: NaiveModel, state: NaiveSystemState, names: ReadonlyMap<NodeId, NodeId>): NaiveSystemState {
   const symmetry = model.symmetry as Symmetry;
   const rename = renameBy(names);
-  const envelope = (old: Plain['messages'][0]): Plain['messages'][0] => {
+  const envelope = (old: NaiveSystemState['messages'][0]): NaiveSystemState['messages'][0] => {
     const message = symmetry.message?.(old.message, rename, old) ?? rename(old.message);
     return { from: rename(old.from), to: rename(old.to), message };
   };
   const nodes = Object.entries(state.nodes).map(([id, node]) => {
     const change = (value: unknown): unknown => symmetry.state?.(value, rename, id) ?? rename(value);
-    const renamedHeld = (node.held as Held[]).map(({ after, event }) => ({
+    const renamedHeld = (node.held as HeldEvent[]).map(({ after, event }) => ({
       after,
       event: event.type === 'sent' ? { ...event, envelope: envelope(event.envelope) } : rename(event),
     }));
-    const held = sorted(model, renamedHeld);
+    const held = sortHeldEvents(model, renamedHeld);
     const pending = node.pending.map((batch) => batch.map((write) => symmetry.write?.(write, rename, id) ?? write));
     return [
       rename(id),
@@ -40,16 +40,16 @@ function renamed(model: NaiveModel, state: Plain, names: ReadonlyMap<NodeId, Nod
   });
   return {
     ...state,
-    nodes: Object.fromEntries(nodes) as Plain['nodes'],
-    messages: settled(model, state.messages.map(envelope)),
+    nodes: Object.fromEntries(nodes) as NaiveSystemState['nodes'],
+    messages: normalizeMessages(model, state.messages.map(envelope)),
     history: symmetry.history?.(state.history, rename) ?? rename(state.history),
   };
 }
 
 /** Tries every permutation of the node ids and returns the state with the smallest canonical string. */
-function least(model: NaiveModel, state: Plain): Plain {
+function representativeOf(model: NaiveModel, state: NaiveSystemState): NaiveSystemState {
   const [group = []] = model.symmetry!.groups;
-  const all = orders(group).map((order) => renamed(model, state, new Map(group.map((id, i) => [id, order[i]!]))));
+  const all = permutations(group).map((order) => renamed(model, state, new Map(group.map((id, i) => [id, order[i]!]))));
   const texts = all.map((one) => canonical(one));
   return all[texts.indexOf(texts.toSorted()[0]!)]!;
 }
@@ -70,13 +70,13 @@ const models: readonly (readonly [string, NaiveModel, number])[] = [
 describe.each(models.slice(budget(-2, 0)))('symmetry of %s', (_, model, maxDepth) => {
   it('keeps exactly one state per equivalence class', () => {
     const { states } = naiveMachines(model, maxDepth);
-    const groups = new Set([...states.values()].map(({ state }) => canonical(least(model, state))));
+    const groups = new Set([...states.values()].map(({ state }) => canonical(representativeOf(model, state))));
     expect(exploreMachines(model, { maxDepth }).distinct).toBe(groups.size);
     expect(groups.size).toBeLessThan(states.size / 1.5);
   });
 
   it('counts the same transitions as the naive explorer', () => {
-    const { states, generated } = naiveMachines(model, maxDepth, (state) => least(model, state));
+    const { states, generated } = naiveMachines(model, maxDepth, (state) => representativeOf(model, state));
     expect(exploreMachines(model, { maxDepth })).toMatchObject({ distinct: states.size, generated });
   });
 });
@@ -110,7 +110,7 @@ describe('symmetry reduction', () => {
     const { path } = exploreMachines({ ...forgetful, symmetry: serversSymmetry() }).violation!;
     const model = asNaive(forgetful);
     const states = path!.map(({ state }) => {
-      return { ...state, messages: settled(model, [...state.messages]) } as unknown as Plain;
+      return { ...state, messages: normalizeMessages(model, [...state.messages]) } as unknown as NaiveSystemState;
     });
     for (let i = 1; i < states.length; i++) {
       expect(successors(model, states[i - 1]!).map(canonical)).toContain(canonical(states[i]));

@@ -239,7 +239,7 @@ function alarm(draws?: readonly number[]): MachineModel<never, never, never, nev
   };
 }
 
-function ends(model: ReturnType<typeof alarm>): string[] {
+function firingOrders(model: ReturnType<typeof alarm>): string[] {
   const seen: string[] = [];
   exploreMachines({
     ...model,
@@ -255,13 +255,13 @@ function ends(model: ReturnType<typeof alarm>): string[] {
 
 describe('timers and random draws', () => {
   it('fires armed timers in any order, regardless of their deadlines', () => {
-    expect(ends(alarm())).toEqual(['early,late tails', 'late,early tails']);
+    expect(firingOrders(alarm())).toEqual(['early,late tails', 'late,early tails']);
   });
 
   it('fires only the timers that `mayFire` allows', () => {
-    expect(ends({ ...alarm(), mayFire: (_, timer, { rung }) => timer === 'early' || rung.length > 0 })).toEqual([
-      'early,late tails',
-    ]);
+    expect(firingOrders({ ...alarm(), mayFire: (_, timer, { rung }) => timer === 'early' || rung.length > 0 })).toEqual(
+      ['early,late tails'],
+    );
   });
 
   it('wakes a machine without named timers at its `wakeAt`', () => {
@@ -285,7 +285,7 @@ describe('timers and random draws', () => {
   });
 
   it('tries every value in `draws`', () => {
-    expect(ends(alarm([0, 0.9]))).toEqual([
+    expect(firingOrders(alarm([0, 0.9]))).toEqual([
       'early,late heads',
       'early,late tails',
       'late,early heads',
@@ -382,7 +382,7 @@ function sum(options: SumOptions & Partial<SumModel> = {}): SumModel {
     commands: () => [1],
     maxCommands: 2,
     renumber: (state, by) => void (state.writes -= by),
-    history: { initial: 0, output: (told, _, total) => Math.max(told, total) },
+    history: { initial: 0, output: (maxOutput, _, total) => Math.max(maxOutput, total) },
     properties: [
       always('what was told is not forgotten', ({ nodes, history }) => nodes.n!.state.total >= history),
       sometimes('something was told', ({ history }) => history === 2),

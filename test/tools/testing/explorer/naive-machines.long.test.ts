@@ -6,23 +6,27 @@ import { paxosRegister } from '../../../stress/models/paxos-register.js';
 import { pingPong } from '../../../stress/models/ping-pong.js';
 import { raft } from '../../../stress/models/raft.js';
 import { singleCopyRegister } from '../../../stress/models/register.js';
-import { naiveMachines, settled, type NaiveMachines, type Plain } from './naive-machines.js';
-import { sorted, type Held, type NaiveModel } from './naive-node.js';
+import { naiveMachines, normalizeMessages, type NaiveMachines, type NaiveSystemState } from './naive-machines.js';
+import { sortHeldEvents, type HeldEvent, type NaiveModel } from './naive-node.js';
 import { canonical } from './naive.js';
 import { tableModel, tableOptions, tables } from './table-machine.js';
 
 /** Serializes a state, sorting its unordered collections as the naive explorer does. */
-function textOf(model: NaiveModel, state: Plain): string {
+function textOf(model: NaiveModel, state: NaiveSystemState): string {
   const nodes = Object.entries(state.nodes).map(([id, node]) => {
-    return [id, { ...node, held: sorted(model, node.held as Held[]) }];
+    return [id, { ...node, held: sortHeldEvents(model, node.held as HeldEvent[]) }];
   });
-  return canonical({ ...state, nodes: Object.fromEntries(nodes), messages: settled(model, [...state.messages]) });
+  return canonical({
+    ...state,
+    nodes: Object.fromEntries(nodes),
+    messages: normalizeMessages(model, [...state.messages]),
+  });
 }
 
 /** Returns the serialized states that the explorer visits, and its counts. */
 function visited(model: NaiveModel, maxDepth: number): { texts: string[]; distinct: number; generated: number } {
   const texts: string[] = [];
-  const note = always<Plain>('note', (state) => {
+  const note = always<NaiveSystemState>('note', (state) => {
     return texts.push(textOf(model, state)) > 0;
   });
   const { distinct, generated } = exploreMachines({ ...model, properties: [note] }, { maxDepth });
@@ -38,13 +42,13 @@ function expectSame(model: NaiveModel, maxDepth: number): NaiveMachines {
 }
 
 /** The depth of the shallowest state that violates a property, or `null` if there is none. */
-function firstViolation({ states }: NaiveMachines, { holds }: Property<Plain>): number | null {
+function firstViolation({ states }: NaiveMachines, { holds }: Property<NaiveSystemState>): number | null {
   const depths = [...states.values()].filter(({ state }) => !holds(state)).map(({ depth }) => depth);
   return depths.length === 0 ? null : Math.min(...depths);
 }
 
 /** A property that some of the generated models violate. */
-const modest = always<Plain>('no two nodes come to 2, and none twice', ({ nodes, crashes }) => {
+const sometimesViolated = always<NaiveSystemState>('no two nodes come to 2, and none twice', ({ nodes, crashes }) => {
   const values = Object.values(nodes).map(({ state }) => (state as unknown as { value: number }).value);
   return values.some((value) => value < 2) || crashes > 0;
 });
@@ -61,8 +65,8 @@ describe('exploreMachines compared with the naive explorer', () => {
         const { maxInFlight = Infinity } = options.network;
         const naive = naiveMachines(model, maxDepth);
         fc.pre(naive.states.size > 0 && maxInFlight > 0);
-        const expected = firstViolation(expectSame(model, maxDepth), modest);
-        const { violation } = exploreMachines({ ...model, properties: [modest] }, { maxDepth });
+        const expected = firstViolation(expectSame(model, maxDepth), sometimesViolated);
+        const { violation } = exploreMachines({ ...model, properties: [sometimesViolated] }, { maxDepth });
         expect(violation?.path?.length ?? null).toBe(expected);
         violations += Number(expected !== null);
       },

@@ -7,7 +7,7 @@ import { canonical } from './naive.js';
 // Nothing is shared, interned or cached.
 
 /** The combined state of all machines and the network. */
-export type Plain = MachinesState<unknown, State, unknown>;
+export type NaiveSystemState = MachinesState<unknown, State, unknown>;
 
 /** The distinct outcomes of a step, over all combinations of its first two random draws. */
 function outcomesOf(model: NaiveModel, id: NodeId, node: Node, action: Action): Outcome[] {
@@ -18,7 +18,7 @@ function outcomesOf(model: NaiveModel, id: NodeId, node: Node, action: Action): 
   return [...new Map(all.map((outcome) => [canonical([outcome.node, outcome.events]), outcome])).values()];
 }
 
-function born(model: NaiveModel, state: State): Node {
+function createNode(model: NaiveModel, state: State): Node {
   const durable = (model.crashes ?? 0) > 0 ? structuredClone(state) : null;
   if (durable?.random !== undefined) durable.random = { a: 0, b: 0, c: 0, d: 0 };
   return { state, durable, pending: [], held: [], written: 0, stored: 0 };
@@ -28,7 +28,7 @@ function born(model: NaiveModel, state: State): Node {
  * Normalizes in-flight messages by sorting them. An ordered network sorts only by sender and receiver. An unordered,
  * duplicating network also drops duplicates.
  */
-export function settled<Message>(
+export function normalizeMessages<Message>(
   model: Pick<NaiveModel, 'network'>,
   messages: Envelope<Message>[],
 ): Envelope<Message>[] {
@@ -42,13 +42,13 @@ export function settled<Message>(
 }
 
 /** Applies a node's outcome to the state. `received` is the message that the node consumed. */
-function after(
+function applyOutcome(
   model: NaiveModel,
-  state: Plain,
+  state: NaiveSystemState,
   id: NodeId,
   { node, events }: Outcome,
   received?: Envelope<unknown>,
-): Plain {
+): NaiveSystemState {
   const { received: onReceived, sent: onSent, output: onOutput } = model.history ?? {};
   let { history } = state;
   if (received !== undefined) history = onReceived?.(history, received) ?? history;
@@ -57,20 +57,20 @@ function after(
     else history = onOutput?.(history, id, event.output) ?? history;
   }
   const sent = events.flatMap((event) => (event.type === 'sent' ? [event.envelope] : []));
-  const messages = settled(model, [...state.messages, ...sent]);
+  const messages = normalizeMessages(model, [...state.messages, ...sent]);
   return { ...state, nodes: { ...state.nodes, [id]: node }, messages, history };
 }
 
 /** All transitions from a state. */
-export function successors(model: NaiveModel, state: Plain): Plain[] {
-  const found: Plain[] = [];
+export function successors(model: NaiveModel, state: NaiveSystemState): NaiveSystemState[] {
+  const found: NaiveSystemState[] = [];
   const { ordered = false, duplicating = false, lossy = false } = model.network ?? {};
-  const still = (id: NodeId, { node, events }: Outcome): boolean => {
+  const isNoop = (id: NodeId, { node, events }: Outcome): boolean => {
     return events.length === 0 && canonical(node) === canonical(state.nodes[id]);
   };
-  const act = (from: Plain, id: NodeId, node: Node, action: Action, always: boolean): void => {
+  const act = (from: NaiveSystemState, id: NodeId, node: Node, action: Action, always: boolean): void => {
     for (const outcome of outcomesOf(model, id, node, action)) {
-      if (always || !still(id, outcome)) found.push(after(model, from, id, outcome));
+      if (always || !isNoop(id, outcome)) found.push(applyOutcome(model, from, id, outcome));
     }
   };
   state.messages.forEach((envelope, i) => {
@@ -82,13 +82,14 @@ export function successors(model: NaiveModel, state: Plain): Plain[] {
     if (state.messages.findIndex(same) < i) return; // only the first message on an ordered link, or the first of several equal messages
     const { from, to, message } = envelope;
     const without = { ...state, messages: state.messages.toSpliced(i, 1) };
-    const spared = { ...state, duplications: state.duplications + 1 };
-    const limited = typeof duplicating === 'number' && state.duplications < duplicating ? [without, spared] : [without];
+    const duplicated = { ...state, duplications: state.duplications + 1 };
+    const limited =
+      typeof duplicating === 'number' && state.duplications < duplicating ? [without, duplicated] : [without];
     const left = duplicating !== true ? limited : ordered ? [without, state] : [state];
     for (const outcome of outcomesOf(model, to, state.nodes[to]!, { type: 'message', from, message })) {
       for (const rest of left) {
-        if (still(to, outcome) && (!ordered || rest !== without)) continue;
-        found.push(after(model, rest, to, outcome, envelope));
+        if (isNoop(to, outcome) && (!ordered || rest !== without)) continue;
+        found.push(applyOutcome(model, rest, to, outcome, envelope));
       }
     }
     if (lossy === true) found.push(without);
@@ -103,23 +104,23 @@ export function successors(model: NaiveModel, state: Plain): Plain[] {
     }
     for (const peer of state.notices < (model.peerNotices ?? 0) ? model.nodes : []) {
       for (const up of peer === id ? [] : [false, true]) {
-        const told = { ...state, notices: state.notices + 1 };
+        const notified = { ...state, notices: state.notices + 1 };
         if (!(model.mayNotice?.(id, peer, up, node.state) ?? true)) continue;
-        act(told, id, node, { type: 'peer', id: peer, up }, false);
+        act(notified, id, node, { type: 'peer', id: peer, up }, false);
       }
     }
     if (node.pending.length > 0) act(state, id, node, { type: 'store' }, false);
     if (state.commands < (model.maxCommands ?? 1)) {
-      const given = { ...state, commands: state.commands + 1 };
+      const commanded = { ...state, commands: state.commands + 1 };
       for (const command of model.commands?.(id, node.state, state.commands) ?? []) {
-        act(given, id, node, { type: 'command', command }, true);
+        act(commanded, id, node, { type: 'command', command }, true);
       }
     }
     if (state.crashes >= (model.crashes ?? 0)) continue;
     for (let keep = 0; keep <= node.pending.flat().length; keep++) {
       const durable = structuredClone(node.durable);
       for (const write of node.pending.flat().slice(0, keep)) model.replay?.(durable, structuredClone(write));
-      act({ ...state, crashes: state.crashes + 1 }, id, born(model, durable), { type: 'start' }, true);
+      act({ ...state, crashes: state.crashes + 1 }, id, createNode(model, durable), { type: 'start' }, true);
     }
   }
   return found;
@@ -130,7 +131,7 @@ export function successors(model: NaiveModel, state: Plain): Plain[] {
  * transitions plus initial states.
  */
 export interface NaiveMachines {
-  readonly states: ReadonlyMap<string, { readonly state: Plain; readonly depth: number }>;
+  readonly states: ReadonlyMap<string, { readonly state: NaiveSystemState; readonly depth: number }>;
   readonly generated: number;
 }
 
@@ -138,18 +139,18 @@ export interface NaiveMachines {
 export function naiveMachines(
   model: NaiveModel,
   maxDepth: number,
-  representative = (state: Plain): Plain => state,
+  representative = (state: NaiveSystemState): NaiveSystemState => state,
 ): NaiveMachines {
-  const states = new Map<string, { state: Plain; depth: number }>();
+  const states = new Map<string, { state: NaiveSystemState; depth: number }>();
   let generated = 0;
-  const add = (found: Plain, depth: number): void => {
+  const add = (found: NaiveSystemState, depth: number): void => {
     generated++;
     const state = representative(found);
     const inside = state.messages.length <= (model.network?.maxInFlight ?? Infinity) && (model.within?.(state) ?? true);
     if (inside && !states.has(canonical(state))) states.set(canonical(state), { state, depth });
   };
-  const nodes = Object.fromEntries(model.nodes.map((id) => [id, born(model, model.initialState(id))]));
-  let starts: Plain[] = [
+  const nodes = Object.fromEntries(model.nodes.map((id) => [id, createNode(model, model.initialState(id))]));
+  let starts: NaiveSystemState[] = [
     {
       nodes,
       messages: [],
@@ -163,7 +164,9 @@ export function naiveMachines(
   ];
   for (const id of model.nodes) {
     starts = starts.flatMap((state) =>
-      outcomesOf(model, id, state.nodes[id]!, { type: 'start' }).map((outcome) => after(model, state, id, outcome)),
+      outcomesOf(model, id, state.nodes[id]!, { type: 'start' }).map((outcome) =>
+        applyOutcome(model, state, id, outcome),
+      ),
     );
   }
   for (const start of starts) add(start, 1);

@@ -10,7 +10,7 @@ export type Node = { -readonly [Key in keyof ExploredNode<State>]: ExploredNode<
 /** A message or output that a node emits. */
 export type Event = { type: 'sent'; envelope: Envelope<unknown> } | { type: 'output'; output: unknown };
 /** An event that is held back until write number `after` is durable. */
-export interface Held {
+export interface HeldEvent {
   readonly after: number;
   readonly event: Event;
 }
@@ -33,7 +33,7 @@ export function runNode(model: NaiveModel, id: NodeId, before: Node, action: Act
   const now = action.type === 'timer' && node.state?.timers === undefined ? Math.max(0, machine.wakeAt) : 0;
   const [events, inputs]: [Event[], Input<unknown, unknown>[]] = [[], []];
   const release = (): void => {
-    const held = node.held as Held[];
+    const held = node.held as HeldEvent[];
     node.held = held.filter(({ after }) => after > node.stored);
     for (const { after, event } of held) {
       if (after > node.stored) continue;
@@ -56,8 +56,8 @@ export function runNode(model: NaiveModel, id: NodeId, before: Node, action: Act
       const sent = effects.messages.map(({ to, message, after }) => {
         return { after, event: { type: 'sent', envelope: { from: id, to, message } } };
       });
-      const told = effects.outputs.map(({ output, after }) => ({ after, event: { type: 'output', output } }));
-      node.held = [...node.held, ...sent, ...told];
+      const outputs = effects.outputs.map(({ output, after }) => ({ after, event: { type: 'output', output } }));
+      node.held = [...node.held, ...sent, ...outputs];
       release();
     }
   };
@@ -73,26 +73,26 @@ export function runNode(model: NaiveModel, id: NodeId, before: Node, action: Act
     machine.step(input, now);
     drain();
   }
-  return { node, events, drawn: finish(model, node) };
+  return { node, events, drawn: normalizeNode(model, node) };
 }
 
 /**
  * Normalizes held events: outputs first in their original order, then sorted messages. Keeps the order if the network
  * or the history can observe it.
  */
-export function sorted(model: NaiveModel, held: readonly Held[]): Held[] {
+export function sortHeldEvents(model: NaiveModel, held: readonly HeldEvent[]): HeldEvent[] {
   if (model.network?.ordered === true || model.history?.sent !== undefined) return [...held];
-  const of = (type: string): Held[] => held.filter(({ event }) => event.type === type);
+  const of = (type: string): HeldEvent[] => held.filter(({ event }) => event.type === type);
   return [...of('output'), ...of('sent').sort((a, b) => (canonical(a) < canonical(b) ? -1 : 1))];
 }
 
 /** Brings a node into its normal form, and returns how many random numbers it drew. */
-function finish(model: NaiveModel, node: Node): number {
+function normalizeNode(model: NaiveModel, node: Node): number {
   const { timers, random } = node.state ?? {};
   if (model.renumber !== undefined && node.stored > 0) {
     const by = node.stored;
     model.renumber(node.state, by);
-    node.held = (node.held as Held[]).map((one) => ({ ...one, after: one.after - by }));
+    node.held = (node.held as HeldEvent[]).map((one) => ({ ...one, after: one.after - by }));
     node.written -= by;
     node.stored = 0;
   }
@@ -100,6 +100,6 @@ function finish(model: NaiveModel, node: Node): number {
   const drawn = random === undefined ? 0 : drawsTaken(random);
   if (random !== undefined) Object.assign(random, { a: 0, b: 0, c: 0, d: 0 });
   model.normalize?.(node.state);
-  node.held = sorted(model, node.held as Held[]);
+  node.held = sortHeldEvents(model, node.held as HeldEvent[]);
   return drawn;
 }

@@ -52,7 +52,7 @@ class LockMachine implements Machine<LockMessage, never, never, never, Lock> {
       this.#send(input.from, 'granted');
     } else if (input.type === 'peer') {
       if (this.#trusting && !input.up && state.holder === input.id) state.holder = null;
-      else if (!this.#trusting && this.#isServer) this.#note(input.id, input.up);
+      else if (!this.#trusting && this.#isServer) this.#recordPeer(input.id, input.up);
     }
   }
 
@@ -71,7 +71,7 @@ class LockMachine implements Machine<LockMessage, never, never, never, Lock> {
     this.#messages.push({ to, message, after: 0 });
   }
 
-  #note(id: NodeId, up: boolean): void {
+  #recordPeer(id: NodeId, up: boolean): void {
     const others = this.#state.present.filter((other) => other !== id);
     this.#state.present = up ? [...others, id].sort() : others;
   }
@@ -112,11 +112,12 @@ describe('peer notifications', () => {
   });
 
   it('offers both connect and disconnect notifications for every other node', () => {
-    const told = new Set<string>();
-    const mayNotice: LockModel['mayNotice'] = (id, peer, up) => told.add(`${id} ${peer} ${up}`) !== told;
+    const notifications = new Set<string>();
+    const mayNotice: LockModel['mayNotice'] = (id, peer, up) =>
+      notifications.add(`${id} ${peer} ${up}`) !== notifications;
     exploreMachines(lock({ nodes: ['server', 'c1'], properties: [], peerNotices: 1, mayNotice }));
     const expected = ['c1 server false', 'c1 server true', 'server c1 false', 'server c1 true'];
-    expect([...told].sort()).toEqual(expected);
+    expect([...notifications].sort()).toEqual(expected);
   });
 
   it('sends at most `peerNotices` notifications', () => {

@@ -4,7 +4,7 @@ import { exploreMachines } from '../../../../src/entries/testing.js';
 import { budget, isThorough } from '../../../support/budget.js';
 import type { ExploredPrimaryBackup } from '../../../stress/models/primary-backup-host.js';
 import { primaryBackup, type PrimaryBackupModelOptions as Options } from '../../../stress/models/primary-backup.js';
-import { plant, uproot, type Mutant } from '../../../support/mutants.js';
+import { plant, removeMutant, type Mutant } from '../../../support/mutants.js';
 
 const failover: Options = {
   members: 2,
@@ -190,7 +190,7 @@ function mutantOf({ name, file, find, replace }: Bug): Mutant {
 
 describe.runIf(isThorough)('planted primary-backup bugs', () => {
   it.each(bugs)('finds a member that $name', async (bug) => {
-    onTestFinished(() => uproot(mutantOf(bug)));
+    onTestFinished(() => removeMutant(mutantOf(bug)));
     const { create } = (await import(
       `${plant(mutantOf(bug))}services/primary-backup/machine.ts`
     )) as ExploredPrimaryBackup;

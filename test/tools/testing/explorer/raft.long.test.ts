@@ -13,7 +13,7 @@ import {
   type ExploredRaft,
   type RaftModelOptions,
 } from '../../../stress/models/raft.js';
-import { plant, uproot, type Mutant } from '../../../support/mutants.js';
+import { plant, removeMutant, type Mutant } from '../../../support/mutants.js';
 
 function outcomes(options: RaftModelOptions): readonly string[] {
   return exploreMachines(raft(options)).properties.map(({ outcome }) => outcome);
@@ -47,16 +47,22 @@ describe('exhaustive exploration of Raft', () => {
   });
 });
 
-const three = { maxInFlight: 3, lossy: 1 };
-const two = { maxInFlight: 2, lossy: true };
+const threeInFlight = { maxInFlight: 3, lossy: 1 };
+const twoInFlight = { maxInFlight: 2, lossy: true };
 
 describe('exploring Raft with faults, membership changes and reads', () => {
   it.each<[string, RaftModelOptions]>([
-    ['a lost message, a duplicate and a crash', { elections: 1, crashes: 1, network: { ...three, duplicating: 1 } }],
-    ['removing members in one or two steps', { elections: 2, ask: changing, network: three }],
-    ['adding a member', { elections: 2, founders: 2, heartbeats: 1, ask: adding, network: three }],
-    ['a leadership transfer', { elections: 1, requests: 2, crashes: 1, ask: handingOver, network: two }],
-    ['follower reads with a crash in between', { elections: 1, requests: 3, crashes: 1, ask: reading, network: three }],
+    [
+      'a lost message, a duplicate and a crash',
+      { elections: 1, crashes: 1, network: { ...threeInFlight, duplicating: 1 } },
+    ],
+    ['removing members in one or two steps', { elections: 2, ask: changing, network: threeInFlight }],
+    ['adding a member', { elections: 2, founders: 2, heartbeats: 1, ask: adding, network: threeInFlight }],
+    ['a leadership transfer', { elections: 1, requests: 2, crashes: 1, ask: handingOver, network: twoInFlight }],
+    [
+      'follower reads with a crash in between',
+      { elections: 1, requests: 3, crashes: 1, ask: reading, network: threeInFlight },
+    ],
   ])('keeps its invariants: %s', (_, options) => {
     const symmetry = options.ask === reading ? { symmetry: serversSymmetry() } : {};
     const result = exploreMachines({ ...raft(options), ...symmetry }, budget({ maxStates: 1500 }, {}));
@@ -118,13 +124,13 @@ describe('the Raft machine with a planted bug', () => {
     find: ' || commitIndex < termStartIndex',
     replace: '',
   };
-  afterAll(() => [separately, tooEarly].forEach(uproot));
+  afterAll(() => [separately, tooEarly].forEach(removeMutant));
 
   it.runIf(isThorough)(
     'has two uncommitted configurations when a change does not wait for the previous step',
     async () => {
       const module = (await import(`${plant(separately)}entries/raft.ts`)) as ExploredRaft;
-      const { violation } = exploreMachines(raft({ elections: 2, ask: changing, network: three, module }));
+      const { violation } = exploreMachines(raft({ elections: 2, ask: changing, network: threeInFlight, module }));
       expect(violation!.name).toBe('a leader has one configuration of its term that is not committed');
     },
   );

@@ -26,16 +26,16 @@ describe('TupleTable', () => {
     fc.assert(
       fc.property(fc.array(words, { maxLength: 400 }), (tuples) => {
         const table = new TupleTable();
-        const twin = new Map<string, number>();
+        const reference = new Map<string, number>();
         for (const tuple of tuples) {
           const key = tuple.join();
           const buffer = Uint32Array.from([...tuple, 99]); // the extra word beyond the given length must be ignored
-          expect(table.has(buffer, tuple.length)).toBe(twin.has(key));
-          if (!twin.has(key)) twin.set(key, twin.size);
-          expect(table.add(buffer, tuple.length)).toBe(twin.get(key));
+          expect(table.has(buffer, tuple.length)).toBe(reference.has(key));
+          if (!reference.has(key)) reference.set(key, reference.size);
+          expect(table.add(buffer, tuple.length)).toBe(reference.get(key));
         }
-        expect(table.size).toBe(twin.size);
-        for (const [key, id] of twin) {
+        expect(table.size).toBe(reference.size);
+        for (const [key, id] of reference) {
           expect(table.get(id).join()).toBe(key);
           expect(table.length(id)).toBe(table.get(id).length);
         }
@@ -58,13 +58,13 @@ describe('FingerprintSet', () => {
     fc.assert(
       fc.property(fc.array(words, { maxLength: 400 }), (tuples) => {
         const set = new FingerprintSet();
-        const twin = new Set<string>();
+        const reference = new Set<string>();
         for (const tuple of tuples) {
-          const known = twin.has(tuple.join());
-          twin.add(tuple.join());
+          const known = reference.has(tuple.join());
+          reference.add(tuple.join());
           expect(set.add(Uint32Array.from(tuple))).toBe(!known);
         }
-        expect(set.size).toBe(twin.size);
+        expect(set.size).toBe(reference.size);
       }),
     );
   });

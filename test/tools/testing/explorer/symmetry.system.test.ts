@@ -14,7 +14,7 @@ function permutations(size: number): readonly (readonly number[])[] {
 }
 
 /** Identifies a state's equivalence class by brute force: the smallest canonical string over all permutations. */
-function group<State>(symmetry: Symmetry<State>, state: State): string {
+function classOf<State>(symmetry: Symmetry<State>, state: State): string {
   return permutations(symmetry.size)
     .map((permutation) => canonical(symmetry.permute(state, permutation)))
     .sort()[0]!;
@@ -40,7 +40,7 @@ function suite<State>(model: Model<State>, symmetry: Symmetry<State>, groups: nu
   beforeAll(() => void (all = states(model)));
 
   it('explores one state per equivalence class', () => {
-    const expected = new Set(all.map((state) => group(symmetry, state))).size;
+    const expected = new Set(all.map((state) => classOf(symmetry, state))).size;
     expect(expected).toBe(groups);
     expect(explore({ ...model, symmetry })).toMatchObject({ distinct: expected, complete: true, violation: null });
     const { key: _key, ...keyless } = symmetry;
@@ -52,7 +52,7 @@ function suite<State>(model: Model<State>, symmetry: Symmetry<State>, groups: nu
       const members = permutations(symmetry.size).map((permutation) => symmetry.permute(state, permutation));
       const texts = members.map((member) => canonical(representative(symmetry, member)));
       expect(new Set(texts).size).toBe(1);
-      expect(group(symmetry, representative(symmetry, state))).toBe(group(symmetry, state));
+      expect(classOf(symmetry, representative(symmetry, state))).toBe(classOf(symmetry, state));
     }
   });
 }

@@ -46,15 +46,15 @@ const ANSWER = 1;
 /** A table-driven machine, so that property tests can generate arbitrary machines. */
 class TableMachine implements Machine<unknown, unknown, unknown, unknown, TableState> {
   readonly #table: Table;
-  readonly #place: number;
+  readonly #index: number;
   readonly #state: TableState;
   #writes: unknown[] = [];
   #messages: { to: string; message: unknown; after: number }[] = [];
   #outputs: { output: unknown; after: number }[] = [];
 
-  constructor(table: Table, place: number, state: TableState) {
+  constructor(table: Table, index: number, state: TableState) {
     this.#table = table;
-    this.#place = place;
+    this.#index = index;
     this.#state = state;
   }
 
@@ -108,7 +108,7 @@ class TableMachine implements Machine<unknown, unknown, unknown, unknown, TableS
     if (!quiet) state.writes += writes.length;
     const after = (waits: boolean): number => (waits ? state.writes : 0);
     for (const { step, message, waits } of sends) {
-      this.#messages.push({ to: `n${this.#place + step}`, message, after: after(waits) });
+      this.#messages.push({ to: `n${this.#index + step}`, message, after: after(waits) });
     }
     if (quiet) return;
     for (const { output, waits } of outputs) this.#outputs.push({ output, after: after(waits) });
@@ -193,7 +193,8 @@ export function tableModel(table: Table, options: TableOptions): NaiveModel {
     }),
     create: (id: string, state: TableState) => new TableMachine(table, Number(id.slice(1)), state),
     ...{ network, storage, crashes, maxCommands, peerNotices, draws },
-    commands: (id: string, { value }: TableState, given: number) => (value === given || id === 'n0' ? [0] : []),
+    commands: (id: string, { value }: TableState, commandCount: number) =>
+      value === commandCount || id === 'n0' ? [0] : [],
     answer: (_: string, output: unknown) => (output === 1 ? [ANSWER] : []),
     ...(options.replays && { replay: (state: TableState, write: number) => void (state.value = write) }),
     ...(options.renumbers && { renumber: (state: TableState, by: number) => void (state.writes -= by) }),
@@ -208,7 +209,7 @@ export function tableModel(table: Table, options: TableOptions): NaiveModel {
 /** A history that keeps the latest received message, sent message and output. */
 const history: NonNullable<NaiveModel['history']> = {
   initial: {},
-  received: (known, { to, message }) => ({ ...(known as object), received: [to, message] }),
-  sent: (known, { from, message }) => ({ ...(known as object), sent: [from, message] }),
-  output: (known, id, output) => ({ ...(known as object), output: [id, output] }),
+  received: (latest, { to, message }) => ({ ...(latest as object), received: [to, message] }),
+  sent: (latest, { from, message }) => ({ ...(latest as object), sent: [from, message] }),
+  output: (latest, id, output) => ({ ...(latest as object), output: [id, output] }),
 };

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { eventually, explore, type ExploreOptions, type Model } from '../../../../src/entries/testing.js';
 
 /** A fake clock that the model advances to simulate work. */
-class Work {
+class WorkClock {
   ms = 0;
   readonly limit = { maxMs: 100, now: (): number => this.ms };
 }
@@ -11,27 +11,27 @@ class Work {
 const endless = { initial: [0], next: (n: number, to: (action: string, n: number) => void) => to('add', n + 1) };
 
 describe.each(['breadth-first', 'depth-first'] as const)('a %s search with `maxMs: 100`', (order) => {
-  const search = <State>(work: Work, model: Model<State>, options: ExploreOptions = {}): unknown => {
+  const search = <State>(work: WorkClock, model: Model<State>, options: ExploreOptions = {}): unknown => {
     const { stopped, complete } = explore(model, { order, ...work.limit, ...options });
     return [stopped, complete];
   };
 
   it('stops on time when every state is slow to expand', () => {
-    const work = new Work();
+    const work = new WorkClock();
     const next: (typeof endless)['next'] = (n, to) => ((work.ms += 10), endless.next(n, to));
     expect(search(work, { ...endless, next })).toEqual(['maxMs', false]);
     expect(work.ms).toBeLessThan(150);
   });
 
   it('stops soon when states become slow late in the search', () => {
-    const work = new Work();
+    const work = new WorkClock();
     const next: (typeof endless)['next'] = (n, to) => ((work.ms += n > 1100 ? 10 : 0.0001), endless.next(n, to));
     expect(search(work, { ...endless, next })).toEqual(['maxMs', false]);
     expect(work.ms).toBeLessThan(1000);
   });
 
   it('stops on time when one state has thousands of successors', () => {
-    const work = new Work();
+    const work = new WorkClock();
     const wide: Model<number> = {
       initial: [0],
       next: (from, to) => {
@@ -44,7 +44,7 @@ describe.each(['breadth-first', 'depth-first'] as const)('a %s search with `maxM
   });
 
   it('stops on time while checking an `eventually` property', () => {
-    const work = new Work();
+    const work = new WorkClock();
     const counter: Model<number> = {
       initial: [0],
       next: (n, to) => n < 400 && to('add', n + 1),
@@ -59,7 +59,7 @@ describe.each(['breadth-first', 'depth-first'] as const)('a %s search with `maxM
 
 describe('permuting symmetric components', () => {
   /** A model of interchangeable components without any transitions. */
-  const still = (parts: readonly number[], tried: () => void): Model<readonly number[]> => ({
+  const staticModel = (parts: readonly number[], tried: () => void): Model<readonly number[]> => ({
     initial: [parts],
     next: () => {},
     symmetry: {
@@ -70,15 +70,15 @@ describe('permuting symmetric components', () => {
   const numbers = (count: number): number[] => Array.from({ length: count }, (_, i) => i);
 
   it('stops trying permutations at `maxMs`', () => {
-    const work = new Work();
-    const model = still(numbers(10), () => (work.ms += 0.2));
+    const work = new WorkClock();
+    const model = staticModel(numbers(10), () => (work.ms += 0.2));
     expect(explore(model, work.limit)).toMatchObject({ distinct: 0, stopped: 'maxMs', complete: false });
     expect(work.ms).toBeLessThan(150);
   });
 
   it('rejects a state that would need over ten million permutations', () => {
     let tried = 0;
-    expect(() => explore(still(numbers(11), () => tried++))).toThrow(
+    expect(() => explore(staticModel(numbers(11), () => tried++))).toThrow(
       'symmetry.key is undefined; it must be a function that gives different parts different keys: 11 parts of one state have the same key',
     );
     expect(tried).toBeLessThan(100);
@@ -87,7 +87,7 @@ describe('permuting symmetric components', () => {
   it('does not permute identical components among themselves', () => {
     let tried = 0;
     const parts = [...numbers(20).fill(7), 1, 2];
-    expect(explore(still(parts, () => tried++))).toMatchObject({ distinct: 1, complete: true });
+    expect(explore(staticModel(parts, () => tried++))).toMatchObject({ distinct: 1, complete: true });
     expect(tried).toBeLessThan(22 * 21 + 22 * 21);
   });
 });

@@ -7,8 +7,8 @@ import { differentHistories, zabElection, type ElectionModelOptions } from '../.
 import { invariants, type Sequence } from '../../../stress/models/zab/invariants.js';
 import { expectAllToHold } from './outcomes.js';
 
-const two = { maxInFlight: 2, lossy: true };
-const three = { maxInFlight: 3, lossy: true };
+const twoInFlight = { maxInFlight: 2, lossy: true };
+const threeInFlight = { maxInFlight: 3, lossy: true };
 const slowDisk = { crashes: 1, storage: 'later' } as const;
 
 function symmetric(options: ZabModelOptions): ZabModel {
@@ -19,7 +19,7 @@ function symmetric(options: ZabModelOptions): ZabModel {
  * Returns the formatted counterexample for one invariant. The other invariants are disabled, because they might be
  * violated first.
  */
-function stepsAgainst(name: keyof typeof invariants, model: ZabModel): string {
+function counterexampleFor(name: keyof typeof invariants, model: ZabModel): string {
   const { violation } = exploreMachines({ ...model, properties: model.properties!.filter((one) => one.name === name) });
   expect(violation?.name).toBe(name);
   return formatPath(violation!.path!);
@@ -27,14 +27,23 @@ function stepsAgainst(name: keyof typeof invariants, model: ZabModel): string {
 
 describe('exhaustive exploration of Zab with an election oracle', () => {
   const small: [string, ZabModelOptions][] = [
-    ['two servers, two epochs, two updates', { servers: 2, epochs: 2, updates: 2, network: two }],
-    ['three servers that all want one epoch', { servers: 3, epochs: 1, updates: 0, network: three }],
+    ['two servers, two epochs, two updates', { servers: 2, epochs: 2, updates: 2, network: twoInFlight }],
+    ['three servers that all want one epoch', { servers: 3, epochs: 1, updates: 0, network: threeInFlight }],
   ];
   const larger: typeof small = [
-    ['three servers, two epochs', { servers: 3, epochs: 2, updates: 1, network: two }],
-    ['three servers, a crash between any two writes', { servers: 3, epochs: 1, updates: 1, network: two, ...slowDisk }],
-    ['two epochs, a crash between any two writes', { servers: 2, epochs: 2, updates: 1, network: two, ...slowDisk }],
-    ['three epochs, a repeated message', { servers: 2, epochs: 3, updates: 0, network: { ...two, duplicating: 1 } }],
+    ['three servers, two epochs', { servers: 3, epochs: 2, updates: 1, network: twoInFlight }],
+    [
+      'three servers, a crash between any two writes',
+      { servers: 3, epochs: 1, updates: 1, network: twoInFlight, ...slowDisk },
+    ],
+    [
+      'two epochs, a crash between any two writes',
+      { servers: 2, epochs: 2, updates: 1, network: twoInFlight, ...slowDisk },
+    ],
+    [
+      'three epochs, a repeated message',
+      { servers: 2, epochs: 3, updates: 0, network: { ...twoInFlight, duplicating: 1 } },
+    ],
   ];
   it.each(isThorough ? [...small, ...larger] : small)('keeps its invariants: %s', (_, options) => {
     expectAllToHold(exploreMachines(symmetric(options)));
@@ -44,13 +53,19 @@ describe('exhaustive exploration of Zab with an election oracle', () => {
 describe.runIf(isThorough)('Zab with a planted bug', () => {
   it('has two leaders in an epoch when a promise is not stored', () => {
     const bug = broadcastBugs.promiseNotStored;
-    const model = symmetric({ servers: 3, epochs: 1, updates: 0, crashes: 1, network: two, bug });
-    expect(stepsAgainst('one established leader an epoch', model)).toMatch(/crash and restart/);
+    const model = symmetric({ servers: 3, epochs: 1, updates: 0, crashes: 1, network: twoInFlight, bug });
+    expect(counterexampleFor('one established leader an epoch', model)).toMatch(/crash and restart/);
   });
 
   it('has two leaders when the same epoch is promised to two servers', () => {
-    const model = symmetric({ servers: 3, epochs: 1, updates: 0, network: three, bug: broadcastBugs.promisedTwice });
-    expect(stepsAgainst('one established leader an epoch', model)).toMatch(/(ackEpoch {"newEpoch":2[^]*){2}/);
+    const model = symmetric({
+      servers: 3,
+      epochs: 1,
+      updates: 0,
+      network: threeInFlight,
+      bug: broadcastBugs.promisedTwice,
+    });
+    expect(counterexampleFor('one established leader an epoch', model)).toMatch(/(ackEpoch {"newEpoch":2[^]*){2}/);
   });
 
   /** Fixing the leaders to `n1` and then `n2` greatly reduces the state space. */
@@ -58,34 +73,40 @@ describe.runIf(isThorough)('Zab with a planted bug', () => {
     servers: 3,
     epochs: 2,
     updates: 0,
-    network: two,
+    network: twoInFlight,
     mayName: (id, leader, epoch) => leader === (id === 'n2' || epoch > 1 ? 'n2' : 'n1'),
   } satisfies ZabModelOptions;
 
   it.each(['prefix', 'agreement'] as const)('violates %s when a follower that is ahead is counted', (name) => {
-    const steps = stepsAgainst(name, zab({ ...inTurn, bug: broadcastBugs.aheadCounted }));
+    const steps = counterexampleFor(name, zab({ ...inTurn, bug: broadcastBugs.aheadCounted }));
     expect(steps).toMatch(/ackEpoch {"newEpoch":3,"epoch":2/);
   });
 
   it('loses delivered updates when NEWLEADER is acknowledged before it is durable', () => {
-    const steps = stepsAgainst('prefix', zab({ ...inTurn, ...slowDisk, bug: broadcastBugs.earlyAck }));
+    const steps = counterexampleFor('prefix', zab({ ...inTurn, ...slowDisk, bug: broadcastBugs.earlyAck }));
     expect(steps).toMatch(/crash and restart, 0 of 1 pending writes kept/);
   });
 
   it('delivers an update without the refused one before it when the order is not checked', () => {
     const bug = broadcastBugs.orderNotChecked;
-    const model = symmetric({ servers: 2, epochs: 1, updates: 3, window: 1, network: two, bug });
-    expect(stepsAgainst('local primary order', model)).toMatch(/"epoch":2,"id":3/);
+    const model = symmetric({ servers: 2, epochs: 1, updates: 3, window: 1, network: twoInFlight, bug });
+    expect(counterexampleFor('local primary order', model)).toMatch(/"epoch":2,"id":3/);
   });
 
   it("delivers an old epoch's update in a later epoch when the order is not checked", () => {
-    const model = symmetric({ servers: 2, epochs: 2, updates: 2, network: two, bug: broadcastBugs.orderNotChecked });
-    expect(stepsAgainst('global primary order', model)).toMatch(/"newEpoch":3[^]*command .*"epoch":2,"id":2/);
+    const model = symmetric({
+      servers: 2,
+      epochs: 2,
+      updates: 2,
+      network: twoInFlight,
+      bug: broadcastBugs.orderNotChecked,
+    });
+    expect(counterexampleFor('global primary order', model)).toMatch(/"newEpoch":3[^]*command .*"epoch":2,"id":2/);
   });
 
   it('violates primary integrity when a primary sends before it has applied its log', () => {
-    const model = symmetric({ servers: 2, epochs: 2, updates: 1, network: two, mayBegin: () => true });
-    expect(stepsAgainst('primary integrity', model)).toMatch(/command .*"epoch":3/);
+    const model = symmetric({ servers: 2, epochs: 2, updates: 1, network: twoInFlight, mayBegin: () => true });
+    expect(counterexampleFor('primary integrity', model)).toMatch(/command .*"epoch":3/);
   });
 });
 
@@ -121,12 +142,12 @@ describe('exhaustive exploration of fast leader election', () => {
   });
 
   it('keeps its invariants when messages are lost and reordered', () => {
-    const trouble = isThorough ? { rounds: 2, network: two } : { rounds: 1, network: two };
+    const trouble = isThorough ? { rounds: 2, network: twoInFlight } : { rounds: 1, network: twoInFlight };
     expectAllToHold(exploreMachines(zabElection({ ...differentHistories, trouble })));
   });
 
   it.runIf(isThorough)('elects without a majority when a planted bug counts votes from an earlier round', () => {
-    const trouble = { rounds: 2, network: two };
+    const trouble = { rounds: 2, network: twoInFlight };
     const model = zabElection({ ...differentHistories, trouble, bug: electionBugs.oldRoundCounted });
     expect(exploreMachines(model).violation?.name).toMatch(/^a server settles on a majority/);
   });

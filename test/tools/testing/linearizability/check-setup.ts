@@ -1,4 +1,4 @@
-import { casRegister, keyValue, lock, queue, type Kind } from '../../../../bench/subjects.js';
+import { casRegister, keyValue, lock, queue, type HistoryWorkload } from '../../../../bench/subjects.js';
 import {
   casRegisterModel,
   keyValueModel,
@@ -12,7 +12,7 @@ import {
 import { isSame } from '../../../../src/tools/testing/linearizability/canonical.js';
 
 /** Strips a model's optimization hints, such as partitions and read-only operations, to force a plain search. */
-export function whole<State, Input, Output>(
+export function withoutHints<State, Input, Output>(
   model: SequentialModel<State, Input, Output>,
 ): SequentialModel<State, Input, Output> {
   const { init, step, key } = model;
@@ -32,7 +32,7 @@ const shortQueue: typeof queue = {
 };
 
 /** A workload with few distinct values, some of them not strings, and with appends whose boundaries are ambiguous. */
-const fewTexts: Kind<KeyValueInput, KeyValueOutput> = {
+const fewStrings: HistoryWorkload<KeyValueInput, KeyValueOutput> = {
   subject() {
     let value: unknown;
     return {
@@ -56,12 +56,12 @@ const fewTexts: Kind<KeyValueInput, KeyValueOutput> = {
 export const kinds = {
   'compare-and-set register': [casRegister, casRegisterModel()],
   'key-value map': [keyValue(1), keyValueModel()],
-  'key-value map of few texts': [fewTexts, keyValueModel()],
+  'key-value map of few texts': [fewStrings, keyValueModel()],
   queue: [queue, queueModel()],
   'queue that is often empty': [shortQueue, queueModel()],
   'queue of few values': [fewValues, queueModel()],
   lock: [lock, lockModel()],
-} as unknown as Record<string, [Kind<unknown, unknown>, SequentialModel<unknown, unknown, unknown>]>;
+} as unknown as Record<string, [HistoryWorkload<unknown, unknown>, SequentialModel<unknown, unknown, unknown>]>;
 
 /**
  * Replaces one operation's output with the output of another operation of the same type. This often causes a violation,

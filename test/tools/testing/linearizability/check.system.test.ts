@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { simulateHistory } from '../../../../bench/histories.js';
-import { casRegister, keyValue, lock, queue, type Kind } from '../../../../bench/subjects.js';
+import { casRegister, keyValue, lock, queue, type HistoryWorkload } from '../../../../bench/subjects.js';
 import {
   casRegisterModel,
   checkLinearizability,
@@ -12,7 +12,7 @@ import {
   type SequentialModel,
 } from '../../../../src/entries/testing.js';
 import { budget } from '../../../support/budget.js';
-import { whole, kinds, corrupted } from './check-setup.js';
+import { withoutHints, kinds, corrupted } from './check-setup.js';
 
 const longer = fc.record({
   seed: fc.nat(),
@@ -41,7 +41,7 @@ describe.each(Object.entries(kinds))('checkLinearizability of a %s', (name, [kin
         const simulated = simulateHistory({ ...kind, ...drawn });
         const right = isRounded ? rounded(simulated) : simulated;
         const history = outputs.reduce<History<unknown, unknown>>((one, [from, to]) => corrupted(one, from, to), right);
-        const plain = checkLinearizability(history, whole(model), { maxSteps: budget(3000, 20_000) });
+        const plain = checkLinearizability(history, withoutHints(model), { maxSteps: budget(3000, 20_000) });
         const result = checkLinearizability(history, model, { maxSteps: budget(3000, 20_000) });
         if (plain.verdict === 'unknown' || result.verdict === 'unknown') return;
         expect(result.verdict).toBe(plain.verdict);
@@ -61,7 +61,7 @@ describe.each([
   ['key-value map', keyValue(1), keyValueModel()],
   ['queue', queue, queueModel()],
   ['lock', lock, lockModel()],
-] as unknown as [string, Kind<unknown, unknown>, SequentialModel<unknown, unknown, unknown>][])(
+] as unknown as [string, HistoryWorkload<unknown, unknown>, SequentialModel<unknown, unknown, unknown>][])(
   'a history of 100 operations on a %s',
   (_name, kind, model) => {
     const histories = Array.from({ length: budget(6, 40) }, (_, seed) =>

@@ -11,9 +11,9 @@ import {
   type RegisterInput,
 } from '../../../../src/entries/testing.js';
 import { budget } from '../../../support/budget.js';
-import { checkNaively, isOrder } from './naive.js';
+import { checkNaively, isValidOrder } from './naive.js';
 import { failed, ok, unknown } from './operations.js';
-import { whole, kinds, corrupted } from './check-setup.js';
+import { withoutHints, kinds, corrupted } from './check-setup.js';
 
 const size = fc.record({
   seed: fc.nat(),
@@ -32,7 +32,7 @@ describe.each(Object.entries(kinds))('checkLinearizability of a %s', (name, [kin
         const result = checkLinearizability(history, model, { maxSteps: 100_000 });
         expect(result.verdict).not.toBe('violation');
         if (result.verdict !== 'ok') return void undecided++;
-        for (const order of result.orders.values()) expect(isOrder(history, model, order)).toBe(true);
+        for (const order of result.orders.values()) expect(isValidOrder(history, model, order)).toBe(true);
         const placed = new Set([...result.orders.values()].flat());
         for (const [i, { outcome }] of history.entries()) if (outcome === 'ok') expect(placed.has(i)).toBe(true);
       }),
@@ -47,12 +47,12 @@ describe.each(Object.entries(kinds))('checkLinearizability of a %s', (name, [kin
       fc.property(size, fc.nat(), fc.nat(), fc.boolean(), (drawn, from, to, plain) => {
         const history = corrupted(simulateHistory({ ...kind, ...drawn }), from, to);
         const naive = checkNaively(history, model);
-        const result = checkLinearizability(history, plain ? whole(model) : model);
+        const result = checkLinearizability(history, plain ? withoutHints(model) : model);
         expect(result.verdict).toBe(naive.linearizable ? 'ok' : 'violation');
         if (result.verdict !== 'violation') return;
         violations++;
         const { prefix, culprit } = result;
-        expect(isOrder(history, model, prefix)).toBe(true);
+        expect(isValidOrder(history, model, prefix)).toBe(true);
         const end = history[culprit]!.returnedAt ?? Infinity;
         const before = history.filter(({ outcome, returnedAt }) => outcome === 'ok' && returnedAt < end);
         expect(before.length).toBe(naive.returned);
@@ -72,7 +72,7 @@ const write = (value: unknown): RegisterInput => ({ op: 'write', value });
  * A history that is expensive to refute: concurrent writes of distinct values, then a read of a value that was never
  * written.
  */
-function hard(key: string, writes: number): History<KeyValueInput, KeyValueOutput> {
+function hardHistory(key: string, writes: number): History<KeyValueInput, KeyValueOutput> {
   const puts = Array.from({ length: writes }, (_, i) =>
     ok<KeyValueInput, KeyValueOutput>(i, [i / 1000, 50], { op: 'put', key, value: i }, undefined),
   );
@@ -148,7 +148,7 @@ describe('checkLinearizability', () => {
   });
 
   it('deterministically returns `unknown` when `maxSteps` runs out', () => {
-    const history = hard('k', 30);
+    const history = hardHistory('k', 30);
     const result = checkLinearizability(history, keyValueModel(), { maxSteps: 10_000 });
     expect(result).toMatchObject({ verdict: 'unknown', undecided: ['k'] });
     expect(result.steps).toBeGreaterThanOrEqual(10_000);
@@ -186,7 +186,7 @@ describe('checkLinearizability', () => {
   });
 
   it('returns `unknown` when `maxMemoryBytes` is exceeded', () => {
-    const result = checkLinearizability(hard('k', 30), keyValueModel(), { maxMemoryBytes: 1_000_000 });
+    const result = checkLinearizability(hardHistory('k', 30), keyValueModel(), { maxMemoryBytes: 1_000_000 });
     expect(result).toMatchObject({ verdict: 'unknown', undecided: ['k'] });
     expect(result.steps).toBeLessThan(200_000);
   });
@@ -196,11 +196,11 @@ describe('checkLinearizability', () => {
       ok<KeyValueInput, KeyValueOutput>(1, [0, 1], { op: 'put', key: 'b', value: 1 }, undefined),
       ok<KeyValueInput, KeyValueOutput>(1, [2, 3], { op: 'get', key: 'b' }, { found: false }),
     ];
-    const result = checkLinearizability([...hard('a', 30), ...easy], keyValueModel());
+    const result = checkLinearizability([...hardHistory('a', 30), ...easy], keyValueModel());
     expect(result).toMatchObject({ verdict: 'violation', partition: 'b', culprit: 32 });
     expect(result.steps).toBeLessThan(2000);
     // Refuting key b takes several rounds, and both keys get a share of each round.
-    const middling = checkLinearizability([...hard('a', 30), ...hard('b', 8)], keyValueModel());
+    const middling = checkLinearizability([...hardHistory('a', 30), ...hardHistory('b', 8)], keyValueModel());
     expect(middling).toMatchObject({ verdict: 'violation', partition: 'b' });
     expect(middling.steps).toBeGreaterThan(3000);
     expect(middling.steps).toBeLessThan(30_000);

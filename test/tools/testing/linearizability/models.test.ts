@@ -23,7 +23,7 @@ import {
 import { ok, unknown } from './operations.js';
 
 /** Builds a history of non-overlapping operations. */
-function inTurn<Input, Output>(...steps: readonly (readonly [Input, Output])[]): HistoryOperation<Input, Output>[] {
+function sequential<Input, Output>(...steps: readonly (readonly [Input, Output])[]): HistoryOperation<Input, Output>[] {
   return steps.map(([input, output], i) => ok(1, [10 * i, 10 * i + 5], input, output));
 }
 
@@ -45,14 +45,21 @@ describe('registerModel', () => {
     expect(
       verdict(
         model,
-        inTurn<RegisterInput, unknown>([read, { a: 0 }], [write({ a: 1, b: [] }), undefined], [read, { b: [], a: 1 }]),
+        sequential<RegisterInput, unknown>(
+          [read, { a: 0 }],
+          [write({ a: 1, b: [] }), undefined],
+          [read, { b: [], a: 1 }],
+        ),
       ),
     ).toBe('ok');
     expect(
-      verdict(model, inTurn<RegisterInput, unknown>([write(1), undefined], [write(2), undefined], [read, 1])),
+      verdict(model, sequential<RegisterInput, unknown>([write(1), undefined], [write(2), undefined], [read, 1])),
     ).toBe('violation by 2');
     expect(
-      verdict(registerModel(), inTurn<RegisterInput, unknown>([read, null], [write(null), undefined], [read, 'null'])),
+      verdict(
+        registerModel(),
+        sequential<RegisterInput, unknown>([read, null], [write(null), undefined], [read, 'null']),
+      ),
     ).toBe('violation by 2');
   });
 
@@ -67,11 +74,11 @@ describe('casRegisterModel', () => {
 
   it('checks an unsuccessful compare-and-set against the current value', () => {
     const model = casRegisterModel(0);
-    expect(verdict(model, inTurn<CasRegisterInput, unknown>([cas(0, 1), true], [cas(0, 2), false], [read, 1]))).toBe(
-      'ok',
-    );
-    expect(verdict(model, inTurn<CasRegisterInput, unknown>([cas(0, 1), false]))).toBe('violation by 0');
-    expect(verdict(model, inTurn<CasRegisterInput, unknown>([cas(0, 1), true], [cas(0, 2), true]))).toBe(
+    expect(
+      verdict(model, sequential<CasRegisterInput, unknown>([cas(0, 1), true], [cas(0, 2), false], [read, 1])),
+    ).toBe('ok');
+    expect(verdict(model, sequential<CasRegisterInput, unknown>([cas(0, 1), false]))).toBe('violation by 0');
+    expect(verdict(model, sequential<CasRegisterInput, unknown>([cas(0, 1), true], [cas(0, 2), true]))).toBe(
       'violation by 1',
     );
   });
@@ -95,7 +102,7 @@ describe('keyValueModel', () => {
   const append = (key: string, value: string) => ({ op: 'append', key, value }) as const;
 
   it('tracks keys independently, and distinguishes a missing key from null', () => {
-    const history = inTurn<KeyValueInput, KeyValueOutput>(
+    const history = sequential<KeyValueInput, KeyValueOutput>(
       [get('a'), { found: false, value: null }],
       [put('a', null), undefined],
       [get('a'), { found: true, value: null }],
@@ -151,7 +158,7 @@ describe('queueModel', () => {
 
 describe('violations in models that use hindsight', () => {
   it('reports the real state even if no operation observed it', () => {
-    const history = inTurn<KeyValueInput, KeyValueOutput>(
+    const history = sequential<KeyValueInput, KeyValueOutput>(
       [{ op: 'put', key: 'k', value: 'unread' }, undefined],
       [
         { op: 'get', key: 'k' },
@@ -159,7 +166,7 @@ describe('violations in models that use hindsight', () => {
       ],
     );
     expect(checkLinearizability(history, keyValueModel())).toMatchObject({ prefix: [0], state: '"unread"' });
-    const queued = inTurn<QueueInput, QueueOutput>(
+    const queued = sequential<QueueInput, QueueOutput>(
       [{ op: 'enqueue', value: 'unseen' }, undefined],
       [{ op: 'dequeue' }, { value: 'other' }],
     );
@@ -172,7 +179,7 @@ describe('lockModel', () => {
   const release = (owner: string) => ({ op: 'release', owner }) as const;
 
   it('requires one holder at a time and increasing tokens', () => {
-    const begin = inTurn<LockInput, LockOutput>(
+    const begin = sequential<LockInput, LockOutput>(
       [acquire('a'), 3],
       [acquire('b'), null],
       [release('b'), false],
@@ -283,7 +290,7 @@ describe('a custom model', () => {
       step: (state, _input, output) => (output === undefined || output === state + 1 ? state + 1 : null),
       key: (state) => state,
     };
-    expect(verdict(counter, inTurn(['add', 1], ['add', 2]))).toBe('ok');
+    expect(verdict(counter, sequential(['add', 1], ['add', 2]))).toBe('ok');
     expect(verdict(counter, [ok(1, [0, 9], 'add', 1), ok(2, [1, 8], 'add', 1)])).toBe('violation by 0');
     expect(verdict(counter, [unknown(1, 0, 'add'), unknown(2, 0, 'add'), ok(3, [1, 2], 'add', 3)])).toBe('ok');
   });

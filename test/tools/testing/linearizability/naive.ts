@@ -22,7 +22,7 @@ export function checkNaively<State, Input, Output>(
   const relevant = history.filter(({ outcome }) => outcome !== 'failed');
   const byReturn = relevant.filter(({ outcome }) => outcome === 'ok').sort((a, b) => endOf(a) - endOf(b));
   let best = { returned: 0, placed: 0 };
-  const place = (placed: ReadonlySet<HistoryOperation<Input, Output>>, state: State): boolean => {
+  const extend = (placed: ReadonlySet<HistoryOperation<Input, Output>>, state: State): boolean => {
     const left = byReturn.filter((operation) => !placed.has(operation));
     const returned = left.length === 0 ? byReturn.length : byReturn.indexOf(left[0]!);
     const better = returned > best.returned || (returned === best.returned && placed.size > best.placed);
@@ -32,10 +32,10 @@ export function checkNaively<State, Input, Output>(
       if (placed.has(operation) || left.some((other) => endOf(other) < operation.calledAt)) return false;
       const output = operation.outcome === 'ok' ? operation.output : undefined;
       const next = model.step(state, operation.input, output);
-      return next !== null && place(new Set([...placed, operation]), next);
+      return next !== null && extend(new Set([...placed, operation]), next);
     });
   };
-  return { linearizable: place(new Set(), model.init()), ...best };
+  return { linearizable: extend(new Set(), model.init()), ...best };
 }
 
 function endOf({ outcome, returnedAt }: HistoryOperation<unknown, unknown>): number {
@@ -43,7 +43,7 @@ function endOf({ outcome, returnedAt }: HistoryOperation<unknown, unknown>): num
 }
 
 /** Whether an order satisfies both the model and the real-time order of the operations. */
-export function isOrder<State, Input, Output>(
+export function isValidOrder<State, Input, Output>(
   history: History<Input, Output>,
   model: SequentialModel<State, Input, Output>,
   order: readonly number[],

@@ -45,7 +45,10 @@ export async function recordedRun(recorded: NodeId, Node?: typeof ZabNode): Prom
 }
 
 /** Replays a recording against a fresh node. */
-export async function replayed(recording: Recording, options: Partial<RaftNodeOptions> = {}): Promise<ReplayResult> {
+export async function replayOnFreshNode(
+  recording: Recording,
+  options: Partial<RaftNodeOptions> = {},
+): Promise<ReplayResult> {
   const clock = new VirtualClock();
   const network = new MemoryNetwork();
   const transport = network.transport(recording.node);

@@ -15,7 +15,7 @@ import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
 import { ZabNode } from '../../../../src/entries/zab.js';
 import { memorySupports } from '../conformance/memory-supports.js';
 import { runCases } from '../conformance/run-cases.js';
-import { openNode, recordedRun, replayed } from './recorder-setup.js';
+import { openNode, recordedRun, replayOnFreshNode } from './recorder-setup.js';
 
 function follower(recordings: readonly Recording[]): Recording {
   return recordings.find(({ events }) => events.some((event) => event.type === 'receive' && isAppend(event.message)))!;
@@ -28,9 +28,9 @@ function isAppend(message: unknown): boolean {
 describe('a recording', () => {
   it('reports a mismatch when the replayed node behaves differently', async () => {
     const recording = follower([await recordedRun('b'), await recordedRun('c')]);
-    const impatient = await replayed(recording, { electionTimeoutMs: 150 });
+    const impatient = await replayOnFreshNode(recording, { electionTimeoutMs: 150 });
     expect(impatient.mismatch).toMatch(/expected .*, got /);
-    const silent = await replayed(recording, { journal: stuck(new MemoryJournal()) });
+    const silent = await replayOnFreshNode(recording, { journal: hangingJournal(new MemoryJournal()) });
     expect(silent.mismatch).toMatch(
       /message \d+ to . on channel raft \(at [\d.]+ ms\): expected .*, got nothing within/,
     );
@@ -38,7 +38,7 @@ describe('a recording', () => {
 });
 
 /** Makes a journal's appends hang, so its node cannot send replies that depend on a write. */
-function stuck(journal: Journal): Journal {
+function hangingJournal(journal: Journal): Journal {
   let appended = 0;
   const append: Journal['append'] = (records) => {
     return appended++ === 0 ? journal.append(records) : new Promise(() => {}); // the first append bootstraps the cluster
@@ -84,6 +84,6 @@ describe('RecordingTransport conformance', () => {
     const memory = new MemoryNetwork({ maxQueuedMessages: 300 });
     return { open: (id) => new RecordingTransport(memory.transport(id), { clock }) };
   };
-  const left = new Set(['bounds the queue of a peer, and counts what it drops']); // it would encode 20 MB as base64
-  runCases(transportCases({ network }, memorySupports).filter(({ name }) => !left.has(name)));
+  const skipped = new Set(['bounds the queue of a peer, and counts what it drops']); // it would encode 20 MB as base64
+  runCases(transportCases({ network }, memorySupports).filter(({ name }) => !skipped.has(name)));
 });

@@ -14,7 +14,7 @@ import {
 } from '../../../../src/entries/testing.js';
 import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
 import { openTcpTransport } from '../../../../src/entries/transport/tcp.js';
-import { recordedRun, replayed, withoutIdentity } from './recorder-setup.js';
+import { recordedRun, replayOnFreshNode, withoutIdentity } from './recorder-setup.js';
 
 describe('a recording', () => {
   it('replays against a fresh node without a mismatch', async () => {
@@ -24,7 +24,7 @@ describe('a recording', () => {
         return event.type === 'send' && event.taken && withoutIdentity(event.message) !== undefined;
       });
       expect(sent.length).toBeGreaterThan(10);
-      expect(await replayed(recording)).toMatchObject({ mismatch: null, compared: sent.length });
+      expect(await replayOnFreshNode(recording)).toMatchObject({ mismatch: null, compared: sent.length });
     }
   });
 
@@ -179,7 +179,7 @@ describe('replayRecording', () => {
  * Replays a script against a mock node that responds through `act`. `toldAt` lists the times at which the node received
  * messages.
  */
-async function played(
+async function replayScript(
   lines: readonly string[],
   act: (message: number, send: (message: unknown) => void, clock: VirtualClock) => void,
   options: Partial<ReplayOptions>,
@@ -204,30 +204,30 @@ async function played(
   return { ...(await result), toldAt };
 }
 
-const tell = (message: number, at = 0): string =>
+const incoming = (message: number, at = 0): string =>
   JSON.stringify({ type: 'receive', channel: 'c', peer: 'b', message, at });
-const say = (message: unknown, at = 0): string =>
+const outgoing = (message: unknown, at = 0): string =>
   JSON.stringify({ type: 'send', channel: 'c', peer: 'b', message, at });
 
 describe('replay rules', () => {
   const covers = (later: unknown, earlier: unknown): boolean => (later as number) > (earlier as number);
-  const gathered = [tell(1), tell(2), say(2), tell(3), say(3)];
-  const single = [tell(1), tell(2), say(1), say(2), tell(3), say(3)];
+  const coalesced = [incoming(1), incoming(2), outgoing(2), incoming(3), outgoing(3)];
+  const single = [incoming(1), incoming(2), outgoing(1), outgoing(2), incoming(3), outgoing(3)];
 
   it('`covers` allows coalesced messages in either the recording or the replay', async () => {
-    const each = await played(gathered, (message, send) => send(message), { covers });
-    const few = await played(single, (message, send) => message > 1 && send(message), { covers });
+    const each = await replayScript(coalesced, (message, send) => send(message), { covers });
+    const few = await replayScript(single, (message, send) => message > 1 && send(message), { covers });
     expect(each.mismatch).toBeNull();
     expect(few.mismatch).toBeNull();
   });
 
   it('requires an exact match when `covers` is not set', async () => {
-    const { mismatch } = await played(gathered, (message, send) => send(message), {});
+    const { mismatch } = await replayScript(coalesced, (message, send) => send(message), {});
     expect(mismatch).toMatch('message 1 to b on channel c (at 0 ms): expected 2, got 1');
   });
 
   it('rejects a covering message that is sent before the input it acknowledges', async () => {
-    const { mismatch } = await played(single, (_message, send) => send(3), { covers });
+    const { mismatch } = await replayScript(single, (_message, send) => send(3), { covers });
     expect(mismatch).toMatch('message 1 to b on channel c (at 0 ms): expected 1, got 3');
   });
 
@@ -236,20 +236,27 @@ describe('replay rules', () => {
       send(`slow ${message}`);
       send(`fast ${message}`);
     };
-    const script = [tell(1), say('fast 1'), say('slow 1'), tell(2), say('fast 2'), say('slow 2')];
+    const script = [
+      incoming(1),
+      outgoing('fast 1'),
+      outgoing('slow 1'),
+      incoming(2),
+      outgoing('fast 2'),
+      outgoing('slow 2'),
+    ];
     const stream = (message: unknown): string => (message as string).slice(0, 4);
-    expect(await played(script, swap, { stream })).toMatchObject({ mismatch: null, compared: 4 });
+    expect(await replayScript(script, swap, { stream })).toMatchObject({ mismatch: null, compared: 4 });
     const wrong = script.map((line) => line.replace('slow 2', 'slow 3'));
-    expect((await played(wrong, swap, { stream })).mismatch).toMatch(
+    expect((await replayScript(wrong, swap, { stream })).mismatch).toMatch(
       'message 2 to b on channel c, stream slow (at 0 ms)',
     );
-    expect((await played(script, swap, {})).mismatch).toMatch('expected "fast 1", got "slow 1"');
+    expect((await replayScript(script, swap, {})).mismatch).toMatch('expected "fast 1", got "slow 1"');
   });
 
   it('skips the peer messages that `plays` rejects', async () => {
     const plays = (message: unknown): boolean => message !== 2;
-    const script = [tell(1), say(1), tell(2), tell(3), say(3)];
-    const { mismatch, played: sent } = await played(script, (message, send) => send(message), { plays });
+    const script = [incoming(1), outgoing(1), incoming(2), incoming(3), outgoing(3)];
+    const { mismatch, played: sent } = await replayScript(script, (message, send) => send(message), { plays });
     expect({ mismatch, sent }).toEqual({ mismatch: null, sent: 2 });
   });
 });
@@ -258,18 +265,25 @@ describe('a replay', () => {
   const echo = (message: number, send: (message: unknown) => void): void => send(message);
 
   it.each(['time', 'answers'] as const)('reports a missing message in any stream when paced by %s', async (pace) => {
-    const { mismatch } = await played([tell(1), say(1), say(2)], echo, { pace, stream: String, timeoutMs: 70 });
+    const { mismatch } = await replayScript([incoming(1), outgoing(1), outgoing(2)], echo, {
+      pace,
+      stream: String,
+      timeoutMs: 70,
+    });
     expect(mismatch).toMatch('expected 2, got nothing within 70 ms');
   });
 
   it.each([{}, { stream: String }])('reports an unexpected extra message with the rules %o', async (rules) => {
-    const { mismatch } = await played([tell(1), say(1), tell(2, 10), tell(3, 20)], echo, { pace: 'time', ...rules });
+    const { mismatch } = await replayScript([incoming(1), outgoing(1), incoming(2, 10), incoming(3, 20)], echo, {
+      pace: 'time',
+      ...rules,
+    });
     expect(mismatch).toBe('expected no more messages to b on channel c, got 2');
   });
 
   it('ignores messages sent after the end of the recording', async () => {
-    const result = await played(
-      [tell(1), say(1)],
+    const result = await replayScript(
+      [incoming(1), outgoing(1)],
       (message, send, clock) => clock.after(5, () => [message, 2].forEach(send)),
       { pace: 'time' },
     );
@@ -279,7 +293,7 @@ describe('a replay', () => {
   it('does not wait for dropped messages or messages that `normalise` removes', async () => {
     const dropped = JSON.stringify({ type: 'send', channel: 'c', peer: 'b', message: 5, taken: false });
     const normalise = (message: unknown): unknown => (message === 9 ? undefined : message);
-    expect(await played([dropped, say(9), tell(1), say(1)], echo, { normalise })).toMatchObject({
+    expect(await replayScript([dropped, outgoing(9), incoming(1), outgoing(1)], echo, { normalise })).toMatchObject({
       mismatch: null,
       toldAt: [0],
     });
@@ -310,11 +324,18 @@ describe('a replay', () => {
 
 describe('a replay with `pace: both`', () => {
   it('waits for answers, and keeps the recorded time between messages', async () => {
-    const script = [tell(1, 100), say(1, 100), tell(2, 150), say(2, 150), tell(3, 400), say(3, 400)];
+    const script = [
+      incoming(1, 100),
+      outgoing(1, 100),
+      incoming(2, 150),
+      outgoing(2, 150),
+      incoming(3, 400),
+      outgoing(3, 400),
+    ];
     const slow = (message: number, send: (message: unknown) => void, clock: VirtualClock): void => {
       clock.after(100, () => send(message));
     };
-    const { mismatch, toldAt } = await played(script, slow, { pace: 'both' });
+    const { mismatch, toldAt } = await replayScript(script, slow, { pace: 'both' });
     expect(mismatch).toBeNull();
     expect(toldAt.map((at) => at - toldAt[0]!)).toEqual([0, 100, 350]);
   });

@@ -36,10 +36,10 @@ class Probe implements Machine<string, ProbeCommand, readonly number[], number, 
     const text = input.type === 'message' ? { text: input.message } : {};
     this.#state.inputs.push({ type: input.type, now, ...text });
     if (input.type === 'wake') this.wakeAt = Infinity;
-    if (input.type === 'command') this.#obey(input.command);
+    if (input.type === 'command') this.#execute(input.command);
   }
 
-  #obey(command: ProbeCommand): void {
+  #execute(command: ProbeCommand): void {
     if (command.type === 'send') {
       this.#effects = { ...NOTHING, messages: [{ to: command.to, message: command.text, after: 0 }] };
     } else if (command.type === 'write') {

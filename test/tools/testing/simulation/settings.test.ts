@@ -3,9 +3,9 @@ import { InvalidOptionError } from '../../../../src/entries/core.js';
 import { nemesis, simulate, type Conditions, type NemesisWeights } from '../../../../src/entries/testing.js';
 import { Probes } from './probe.js';
 
-const NO_DURATION = ['5', NaN, -5, Infinity] as readonly unknown[] as readonly number[];
+const INVALID_DURATIONS = ['5', NaN, -5, Infinity] as readonly unknown[] as readonly number[];
 
-it.each(NO_DURATION)('a simulation refuses to run for %o', (ms) => {
+it.each(INVALID_DURATIONS)('a simulation refuses to run for %o', (ms) => {
   const { simulation } = new Probes();
   expect(() => simulation.run(ms)).toThrow(InvalidOptionError);
   simulation.run(5);

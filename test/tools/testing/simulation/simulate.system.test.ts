@@ -73,16 +73,16 @@ describe('simulate with a model', () => {
   });
 
   it('restores restarted nodes from their disks', () => {
-    const told = new Map<NodeId, number>();
+    const delivered = new Map<NodeId, number>();
     const commands = (_id: NodeId, _state: State, given: number): Command[] => [{ type: 'raise', value: given }];
     const always = {
       'nothing is forgotten': (cluster: ClusterState<State>) =>
-        Object.entries(cluster.nodes).every(([id, { state }]) => state.highest >= (told.get(id) ?? 0)),
+        Object.entries(cluster.nodes).every(([id, { state }]) => state.highest >= (delivered.get(id) ?? 0)),
     };
     const run = (): unknown =>
       simulate({ ...model, commands, always, weights: { crashEveryMs: 200 } }, () => {
-        told.clear();
-        return { deliver: (host, { value }) => void told.set(host.id, value) };
+        delivered.clear();
+        return { deliver: (host, { value }) => void delivered.set(host.id, value) };
       });
     expect(run).not.toThrow();
   });

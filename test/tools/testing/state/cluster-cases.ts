@@ -44,7 +44,7 @@ export function testCluster(protocol: TestClusterOptions): void {
 }
 
 /** The slower tests, which simulate long periods or several runs. */
-export function testClusterAtLength(protocol: TestClusterOptions): void {
+export function testClusterLongRuns(protocol: TestClusterOptions): void {
   it('times out without a majority, and recovers when the majority returns', async () => {
     await using cluster = await openTestCluster(booking, protocol);
     await cluster.state.add();

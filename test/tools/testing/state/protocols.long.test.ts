@@ -2,14 +2,14 @@ import { describe } from 'vitest';
 import { MultiPaxosNode } from '../../../../src/entries/paxos.js';
 import type { TestClusterOptions } from '../../../../src/entries/state/testing.js';
 import { ZabNode } from '../../../../src/entries/zab.js';
-import { testCluster, testClusterAtLength } from './cluster-cases.js';
+import { testCluster, testClusterLongRuns } from './cluster-cases.js';
 
-describe('a test cluster on Raft', () => testClusterAtLength({}));
+describe('a test cluster on Raft', () => testClusterLongRuns({}));
 
 describe.each<[string, TestClusterOptions]>([
   ['Zab', { openNode: (parts) => ZabNode.open(parts) }],
   ['Multi-Paxos', { openNode: (parts) => MultiPaxosNode.open(parts) }],
 ])('a test cluster on %s', (_, protocol) => {
   testCluster(protocol);
-  testClusterAtLength(protocol);
+  testClusterLongRuns(protocol);
 });

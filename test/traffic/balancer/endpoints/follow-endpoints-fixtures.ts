@@ -3,16 +3,16 @@ import { type Balancer } from 'quorate/balancer';
 import { followEndpoints, type FollowEndpointsOptions } from 'quorate/balancer/layers';
 import { type Endpoint } from 'quorate/health';
 
-export type List = readonly Endpoint[] | readonly string[];
+export type EndpointList = readonly Endpoint[] | readonly string[];
 
 /** An endpoint source that the test controls. It counts the calls to `return`. */
-export class Source implements AsyncIterable<List> {
+export class FakeEndpointSource implements AsyncIterable<EndpointList> {
   ended = 0;
-  #asked: Deferred<IteratorResult<List>> | undefined;
+  #pendingNext: Deferred<IteratorResult<EndpointList>> | undefined;
 
-  [Symbol.asyncIterator](): AsyncIterator<List> {
+  [Symbol.asyncIterator](): AsyncIterator<EndpointList> {
     return {
-      next: () => (this.#asked = withResolvers()).promise,
+      next: () => (this.#pendingNext = withResolvers()).promise,
       return: async () => {
         this.ended++;
         return { done: true, value: undefined };
@@ -21,17 +21,17 @@ export class Source implements AsyncIterable<List> {
   }
 
   /** Yields a value, which may be invalid, and waits until the consumer has processed it. */
-  async say(value: unknown): Promise<void> {
-    this.#asked!.resolve({ done: false, value: value as List });
+  async emit(value: unknown): Promise<void> {
+    this.#pendingNext!.resolve({ done: false, value: value as EndpointList });
     await settle();
   }
 
   end(): void {
-    this.#asked!.resolve({ done: true, value: undefined });
+    this.#pendingNext!.resolve({ done: true, value: undefined });
   }
 
   fail(error: unknown): void {
-    this.#asked!.reject(error);
+    this.#pendingNext!.reject(error);
   }
 }
 
@@ -52,8 +52,8 @@ export async function settle(): Promise<void> {
   for (let turn = 0; turn < 20; turn++) await Promise.resolve();
 }
 
-interface Following {
-  readonly source: Source;
+interface FollowFixture {
+  readonly source: FakeEndpointSource;
   readonly over: Promise<void>;
   readonly errors: unknown[];
 }
@@ -61,8 +61,8 @@ interface Following {
 export async function follow(
   balancer: Pick<Balancer, 'nodes' | 'add' | 'remove'>,
   options: FollowEndpointsOptions = {},
-): Promise<Following> {
-  const source = new Source();
+): Promise<FollowFixture> {
+  const source = new FakeEndpointSource();
   const errors: unknown[] = [];
   const over = followEndpoints(balancer, source, { onError: (error) => errors.push(error), ...options });
   over.catch(() => {});
@@ -70,4 +70,4 @@ export async function follow(
   return { source, over, errors };
 }
 
-export const refused = expect.objectContaining({ code: 'endpoints-refused', outcome: 'failed' });
+export const refusedError = expect.objectContaining({ code: 'endpoints-refused', outcome: 'failed' });

@@ -6,7 +6,7 @@ import { HealthChecks } from 'quorate/health';
 import { ClosedError } from 'quorate/core';
 import { sourceReporter } from '../../../../src/traffic/balancer/endpoints/follow-endpoints.js';
 import { catchWarnings } from '../../../support/warnings.js';
-import { follow, refused, settle, Source, type List } from './follow-endpoints-fixtures.js';
+import { follow, refusedError, settle, FakeEndpointSource, type EndpointList } from './follow-endpoints-fixtures.js';
 
 function picks(balancer: Balancer, count: number): string {
   return Array.from({ length: count }, () => balancer.pick().node).join('');
@@ -16,24 +16,24 @@ describe('followEndpoints', () => {
   it('adds nodes of the first list', async () => {
     const balancer = new RoundRobin();
     const { source } = await follow(balancer);
-    await source.say(['a', 'b']);
+    await source.emit(['a', 'b']);
     expect(balancer.nodes).toEqual(['a', 'b']);
   });
 
   it('adds new nodes, removes missing nodes, and keeps the order of the rest', async () => {
     const balancer = new RoundRobin();
     const { source } = await follow(balancer);
-    await source.say(['a', 'b', 'c']);
-    await source.say(['d', 'c', 'a']);
+    await source.emit(['a', 'b', 'c']);
+    await source.emit(['d', 'c', 'a']);
     expect(balancer.nodes).toEqual(['a', 'c', 'd']);
   });
 
   it('applies and updates weights, defaulting to 1', async () => {
     const balancer = new EarliestDeadlineFirst([], { random: () => 0 });
     const { source } = await follow(balancer);
-    await source.say([{ node: 'a', weight: 3 }, { node: 'b' }]);
+    await source.emit([{ node: 'a', weight: 3 }, { node: 'b' }]);
     expect([...picks(balancer, 8)].sort().join('')).toBe('aaaaaabb');
-    await source.say([{ node: 'a' }, { node: 'b', weight: 3 }]);
+    await source.emit([{ node: 'a' }, { node: 'b', weight: 3 }]);
     picks(balancer, 4);
     expect([...picks(balancer, 8)].sort().join('')).toBe('aabbbbbb');
   });
@@ -41,9 +41,9 @@ describe('followEndpoints', () => {
   it('lets a removed node finish its requests in flight', async () => {
     const balancer = new RoundRobin();
     const { source } = await follow(balancer);
-    await source.say(['a']);
+    await source.emit(['a']);
     const lease = balancer.pick();
-    await source.say(['b']);
+    await source.emit(['b']);
     lease.done();
     expect(picks(balancer, 2)).toBe('bb');
   });
@@ -51,9 +51,9 @@ describe('followEndpoints', () => {
   it('does not re-enable a node that was marked unavailable', async () => {
     const balancer = new RoundRobin();
     const { source } = await follow(balancer);
-    await source.say(['a', 'b']);
+    await source.emit(['a', 'b']);
     balancer.setAvailable('a', false);
-    await source.say(['a', 'b', 'c']);
+    await source.emit(['a', 'b', 'c']);
     expect([...new Set(picks(balancer, 6))]).toEqual(['b', 'c']);
   });
 
@@ -62,7 +62,7 @@ describe('followEndpoints', () => {
     const told: unknown[] = [];
     const { source } = await follow(balancer, { onEndpoints: (list) => told.push([list, [...balancer.nodes]]) });
     const list = [{ node: 'a', weight: 2, priority: 1, zone: 'eu' }];
-    await source.say(list);
+    await source.emit(list);
     expect(told).toEqual([[list, []]]);
   });
 
@@ -75,12 +75,12 @@ describe('followEndpoints', () => {
     const { source } = await follow(levels, {
       onEndpoints: (list) => list.forEach(({ node, priority = 0 }) => priorities.set(node, priority)),
     });
-    await source.say([
+    await source.emit([
       { node: 'a', priority: 10 },
       { node: 'b', priority: 20 },
     ]);
     expect(picks(levels, 3)).toBe('aaa');
-    await source.say([
+    await source.emit([
       { node: 'a', priority: 30 },
       { node: 'b', priority: 20 },
     ]);
@@ -90,8 +90,8 @@ describe('followEndpoints', () => {
   it('can update HealthChecks instead of a balancer', async () => {
     const checks = new HealthChecks({ check: () => {} });
     const { source } = await follow(checks);
-    await source.say(['a', 'b']);
-    await source.say(['b', 'c']);
+    await source.emit(['a', 'b']);
+    await source.emit(['b', 'c']);
     expect(checks.nodes).toEqual(['b', 'c']);
     await checks.close();
   });
@@ -105,7 +105,7 @@ describe('followEndpoints', () => {
         const { source } = await follow(balancer);
         let twin = new Set<string>();
         for (const list of lists) {
-          await source.say(list);
+          await source.emit(list);
           const nodes = list.map((one) => (typeof one === 'string' ? one : one.node));
           const isGood = nodes.every(Boolean) && list.every((one) => typeof one === 'string' || one.weight >= 0);
           if (isGood && nodes.length > 0) twin = new Set(nodes);
@@ -122,17 +122,17 @@ describe('endpoint list validation', () => {
   it('rejects an empty list, and keeps the last valid list', async () => {
     const balancer = new RoundRobin();
     const { source, errors } = await follow(balancer);
-    await source.say(good);
-    await source.say([]);
+    await source.emit(good);
+    await source.emit([]);
     expect(balancer.nodes).toEqual(good);
-    expect(errors).toEqual([refused]);
+    expect(errors).toEqual([refusedError]);
   });
 
   it('accepts an empty list with `allowEmpty`', async () => {
     const balancer = new RoundRobin();
     const { source, errors } = await follow(balancer, { allowEmpty: true });
-    await source.say(good);
-    await source.say([]);
+    await source.emit(good);
+    await source.emit([]);
     expect(balancer.nodes).toEqual([]);
     expect(errors).toEqual([]);
   });
@@ -140,10 +140,10 @@ describe('endpoint list validation', () => {
   it('accepts a list of `maxNodes` nodes, and rejects a longer list', async () => {
     const balancer = new RoundRobin();
     const { source, errors } = await follow(balancer, { maxNodes: 2 });
-    await source.say(['a', 'b']);
-    await source.say(['a', 'b', 'c']);
+    await source.emit(['a', 'b']);
+    await source.emit(['a', 'b', 'c']);
     expect(balancer.nodes).toEqual(['a', 'b']);
-    expect(errors).toEqual([refused]);
+    expect(errors).toEqual([refusedError]);
   });
 
   it.each([
@@ -165,20 +165,20 @@ describe('endpoint list validation', () => {
   ])('rejects a whole update that contains %s, and accepts the next update', async (_, list) => {
     const balancer = new RoundRobin();
     const { source, errors } = await follow(balancer);
-    await source.say(good);
-    await source.say(list);
+    await source.emit(good);
+    await source.emit(list);
     expect(balancer.nodes).toEqual(good);
-    expect(errors).toEqual([refused]);
-    await source.say(['next']);
+    expect(errors).toEqual([refusedError]);
+    await source.emit(['next']);
     expect(balancer.nodes).toEqual(['next']);
   });
 
   it('reports a list that the balancer rejects to `onError`', async () => {
     const balancer = new StaticRoundRobin();
     const { source, errors } = await follow(balancer);
-    await source.say([{ node: 'a', weight: 0.5 }]);
+    await source.emit([{ node: 'a', weight: 0.5 }]);
     expect(errors).toEqual([expect.objectContaining({ code: 'invalid-option' })]);
-    await source.say(good);
+    await source.emit(good);
     expect(balancer.nodes).toEqual(good);
   });
 
@@ -190,17 +190,17 @@ describe('endpoint list validation', () => {
         throw error;
       },
     });
-    await source.say(['a']);
+    await source.emit(['a']);
     expect([balancer.nodes, errors]).toEqual([[], [error]]);
   });
 
   it('continues after a rejected list when `onError` is not set', async () => {
     const balancer = new RoundRobin();
-    const source = new Source();
+    const source = new FakeEndpointSource();
     const over = followEndpoints(balancer, source);
     await settle();
-    await source.say([]);
-    await source.say(good);
+    await source.emit([]);
+    await source.emit(good);
     expect(balancer.nodes).toEqual(good);
     source.end();
     await over;
@@ -211,7 +211,7 @@ describe('stopping followEndpoints', () => {
   it('resolves when the source ends, and keeps the nodes', async () => {
     const balancer = new RoundRobin();
     const { source, over } = await follow(balancer);
-    await source.say(['a']);
+    await source.emit(['a']);
     source.end();
     await over;
     expect(balancer.nodes).toEqual(['a']);
@@ -220,7 +220,7 @@ describe('stopping followEndpoints', () => {
   it('rejects when the source throws, and keeps the nodes', async () => {
     const balancer = new RoundRobin();
     const { source, over } = await follow(balancer);
-    await source.say(['a']);
+    await source.emit(['a']);
     const error = new Error('the registry is gone');
     source.fail(error);
     await expect(over).rejects.toBe(error);
@@ -232,7 +232,7 @@ describe('stopping followEndpoints', () => {
     const reason = new Error('enough');
     const balancer = new RoundRobin();
     const { source, over } = await follow(balancer, { signal: controller.signal });
-    await source.say(['a']);
+    await source.emit(['a']);
     controller.abort(reason);
     await expect(over).rejects.toBe(reason);
     expect(source.ended).toBe(1);
@@ -243,7 +243,7 @@ describe('stopping followEndpoints', () => {
     const controller = new AbortController();
     const balancer = new RoundRobin();
     const { source, over } = await follow(balancer, { signal: controller.signal });
-    const said = source.say(['late']);
+    const said = source.emit(['late']);
     controller.abort(new Error('enough'));
     await said;
     await expect(over).rejects.toThrow('enough');
@@ -271,7 +271,7 @@ describe('stopping followEndpoints', () => {
         throw error;
       },
     });
-    await source.say([]);
+    await source.emit([]);
     await expect(over).rejects.toBe(error);
     expect(source.ended).toBe(1);
   });
@@ -305,7 +305,7 @@ describe('stopping followEndpoints', () => {
       },
     });
     const { source, over } = await follow(new RoundRobin(), { signal });
-    for (let i = 0; i < 20; i++) await source.say(['a']);
+    for (let i = 0; i < 20; i++) await source.emit(['a']);
     expect(listeners).toBe(1);
     source.end();
     await over;
@@ -313,14 +313,14 @@ describe('stopping followEndpoints', () => {
   });
 
   it.each([0, 1.5, NaN])('refuses maxNodes %d', async (maxNodes) => {
-    const over = followEndpoints(new RoundRobin(), new Source(), { maxNodes });
+    const over = followEndpoints(new RoundRobin(), new FakeEndpointSource(), { maxNodes });
     await expect(over).rejects.toMatchObject({ code: 'invalid-option', option: 'maxNodes' });
   });
 });
 
 describe('a source with skipInvalid', () => {
-  async function follow(balancer: Balancer, lists: readonly List[], options: FollowEndpointsOptions = {}) {
-    async function* source(): AsyncGenerator<List> {
+  async function follow(balancer: Balancer, lists: readonly EndpointList[], options: FollowEndpointsOptions = {}) {
+    async function* source(): AsyncGenerator<EndpointList> {
       yield* lists;
     }
     const errors: string[] = [];
@@ -338,7 +338,7 @@ describe('a source with skipInvalid', () => {
     });
   });
 
-  it.each<[string, List]>([
+  it.each<[string, EndpointList]>([
     ['is invalid', ['b c']],
     ['is refused by the balancer', [{ node: 'b', weight: 0.5 }]],
   ])('keeps the last valid list when every entry %s, even with `allowEmpty`', async (_, list) => {
@@ -358,8 +358,8 @@ it.each([{ priority: '1' }, { zone: '' }, { zone: 'two words' }])(
   async (fields) => {
     const balancer = new RoundRobin();
     const { source } = await follow(balancer);
-    await source.say(['a']);
-    await source.say([{ node: 'b', ...fields }] as never);
+    await source.emit(['a']);
+    await source.emit([{ node: 'b', ...fields }] as never);
     expect(balancer.nodes).toEqual(['a']);
   },
 );

@@ -8,7 +8,7 @@ const SIGNATURE = [0x0d, 0x0a, 0x0d, 0x0a, 0x00, 0x0d, 0x0a, 0x51, 0x55, 0x49, 0
 const bytes = (text: string): Uint8Array => Buffer.from(text, 'latin1');
 const v2 = (command: number, family: number, rest: readonly number[], length = rest.length): Uint8Array =>
   Uint8Array.from([...SIGNATURE, command, family, length >> 8, length & 255, ...rest]);
-const refused = (input: Uint8Array): void => expect(() => parseProxyHeader(input)).toThrow(MalformedError);
+const expectMalformed = (input: Uint8Array): void => expect(() => parseProxyHeader(input)).toThrow(MalformedError);
 
 /** Asserts that the header parses regardless of trailing bytes, and that every proper prefix is `incomplete`. */
 function expectParsed(input: Uint8Array, source: ProxyEndpoint | null, destination: ProxyEndpoint | null): void {
@@ -73,7 +73,7 @@ describe('the PROXY protocol, version 1', () => {
     ' PROXY UNKNOWN\r\n',
     'GET / HTTP/1.1\r\n',
   ])('refuses %j', (line) => {
-    refused(bytes(line));
+    expectMalformed(bytes(line));
   });
 
   it('rejects a line longer than 107 bytes', () => {
@@ -81,9 +81,9 @@ describe('the PROXY protocol, version 1', () => {
     expect(parseProxyHeader(bytes(line))).toBe('incomplete');
     expect(parseProxyHeader(bytes(`${line}\r\n`))).toMatchObject({ length: 107 });
     expect(parseProxyHeader(bytes(`${line}x`))).toBe('incomplete');
-    refused(bytes(`${line}xx`));
-    refused(bytes(`${line}x\r\n`));
-    refused(bytes(line.padEnd(1_000_000, 'x')));
+    expectMalformed(bytes(`${line}xx`));
+    expectMalformed(bytes(`${line}x\r\n`));
+    expectMalformed(bytes(line.padEnd(1_000_000, 'x')));
   });
 });
 
@@ -138,13 +138,14 @@ describe('the PROXY protocol, version 2', () => {
   });
 
   it('rejects an invalid version, command, family, protocol or length as soon as it arrives', () => {
-    for (const command of [0x01, 0x11, 0x31, 0x22, 0x2f, 0x00]) refused(v2(command, 0x11, ends4).subarray(0, 13));
-    for (const family of [0x40, 0x41, 0xf1, 0x13, 0x1f, 0x03]) refused(v2(0x21, family, ends4).subarray(0, 14));
-    refused(v2(0x21, 0x11, ends4.slice(1)).subarray(0, 16));
-    refused(v2(0x21, 0x21, Array<number>(35).fill(0)).subarray(0, 16));
-    refused(v2(0x21, 0x31, Array<number>(215).fill(0)).subarray(0, 16));
-    refused(Uint8Array.from([...SIGNATURE.slice(0, 11), 0x0b]));
-    refused(Uint8Array.of(0x0d, 0x0d));
+    for (const command of [0x01, 0x11, 0x31, 0x22, 0x2f, 0x00])
+      expectMalformed(v2(command, 0x11, ends4).subarray(0, 13));
+    for (const family of [0x40, 0x41, 0xf1, 0x13, 0x1f, 0x03]) expectMalformed(v2(0x21, family, ends4).subarray(0, 14));
+    expectMalformed(v2(0x21, 0x11, ends4.slice(1)).subarray(0, 16));
+    expectMalformed(v2(0x21, 0x21, Array<number>(35).fill(0)).subarray(0, 16));
+    expectMalformed(v2(0x21, 0x31, Array<number>(215).fill(0)).subarray(0, 16));
+    expectMalformed(Uint8Array.from([...SIGNATURE.slice(0, 11), 0x0b]));
+    expectMalformed(Uint8Array.of(0x0d, 0x0d));
   });
 
   it('parses a header in a subarray of a larger buffer', () => {

@@ -10,7 +10,7 @@ function request(text: string): Buffer {
   return Buffer.concat([Buffer.from([3, 0, length >> 8, length & 255, length - 5, 0xe0, 0, 0, 0, 0, 0]), data]);
 }
 
-const refused = (input: Uint8Array): void => expect(() => rdpCookie(input)).toThrow(MalformedError);
+const expectMalformed = (input: Uint8Array): void => expect(() => rdpCookie(input)).toThrow(MalformedError);
 
 describe('rdpCookie', () => {
   it('reads the example of MS-RDPBCGR 4.1.1', () => {
@@ -47,24 +47,24 @@ describe('rdpCookie', () => {
     const packet = request('Cookie: mstshash=eltons\r\n');
     const changed = (at: number, byte: number): Uint8Array =>
       packet.subarray(0, at + 1).map((old, i) => (i === at ? byte : old));
-    refused(changed(0, 0x16)); // TLS
-    refused(changed(3, 10));
-    refused(Uint8Array.of(3, 0, 1, 4));
+    expectMalformed(changed(0, 0x16)); // TLS
+    expectMalformed(changed(3, 10));
+    expectMalformed(Uint8Array.of(3, 0, 1, 4));
     expect(rdpCookie(Uint8Array.of(3, 0, 1, 3))).toBe('incomplete');
-    refused(changed(4, packet.length - 4));
-    refused(changed(5, 0xd0));
-    refused(Buffer.from('GET / HTTP/1.1\r\n'));
+    expectMalformed(changed(4, packet.length - 4));
+    expectMalformed(changed(5, 0xd0));
+    expectMalformed(Buffer.from('GET / HTTP/1.1\r\n'));
   });
 
   it.each(['Cookie: mstshash=eltons', 'Cookie: mstshash=eltons\r', 'Cookie: mstshash=eltons\n', 'cookie:'])(
     'rejects the unterminated cookie %j',
-    (text) => refused(request(text)),
+    (text) => expectMalformed(request(text)),
   );
 
   it('reads packets of up to 259 bytes', () => {
     const name = 'x'.repeat(259 - 11 - 'Cookie: mstshash=\r\n'.length);
     expect(rdpCookie(request(`Cookie: mstshash=${name}\r\n`))).toEqual({ cookie: name });
-    refused(request(`Cookie: mstshash=${name}x\r\n`));
+    expectMalformed(request(`Cookie: mstshash=${name}x\r\n`));
   });
 
   it('round-trips random cookie values', () => {

@@ -3,7 +3,7 @@ import { RoundRobin } from 'quorate/balancer';
 import { Backups, HealthGate, pickExcept, type BackupsOptions } from 'quorate/balancer/layers';
 import { InvalidOptionError } from 'quorate/core';
 import { sequence } from '../active-nodes.js';
-import { groupsSuite, OneEach } from './groups.js';
+import { groupsSuite, OneRequestPerNode } from './groups.js';
 
 /** Creates a Backups layer in which nodes x, y and z are backups. */
 function backups(nodes: string, options: Partial<BackupsOptions> = {}): Backups {
@@ -65,7 +65,7 @@ describe('Backups', () => {
   });
 
   it('overflows to each backup in order when the earlier nodes are full', () => {
-    const balancer = backups('axy', { make: () => new OneEach() });
+    const balancer = backups('axy', { make: () => new OneRequestPerNode() });
     const open = ['a', 'x', 'y'].map((node) => {
       const lease = balancer.pick();
       expect(lease.node).toBe(node);

@@ -45,7 +45,7 @@ export function onlyAvailable(balancer: Balancer, group: string, count: number):
 }
 
 /** Gives each node at most one request. */
-export class OneEach extends LeastConnections {
+export class OneRequestPerNode extends LeastConnections {
   readonly #busy = new Set<string>();
 
   override pick(): Lease {
@@ -99,14 +99,14 @@ export function groupsSuite(name: string, { make }: GroupsTraits): void {
             }
           }
           expect(new Set(found).size).toBe(found.length);
-          const [can] = pickable([...list, { type: 'pick' }]).slice(-1);
-          for (const node of can!) expect(found).toContain(node);
+          const [eligible] = pickable([...list, { type: 'pick' }]).slice(-1);
+          for (const node of eligible!) expect(found).toContain(node);
         }),
       );
     });
 
     it('tries other groups when one is full', () => {
-      const balancer = balancerOf(() => new OneEach());
+      const balancer = balancerOf(() => new OneRequestPerNode());
       for (const node of 'abcde') balancer.add(node);
       const nodes = Array.from('abcde', () => balancer.pick().node);
       expect(nodes.sort().join('')).toBe('abcde');

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { DEAD_SECONDS, halfFleet, type Protection, type Slice } from './half-fleet.js';
+import { DEAD_SECONDS, simulateHalfFleet, type Protection, type Slice } from './half-fleet.js';
 
 const [DIES, BACK] = DEAD_SECONDS;
 const guide = readFileSync(new URL('../../../../docs/guide/layers.md', import.meta.url), 'utf8');
@@ -18,7 +18,7 @@ const runs = new Map<Protection, Slice[]>();
 
 beforeAll(async () => {
   for (const protection of ['none', 'passive', 'active', 'both'] as const)
-    runs.set(protection, await halfFleet(protection, 1));
+    runs.set(protection, await simulateHalfFleet(protection, 1));
 });
 
 describe('when half of 100 servers die at once (seed 1)', () => {

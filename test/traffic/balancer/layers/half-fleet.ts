@@ -24,13 +24,13 @@ const REQUESTS_PER_SECOND = 1000;
 const [LATENCY_MS, TIMEOUT_MS] = [10, 1000];
 
 /** Simulates one client and 100 servers in virtual time. Half of the servers die at once and later recover. */
-export async function halfFleet(protection: Protection, seed: number): Promise<Slice[]> {
+export async function simulateHalfFleet(protection: Protection, seed: number): Promise<Slice[]> {
   const clock = new VirtualClock();
   const dead = (node: string): boolean => {
     const second = clock.now() / 1000;
     return Number(node) % 2 === 0 && second >= DEAD_SECONDS[0] && second < DEAD_SECONDS[1];
   };
-  const { balancer, close } = protectedBy(protection, seed, clock, dead);
+  const { balancer, close } = createProtectedBalancer(protection, seed, clock, dead);
   for (let i = 0; i < NODES; i++) balancer.add(String(i));
   const slices = Array.from({ length: 2 * SECONDS }, (_, i) => ({ at: i / 2, sent: 0, failed: 0 }));
   const send = (): void => {
@@ -50,17 +50,17 @@ export async function halfFleet(protection: Protection, seed: number): Promise<S
   return slices;
 }
 
-interface Protected {
+interface ProtectedBalancer {
   readonly balancer: Balancer;
   readonly close: () => Promise<void>;
 }
 
-function protectedBy(
+function createProtectedBalancer(
   protection: Protection,
   seed: number,
   clock: VirtualClock,
   dead: (node: string) => boolean,
-): Protected {
+): ProtectedBalancer {
   let balancer: Balancer = new RoundRobin();
   const now = (): number => clock.now();
   // Raise `maxEjected` above the default 10%, or most dead nodes would stay in rotation.

@@ -16,7 +16,7 @@ const NODES = ['a', 'b', 'c'];
 /**
  * Runs hedged requests whose attempts succeed or fail after a virtual delay, and logs when attempts start and abort.
  */
-class Hedging {
+class HedgeFixture {
   readonly clock = new VirtualClock();
   readonly balancer = new LeastConnections(NODES);
   readonly log: string[] = [];
@@ -26,13 +26,13 @@ class Hedging {
     plan: Readonly<Record<string, readonly ['answers' | 'fails', number]>>,
     options: Partial<HedgeOptions> = {},
   ): Promise<string> {
-    const note = (what: string): void => void this.log.push(`${this.clock.now()} ${what}`);
+    const record = (what: string): void => void this.log.push(`${this.clock.now()} ${what}`);
     return hedged(
       this.balancer,
       undefined,
       (node, { signal }) =>
         new Promise<string>((resolve, reject) => {
-          note(`begin ${node}`);
+          record(`begin ${node}`);
           const [how, ms] = plan[node]!;
           const cancel = this.clock.after(ms, () => {
             if (how === 'answers') resolve(node);
@@ -40,7 +40,7 @@ class Hedging {
           });
           signal.addEventListener('abort', () => {
             cancel();
-            note(`abort ${node}`);
+            record(`abort ${node}`);
             reject(new Error('aborted'));
           });
         }),
@@ -58,7 +58,7 @@ class Hedging {
 
 describe('hedged', () => {
   it('makes only one attempt if the response arrives within the delay', async () => {
-    const hedging = new Hedging();
+    const hedging = new HedgeFixture();
     const answer = hedging.request({ a: ['answers', 99] });
     await hedging.clock.run(1000);
     expect(await answer).toBe('a');
@@ -67,7 +67,7 @@ describe('hedged', () => {
   });
 
   it('starts a second attempt after the delay, uses the first response and aborts the loser', async () => {
-    const hedging = new Hedging();
+    const hedging = new HedgeFixture();
     const answer = hedging.request({ a: ['answers', 5000], b: ['answers', 10] });
     await hedging.clock.run(1000);
     expect(await answer).toBe('b');
@@ -76,7 +76,7 @@ describe('hedged', () => {
   });
 
   it("uses the original attempt's response if it arrives before the hedge's", async () => {
-    const hedging = new Hedging();
+    const hedging = new HedgeFixture();
     const answer = hedging.request({ a: ['answers', 150], b: ['answers', 500] });
     await hedging.clock.run(1000);
     expect(await answer).toBe('a');
@@ -84,7 +84,7 @@ describe('hedged', () => {
   });
 
   it('starts the next attempt immediately on failure, and rejects with the last error', async () => {
-    const hedging = new Hedging();
+    const hedging = new HedgeFixture();
     const answer = hedging.request({ a: ['fails', 20], b: ['fails', 30], c: ['answers', 1] });
     answer.catch(() => {});
     await hedging.clock.run(1000);
@@ -94,14 +94,14 @@ describe('hedged', () => {
   });
 
   it('waits for an attempt in flight after another attempt fails', async () => {
-    const hedging = new Hedging();
+    const hedging = new HedgeFixture();
     const answer = hedging.request({ a: ['answers', 500], b: ['fails', 10] });
     await hedging.clock.run(1000);
     expect(await answer).toBe('a');
   });
 
   it('starts up to `maxAttempts` attempts, `delayMs` apart', async () => {
-    const hedging = new Hedging();
+    const hedging = new HedgeFixture();
     const slow = ['answers', 900] as const;
     const answer = hedging.request({ a: slow, b: slow, c: slow }, { maxAttempts: 3 });
     await hedging.clock.run(2000);
@@ -110,7 +110,7 @@ describe('hedged', () => {
   });
 
   it('does not hedge when the retry budget is exhausted', async () => {
-    const hedging = new Hedging();
+    const hedging = new HedgeFixture();
     const budget = new RetryBudget({ now: () => 0, minPerSecond: 0, ratio: 0 });
     const answer = hedging.request({ a: ['answers', 500], b: ['answers', 1] }, { budget });
     await hedging.clock.run(1000);
@@ -118,7 +118,7 @@ describe('hedged', () => {
   });
 
   it('aborts all attempts and rejects with the reason when the caller aborts', async () => {
-    const hedging = new Hedging();
+    const hedging = new HedgeFixture();
     const controller = new AbortController();
     const slow = ['answers', 5000] as const;
     const answer = hedging.request({ a: slow, b: slow }, { signal: controller.signal });
@@ -133,7 +133,7 @@ describe('hedged', () => {
   });
 
   /** Creates a table in which Ann's session is on node a, and node b is idle. */
-  const annAt = (whenUnavailable: 'another' | 'refuse'): SessionTable<string> => {
+  const tableWithSession = (whenUnavailable: 'another' | 'refuse'): SessionTable<string> => {
     const table = new SessionTable<string>(new LeastConnections(), { key: (user) => user, whenUnavailable });
     for (const node of ['a', 'b']) table.add(node);
     table.pick('ann').done();
@@ -150,13 +150,13 @@ describe('hedged', () => {
         clock.after(150, () => (how === 'answers' ? resolve(node) : reject(new Error(`${node} failed`))));
       });
     const options = { idempotent: true, budget: new RetryBudget({ now: () => 0 }), delayMs: 100, clock } as const;
-    const answer = hedged(annAt('refuse'), 'ann', send, options).catch((error: Error) => error.message);
+    const answer = hedged(tableWithSession('refuse'), 'ann', send, options).catch((error: Error) => error.message);
     await clock.run(1000);
     expect(await answer).toBe(end);
   });
 
   it('skips the hedge when a custom balancer throws an unexpected error', async () => {
-    class Moody extends RoundRobin {
+    class ThrowingBalancer extends RoundRobin {
       picks = 0;
 
       override pick(): Lease {
@@ -168,7 +168,7 @@ describe('hedged', () => {
     const send = (node: string): Promise<string> =>
       new Promise((resolve) => void clock.after(150, () => resolve(node)));
     const options = { idempotent: true, budget: new RetryBudget({ now: () => 0 }), delayMs: 100, clock } as const;
-    const answer = hedged(new Moody(NODES), undefined, send, options);
+    const answer = hedged(new ThrowingBalancer(NODES), undefined, send, options);
     await clock.run(1000);
     expect(await answer).toBe('a');
   });
@@ -179,7 +179,7 @@ describe('hedged', () => {
     ['the original node on a tie', 150, 50, 'a'],
   ])('binds the session to the node that responds first: %s', async (_, aMs, bMs, winner) => {
     const clock = new VirtualClock();
-    const table = annAt('another');
+    const table = tableWithSession('another');
     const send = (node: string): Promise<string> =>
       new Promise((resolve) => void clock.after(node === 'a' ? aMs : bMs, () => resolve(node)));
     const options = { idempotent: true, budget: new RetryBudget({ now: () => 0 }), delayMs: 100, clock } as const;

@@ -65,7 +65,7 @@ class Gate extends Layer {
 }
 
 /** A balancer that records the weights it receives. */
-class Told extends WeightedRandom {
+class RecordingBalancer extends WeightedRandom {
   readonly weights = new Map<string, number>();
 
   override add(node: string, weight = 1): void {
@@ -99,7 +99,7 @@ describe('Layer', () => {
   });
 
   it('multiplies the configured weight by the factors of all layers', () => {
-    const strategy = new Told();
+    const strategy = new RecordingBalancer();
     const inner = new Gate(strategy);
     const outer = new Gate(inner);
     outer.add('a', 3);
@@ -114,7 +114,7 @@ describe('Layer', () => {
   });
 
   it('applies `factor` and `allows` as soon as a node is added', () => {
-    const strategy = new Told();
+    const strategy = new RecordingBalancer();
     const gate = new Gate(strategy);
     gate.factors.set('a', 0.1);
     gate.closed.add('a');
@@ -124,7 +124,7 @@ describe('Layer', () => {
   });
 
   it.each([-1, NaN, Infinity])('rejects a weight of %d without side effects, for new and existing nodes', (weight) => {
-    const strategy = new Told();
+    const strategy = new RecordingBalancer();
     const gate = new Gate(strategy);
     expect(() => gate.add('a', weight)).toThrow(InvalidOptionError);
     expect([gate.nodes, strategy.nodes, gate.heard]).toEqual([[], [], []]);
@@ -246,12 +246,12 @@ describe('HealthGate', () => {
   });
 
   it('takes initial health and updates from a source, and unsubscribes on close', () => {
-    const unwell = new Set(['b']);
+    const unhealthy = new Set(['b']);
     let tell: (node: string, healthy: boolean) => void = () => expect.unreachable();
     let unsubscribed = 0;
     const balancer = new HealthGate(new RoundRobin(), {
       source: {
-        isHealthy: (node) => !unwell.has(node),
+        isHealthy: (node) => !unhealthy.has(node),
         subscribe: (listener) => {
           tell = listener;
           return () => unsubscribed++;
@@ -394,12 +394,12 @@ describe('pickExcept', () => {
       fc.property(events, fc.array(node), (list, except) => {
         const balancer: Balancer = new HealthGate(new RoundRobin());
         play(balancer, list, () => undefined);
-        const can = pickable([...list, { type: 'pick' }]).at(-1)!;
-        const left = can.filter((one) => !except.includes(one));
+        const eligible = pickable([...list, { type: 'pick' }]).at(-1)!;
+        const left = eligible.filter((one) => !except.includes(one));
         if (left.length === 0) expect(() => pickExcept(balancer, undefined, except)).toThrow(NoNodeError);
         else expect(left).toContain(pickExcept(balancer, undefined, except).node);
-        const round = Array.from(can, () => balancer.pick().node);
-        expect(round.sort()).toEqual(can.sort());
+        const round = Array.from(eligible, () => balancer.pick().node);
+        expect(round.sort()).toEqual(eligible.sort());
       }),
     );
   });

@@ -122,15 +122,15 @@ describe('OutlierEjection', () => {
   });
 
   it('calls `onEjection` and `onReturn` after updating the balancer', () => {
-    const told: string[] = [];
+    const events: string[] = [];
     const { time, balancer, fail } = setUp('abc', {
-      onEjection: (node, reason, forMs) => told.push(`${node} ${reason} ${forMs} ${sequence(balancer, 2)}`),
-      onReturn: (node) => told.push(`${node} ${sequence(balancer, 3)}`),
+      onEjection: (node, reason, forMs) => events.push(`${node} ${reason} ${forMs} ${sequence(balancer, 2)}`),
+      onReturn: (node) => events.push(`${node} ${sequence(balancer, 3)}`),
     });
     fail('c');
     time.now = 30_000;
     balancer.pick();
-    expect(told).toEqual(['c consecutive-failures 30000 ab', 'c cab']);
+    expect(events).toEqual(['c consecutive-failures 30000 ab', 'c cab']);
   });
 
   it('still ejects the node, and fails no request, when `onEjection` throws', () => {

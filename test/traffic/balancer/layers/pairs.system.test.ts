@@ -33,9 +33,9 @@ class OwnLayer extends Layer {}
 /** In the order that the guide recommends. The clock never advances, so no timer can hide a missed wake-up. */
 const LAYERS = {
   SessionTable: (make) => new SessionTable<void>(make(), { key: () => 'ann' }),
-  ConnectionLimits(make, made) {
-    made.push(new ConnectionLimits(make(), { maxPerNode: 1, clock: new VirtualClock() }));
-    return made.at(-1)!;
+  ConnectionLimits(make, limits) {
+    limits.push(new ConnectionLimits(make(), { maxPerNode: 1, clock: new VirtualClock() }));
+    return limits.at(-1)!;
   },
   OwnLayer: (make) => new OwnLayer(make()),
   HealthGate: (make) => new HealthGate(make()),
@@ -45,15 +45,15 @@ const LAYERS = {
   Backups: (make) => new Backups({ make, isBackup: (node) => node === C }),
   PreferLocal: (make) => new PreferLocal({ make, zone: 'near', zoneOf, random }),
   TwoLevels: (make) => new TwoLevels({ make, groups: strategy(), groupOf: zoneOf }),
-} satisfies Record<string, (make: () => Balancer, made: ConnectionLimits[]) => Balancer>;
+} satisfies Record<string, (make: () => Balancer, limits: ConnectionLimits[]) => Balancer>;
 type Name = keyof typeof LAYERS;
 const NAMES = Object.keys(LAYERS) as Name[];
 
-function nest([outer, ...inner]: readonly Name[], made: ConnectionLimits[] = []): Balancer {
-  return outer === undefined ? strategy() : LAYERS[outer](() => nest(inner, made), made);
+function nest([outer, ...inner]: readonly Name[], limits: ConnectionLimits[] = []): Balancer {
+  return outer === undefined ? strategy() : LAYERS[outer](() => nest(inner, limits), limits);
 }
 
-function refusalOf(order: readonly Name[]): string | undefined {
+function orderErrorOf(order: readonly Name[]): string | undefined {
   try {
     return void nest(order);
   } catch (error) {
@@ -62,7 +62,7 @@ function refusalOf(order: readonly Name[]): string | undefined {
   }
 }
 
-function filled<Filled extends Balancer>(balancer: Filled): Filled {
+function addServers<Filled extends Balancer>(balancer: Filled): Filled {
   for (const server of servers) balancer.add(server);
   return balancer;
 }
@@ -72,15 +72,15 @@ const CALLERS: Record<
   (balancer: Balancer, send: (node: string) => Promise<Response>) => () => Promise<Response>
 > = {
   retrying(balancer, send) {
-    filled(balancer);
+    addServers(balancer);
     return () => retrying(balancer, send, { wasNotDone: wasNotSent });
   },
   hedged(balancer, send) {
-    filled(balancer);
+    addServers(balancer);
     return () => hedged(balancer, send, { idempotent: true, delayMs: 1, clock: new VirtualClock() });
   },
   CookieSessions(balancer, send) {
-    const sessions = new CookieSessions(filled(balancer), { name: 's', idOf: (node) => node.slice(-1) });
+    const sessions = new CookieSessions(addServers(balancer), { name: 's', idOf: (node) => node.slice(-1) });
     return () => retrying(sessions, { headers: { cookie: 's=1' } }, send, { wasNotDone: wasNotSent });
   },
   balancedFetch(balancer, send) {
@@ -95,7 +95,7 @@ const pairs = NAMES.flatMap((outer) => NAMES.filter((inner) => inner !== outer).
 const orders = pairs.flatMap((pair) =>
   pair.includes('ConnectionLimits') ? [pair] : [0, 1, 2].map((at) => pair.toSpliced(at, 0, 'ConnectionLimits')),
 );
-const allowed = [NAMES, ...orders.filter((order) => refusalOf(order) === undefined)];
+const allowed = [NAMES, ...orders.filter((order) => orderErrorOf(order) === undefined)];
 
 const failure = (code: string, syscall: string): Error =>
   Object.assign(new TypeError(code), { code, syscall, address: '127.0.0.1', port: 1 });
@@ -108,7 +108,7 @@ const outcomeOf = (call: Promise<unknown>): Promise<string> =>
   );
 
 describe.each(Object.entries(CALLERS))('every allowed pair of layers, called through %s', (name, caller) => {
-  function scene(order: readonly Name[], errorOfA?: Error) {
+  function setUp(order: readonly Name[], errorOfA?: Error) {
     const limits: ConnectionLimits[] = [];
     const open = new Set<string>();
     const sent: string[] = [];
@@ -126,7 +126,7 @@ describe.each(Object.entries(CALLERS))('every allowed pair of layers, called thr
 
   it('queues requests while all servers are full', async () => {
     for (const order of allowed) {
-      const { calls, sent } = scene(order);
+      const { calls, sent } = setUp(order);
       expect(await calls(5), order.join()).toEqual(Array(5).fill('ok'));
       expect(sent, order.join()).toHaveLength(5);
     }
@@ -134,7 +134,7 @@ describe.each(Object.entries(CALLERS))('every allowed pair of layers, called thr
 
   it('finishes requests in flight after close, and rejects queued and new requests', async () => {
     for (const order of allowed) {
-      const { calls, limits } = scene(order);
+      const { calls, limits } = setUp(order);
       const before = calls(4);
       await Promise.all(limits.map((one) => one.close()));
       expect([...(await before), ...(await calls(1))], order.join()).toEqual(['ok', 'ok', 'ok', 'closed', 'closed']);
@@ -143,12 +143,12 @@ describe.each(Object.entries(CALLERS))('every allowed pair of layers, called thr
 
   it('waits for another server after a refused connection', async () => {
     for (const order of allowed)
-      expect(await scene(order, REFUSED).calls(4), order.join()).toEqual(Array(4).fill('ok'));
+      expect(await setUp(order, REFUSED).calls(4), order.join()).toEqual(Array(4).fill('ok'));
   });
 
   it('retries a request that may have been delivered only if it is idempotent', async () => {
     for (const order of allowed) {
-      const { calls, sent } = scene(order, RESET);
+      const { calls, sent } = setUp(order, RESET);
       await calls(3);
       expect(sent, order.join()).toHaveLength(name === 'hedged' ? 4 : 3);
     }
@@ -156,21 +156,21 @@ describe.each(Object.entries(CALLERS))('every allowed pair of layers, called thr
 });
 
 it('layers nested in the order that the guide recommends are always accepted', () => {
-  for (const order of orders) expect(refusalOf(NAMES.filter((name) => order.includes(name)))).toBeUndefined();
+  for (const order of orders) expect(orderErrorOf(NAMES.filter((name) => order.includes(name)))).toBeUndefined();
 });
 
 it('the order that a LayerOrderError suggests is accepted', () => {
   for (const order of orders.filter((one) => !allowed.includes(one))) {
-    const [outer, inner] = /use (\w+) around (\w+)/.exec(refusalOf(order)!)!.slice(1) as [Name, Name];
+    const [outer, inner] = /use (\w+) around (\w+)/.exec(orderErrorOf(order)!)!.slice(1) as [Name, Name];
     const others = order.filter((name) => name !== outer);
-    expect(refusalOf(others.toSpliced(others.indexOf(inner), 0, outer)), order.join()).toBeUndefined();
+    expect(orderErrorOf(others.toSpliced(others.indexOf(inner), 0, outer)), order.join()).toBeUndefined();
   }
 });
 
 it('slow start applies to a server that was down, but not to a server that was only full', () => {
   const slow = new SlowStart(strategy());
   const gate = new HealthGate(slow);
-  const limits = filled(new ConnectionLimits(gate, { maxPerNode: 1 }));
+  const limits = addServers(new ConnectionLimits(gate, { maxPerNode: 1 }));
   const leases = servers.map(() => limits.pick());
   gate.setHealthy(B, false);
   gate.setHealthy(B, true);
@@ -179,7 +179,7 @@ it('slow start applies to a server that was down, but not to a server that was o
 });
 
 it('a queued request is not sent to a server that an outer layer has just ejected', async () => {
-  const balancer: Balancer = filled(new OutlierEjection(nest(['ConnectionLimits']), { consecutiveFailures: 1 }));
+  const balancer: Balancer = addServers(new OutlierEjection(nest(['ConnectionLimits']), { consecutiveFailures: 1 }));
   const [first, second] = servers.map(() => balancer.pick());
   const waiting = balancer.acquire!();
   first!.done({ failed: true });
@@ -189,7 +189,7 @@ it('a queued request is not sent to a server that an outer layer has just ejecte
 
 it('requests queue when ConnectionLimits is applied to the groups of TwoLevels', async () => {
   const make = (): Balancer => nest(['ConnectionLimits']);
-  const balancer = filled(new TwoLevels({ make, groups: make(), groupOf: zoneOf }));
+  const balancer = addServers(new TwoLevels({ make, groups: make(), groupOf: zoneOf }));
   const calls = Array.from({ length: 5 }, () => outcomeOf(retrying(balancer, () => nextTurn())));
   expect(await Promise.all(calls)).toEqual(Array(5).fill('ok'));
 });

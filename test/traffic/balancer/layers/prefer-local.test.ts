@@ -11,7 +11,7 @@ import {
 import { InvalidOptionError, seededRandom } from 'quorate/core';
 import { budget } from '../../../support/budget.js';
 import { events, play } from '../balancer-suite.js';
-import { addNodes, groupsSuite, OneEach, onlyAvailable, shares, sweep } from './groups.js';
+import { addNodes, groupsSuite, OneRequestPerNode, onlyAvailable, shares, sweep } from './groups.js';
 
 /** Creates a PreferLocal for zone a. A node's zone is its first letter. */
 function zones(options: Partial<PreferLocalOptions> = {}): PreferLocal {
@@ -130,7 +130,7 @@ describe('PreferLocal', () => {
   });
 
   it('falls back to the local zone first when the chosen zone is full', () => {
-    const balancer = zones({ make: () => new OneEach(), random: () => 0.9 });
+    const balancer = zones({ make: () => new OneRequestPerNode(), random: () => 0.9 });
     for (const node of ['a0', 'a1', 'a2', 'b0', 'c0']) balancer.add(node);
     onlyAvailable(balancer, 'a', 1); // 47 % stays local, so 0.9 selects another zone
     expect([balancer.pick().node, balancer.pick().node]).toEqual(['c0', 'a0']);

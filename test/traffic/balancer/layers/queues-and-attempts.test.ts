@@ -15,7 +15,7 @@ import { VirtualClock } from 'quorate/testing';
 
 const NODES = ['a', 'b', 'c'];
 
-function limited(nodes: readonly string[], options: Partial<ConnectionLimitsOptions> = {}): ConnectionLimits {
+function createLimits(nodes: readonly string[], options: Partial<ConnectionLimitsOptions> = {}): ConnectionLimits {
   const limits = new ConnectionLimits(new RoundRobin(), { maxPerNode: 1, clock: new VirtualClock(), ...options });
   for (const node of nodes) limits.add(node);
   return limits;
@@ -23,13 +23,13 @@ function limited(nodes: readonly string[], options: Partial<ConnectionLimitsOpti
 
 /** The state of a queued request after microtasks have run: its node, its error, or 'waits'. */
 async function outcome(waiting: Promise<Lease>): Promise<unknown> {
-  let known: unknown = 'waits';
+  let state: unknown = 'waits';
   waiting.then(
-    ({ node }) => (known = node),
-    (error: unknown) => (known = error),
+    ({ node }) => (state = node),
+    (error: unknown) => (state = error),
   );
   await new VirtualClock().run(0);
-  return known;
+  return state;
 }
 
 describe('ConnectionLimits with waiting requests and unhealthy nodes', () => {
@@ -66,7 +66,7 @@ describe('ConnectionLimits with waiting requests and unhealthy nodes', () => {
   });
 
   it('gives no slot to an aborted request whose abort listener has not run yet', async () => {
-    const limits = limited(['a']);
+    const limits = createLimits(['a']);
     const { done } = limits.pick();
     const controller = new AbortController();
     controller.signal.addEventListener('abort', () => done()); // runs before the queue's listener
@@ -78,7 +78,7 @@ describe('ConnectionLimits with waiting requests and unhealthy nodes', () => {
   });
 
   it('rejects queued and new requests after close, but lets open leases finish', async () => {
-    const limits = limited(['a']);
+    const limits = createLimits(['a']);
     const { done } = limits.pick();
     const waiting = limits.acquire();
     await limits.close();
@@ -90,7 +90,7 @@ describe('ConnectionLimits with waiting requests and unhealthy nodes', () => {
   });
 
   it('rejects a new request when the queue is full of requests of equal priority', async () => {
-    const limits = limited(['a'], { maxQueued: 2 });
+    const limits = createLimits(['a'], { maxQueued: 2 });
     limits.pick();
     const waiting = [limits.acquire(), limits.acquire()];
     expect(await outcome(limits.acquire())).toMatchObject({ code: 'overloaded', outcome: 'failed' });

@@ -25,7 +25,7 @@ const failed = new ClosedError('the connection'); // outcome failed
 const unknown = new TimeoutError('the request', 1000); // outcome unknown
 
 /** A layer that records the result of each lease. */
-class Watched extends Layer {
+class RecordingLayer extends Layer {
   readonly ends: string[] = [];
 
   constructor() {
@@ -125,18 +125,18 @@ describe('retrying', () => {
   it('falls back to an ejected node when all other nodes fail', async () => {
     const ejection = new OutlierEjection(new RoundRobin());
     for (const node of ['a', 'b']) ejection.add(node);
-    let well = '';
+    let healthyNode = '';
     const ask = (): Promise<string> =>
       retrying(
         ejection,
         async (node) => {
-          if (node !== well) throw new Error('down');
+          if (node !== healthyNode) throw new Error('down');
           return node;
         },
         { idempotent: true, budget: new RetryBudget() },
       );
     for (let i = 0; i < 10; i++) await ask().catch(() => {});
-    for (well of ['a', 'b']) expect(await ask()).toBe(well);
+    for (healthyNode of ['a', 'b']) expect(await ask()).toBe(healthyNode);
   });
 
   it('rejects with NoNodeError when there are no nodes', async () => {
@@ -151,7 +151,7 @@ describe('retrying', () => {
   });
 
   it('reports the result of each attempt to the balancer, in order', async () => {
-    const balancer = new Watched();
+    const balancer = new RecordingLayer();
     await run([failed, 'yes'], {}, balancer);
     expect(balancer.ends).toEqual(['a true', 'b false']);
   });
@@ -180,7 +180,7 @@ describe('retrying', () => {
   });
 
   it('rejects with the abort reason without recording a failure for the node', async () => {
-    const balancer = new Watched();
+    const balancer = new RecordingLayer();
     const controller = new AbortController();
     const reason = new Error('enough');
     const budget = new RetryBudget({ now: () => 0 });
@@ -201,7 +201,7 @@ describe('retrying', () => {
     ['records a node failure when the caller times out during the first attempt', 1, 'a true'],
     ['records no node failure when the caller times out during a retry', 2, 'b false'],
   ])('%s', async (_, hanging, end) => {
-    const balancer = new Watched();
+    const balancer = new RecordingLayer();
     const controller = new AbortController();
     const budget = new RetryBudget({ now: () => 0 });
     const send = async (_node: string, { attempt, signal }: Attempt): Promise<never> => {

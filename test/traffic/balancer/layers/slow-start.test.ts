@@ -27,7 +27,7 @@ import { budget } from '../../../support/budget.js';
 import { shares, sweep } from './groups.js';
 
 /** A balancer that records the weights it receives. */
-class Scale extends WeightedRandom {
+class RecordingBalancer extends WeightedRandom {
   readonly weights = new Map<string, number>();
   /** The number of weight updates. */
   told = 0;
@@ -44,9 +44,9 @@ class Scale extends WeightedRandom {
 }
 
 /** Creates a SlowStart that has already served a request, with a manual clock. */
-function inUse(options: SlowStartOptions = {}) {
+function setUp(options: SlowStartOptions = {}) {
   const time = { now: 5000 };
-  const scale = new Scale();
+  const scale = new RecordingBalancer();
   const balancer = new SlowStart(scale, { windowMs: 1000, now: () => time.now, ...options });
   balancer.add('old');
   balancer.pick();
@@ -95,7 +95,7 @@ describe('SlowStart', () => {
   });
 
   it("ramps a new node's weight linearly from 10% to its configured value", () => {
-    const { balancer, scale, weightAfter } = inUse();
+    const { balancer, scale, weightAfter } = setUp();
     balancer.add('new', 2);
     expect(scale.weights.get('new')).toBe(0.2);
     expect([50, 50, 150, 250, 490, 10].map((ms) => weightAfter('new', ms))).toEqual([0.2, 0.2, 0.5, 1, 1.98, 2]);
@@ -107,20 +107,20 @@ describe('SlowStart', () => {
     { aggression: 2, weights: [0.1, 0.5, Math.SQRT1_2, 0.9, 1] },
     { aggression: 0.5, weights: [0.1, 0.1, 0.25, 0.6561, 1] },
   ])('follows the formula of Envoy with aggression $aggression', ({ aggression, weights }) => {
-    const { balancer, weightAfter } = inUse({ aggression });
+    const { balancer, weightAfter } = setUp({ aggression });
     balancer.add('new');
     const grown = [0, 250, 250, 310, 190].map((ms) => weightAfter('new', ms));
     grown.forEach((weight, i) => expect(weight).toBeCloseTo(weights[i]!, 12));
   });
 
   it('counts at least 1 ms as elapsed, so that a weight is never zero', () => {
-    const { balancer, scale } = inUse({ minWeight: 0.01, windowMs: 50 });
+    const { balancer, scale } = setUp({ minWeight: 0.01, windowMs: 50 });
     balancer.add('new');
     expect(scale.weights.get('new')).toBe(1 / 50);
   });
 
   it('does not ramp up nodes that were added before the first request', () => {
-    const scale = new Scale();
+    const scale = new RecordingBalancer();
     const balancer = new SlowStart(scale, { now: () => 0 });
     balancer.add('a', 3);
     balancer.setAvailable('a', false);
@@ -129,7 +129,7 @@ describe('SlowStart', () => {
   });
 
   it('counts `pickNode` as the first request', () => {
-    const scale = new Scale();
+    const scale = new RecordingBalancer();
     const balancer = new SlowStart(scale, { now: () => 0 });
     balancer.add('a');
     balancer.pickNode('a');
@@ -138,8 +138,8 @@ describe('SlowStart', () => {
   });
 
   it('ramps up a node that becomes available or healthy again', () => {
-    const { balancer, scale } = inUse();
-    const outer = new SlowStart(new Scale(), { now: () => 0 });
+    const { balancer, scale } = setUp();
+    const outer = new SlowStart(new RecordingBalancer(), { now: () => 0 });
     const gate = new HealthGate(outer);
     gate.add('a');
     gate.add('b');
@@ -154,7 +154,7 @@ describe('SlowStart', () => {
   });
 
   it('restarts the ramp of a node that goes down while ramping up', () => {
-    const { balancer, weightAfter } = inUse();
+    const { balancer, weightAfter } = setUp();
     balancer.add('new');
     expect(weightAfter('new', 500)).toBe(0.5);
     balancer.setAvailable('new', false);
@@ -165,7 +165,7 @@ describe('SlowStart', () => {
   });
 
   it('restarts the ramp for a re-added node, but not on a redundant `setAvailable`', () => {
-    const { balancer, weightAfter } = inUse();
+    const { balancer, weightAfter } = setUp();
     balancer.add('new');
     balancer.setAvailable('new', true);
     expect(weightAfter('new', 900)).toBe(0.9);
@@ -178,7 +178,7 @@ describe('SlowStart', () => {
   });
 
   it('applies the current ramp factor to a weight that changes mid-ramp', () => {
-    const { balancer, scale, weightAfter } = inUse();
+    const { balancer, scale, weightAfter } = setUp();
     balancer.add('new', 1);
     weightAfter('new', 500);
     balancer.add('new', 10);
@@ -187,7 +187,7 @@ describe('SlowStart', () => {
   });
 
   it('updates a weight about 100 times per window, regardless of the request rate', () => {
-    const { balancer, scale, time } = inUse();
+    const { balancer, scale, time } = setUp();
     balancer.add('new');
     scale.told = 0;
     for (let i = 0; i < 10_000; i++) {
@@ -201,7 +201,7 @@ describe('SlowStart', () => {
 
   it('does not read the clock while no node is ramping up', () => {
     let asked = 0;
-    const balancer = new SlowStart(new Scale(), { now: () => ++asked });
+    const balancer = new SlowStart(new RecordingBalancer(), { now: () => ++asked });
     balancer.add('a');
     for (let i = 0; i < 10; i++) balancer.pick();
     expect(asked).toBe(0);
@@ -249,7 +249,7 @@ describe('SlowStart', () => {
     });
     fc.assert(
       fc.property(fc.array(event, { maxLength: 60 }), (events) => {
-        const { time, scale, balancer } = inUse({ windowMs: 100 });
+        const { time, scale, balancer } = setUp({ windowMs: 100 });
         const since = new Map<string, number>();
         const nodes = new Map<string, { weight: number; up: boolean }>();
         for (const { node, what, weight, ms } of events) {

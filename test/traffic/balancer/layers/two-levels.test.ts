@@ -19,7 +19,7 @@ import {
 } from 'quorate/balancer/layers';
 import { InvalidOptionError, OverloadedError } from 'quorate/core';
 import { events, pickable, play } from '../balancer-suite.js';
-import { addNodes, groupsSuite, OneEach, onlyAvailable, shares } from './groups.js';
+import { addNodes, groupsSuite, OneRequestPerNode, onlyAvailable, shares } from './groups.js';
 
 /** The first letter of a node is its group. */
 function twoLevels(options: Partial<TwoLevelsOptions> = {}): TwoLevels {
@@ -32,12 +32,12 @@ function twoLevels(options: Partial<TwoLevelsOptions> = {}): TwoLevels {
 }
 
 /** Returns a factory of balancers that record each finished request and whether it failed. */
-function hearing(heard: string[]): () => RoundRobin {
+function recordingFactory(results: string[]): () => RoundRobin {
   return () =>
     new (class extends RoundRobin {
       override pick(): Lease {
         const { node } = super.pick();
-        return { node, done: (result) => heard.push(`${node} ${result?.failed}`) };
+        return { node, done: (result) => results.push(`${node} ${result?.failed}`) };
       }
     })();
 }
@@ -83,16 +83,16 @@ describe('TwoLevels', () => {
   });
 
   it("reports a request's result to both the group balancer and the node balancer", () => {
-    const heard: string[] = [];
-    const balancer = twoLevels({ make: hearing(heard), groups: hearing(heard)() });
+    const results: string[] = [];
+    const balancer = twoLevels({ make: recordingFactory(results), groups: recordingFactory(results)() });
     balancer.add('a1');
     balancer.pick().done({ failed: true });
-    expect(heard.sort()).toEqual(['a true', 'a1 true']);
+    expect(results.sort()).toEqual(['a true', 'a1 true']);
   });
 
   it('tries the next group when one is full, and releases the unused group lease', () => {
     const groups = new LeastConnections();
-    const balancer = twoLevels({ make: () => new OneEach(), groups, weightOf: () => 1 });
+    const balancer = twoLevels({ make: () => new OneRequestPerNode(), groups, weightOf: () => 1 });
     for (const node of ['a0', 'b0', 'b1', 'b2']) balancer.add(node);
     const open = Array.from({ length: 4 }, () => balancer.pick());
     expect(open.map(({ node }) => node)).toEqual(['a0', 'b0', 'b1', 'b2']);
@@ -112,12 +112,12 @@ describe('TwoLevels', () => {
   });
 
   it('reports a failure for a group that had no free node, so that it does not look fast', () => {
-    const heard: string[] = [];
-    const balancer = twoLevels({ make: () => new OneEach(), groups: hearing(heard)() });
+    const results: string[] = [];
+    const balancer = twoLevels({ make: () => new OneRequestPerNode(), groups: recordingFactory(results)() });
     for (const node of ['a', 'b']) balancer.add(node);
     for (const _ of 'ab') balancer.pick();
     expect(() => balancer.pick()).toThrow(NoNodeError);
-    expect(heard).toEqual(['a true', 'b true']);
+    expect(results).toEqual(['a true', 'b true']);
   });
 
   it('leaves all groups available after a failed pick', () => {
@@ -137,7 +137,7 @@ describe('TwoLevels', () => {
   });
 
   it('counts `pickNode` against the group, and returns undefined if the group is full', () => {
-    const groups = new OneEach();
+    const groups = new OneRequestPerNode();
     const balancer = twoLevels({ groups });
     addNodes(balancer, 'a', 2);
     const lease = balancer.pickNode('a0')!;
@@ -177,10 +177,10 @@ describe('TwoLevels', () => {
         balancer.pick();
         const weights = new Map<string, number>([['z', 3]]);
         for (const event of list) if (event.type === 'add') weights.set(event.node, event.weight);
-        const can = pickable([...list, { type: 'pick' }]).at(-1)!;
-        const low = can.filter((node) => node < 'c');
+        const eligible = pickable([...list, { type: 'pick' }]).at(-1)!;
+        const low = eligible.filter((node) => node < 'c');
         const weigh = (nodes: string[]): number => nodes.reduce((sum, node) => sum + weights.get(node)!, 0);
-        const share = weigh(low) / (weigh(can) + 3);
+        const share = weigh(low) / (weigh(eligible) + 3);
         let found = 0;
         for (let i = 0; i < 60; i++) if (groupOf(balancer.pick().node) === 'low') found++;
         expect(Math.abs(found - 60 * share)).toBeLessThanOrEqual(2);

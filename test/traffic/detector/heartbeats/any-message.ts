@@ -18,7 +18,7 @@ const hostileNumber = fc.oneof(
 );
 
 /** Generates almost-valid messages: each field is either valid or arbitrary. */
-export const nearMessage: fc.Arbitrary<unknown> = fc.record(
+export const fuzzedMessage: fc.Arbitrary<unknown> = fc.record(
   {
     type: fc.oneof(fc.constantFrom('beat', 'stopping'), fc.anything()),
     run: fc.oneof(fc.constantFrom(runOf(1, 1), runOf(1, 2)), fc.string(), fc.anything()),

@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { expect, it, onTestFinished } from 'vitest';
-import { printedLines, promisedLines } from '../../../tooling/example-output.js';
+import { printedLines, expectedLines } from '../../../tooling/example-output.js';
 import { withServers } from '../../../tooling/example-servers.js';
 import { UserProject } from '../../../tooling/user-project.js';
 
@@ -13,7 +13,7 @@ it("the guide's heartbeat example detects its killed worker and exits", { timeou
   const project = new UserProject();
   onTestFinished(() => project.close());
   const { stdout, stderr } = await withServers(program, (code) => project.run(code));
-  const promised = promisedLines(program);
+  const promised = expectedLines(program);
   expect(printedLines(stdout, promised)).toEqual(promised);
   expect(stderr).toBe('');
 });

@@ -27,13 +27,13 @@ const FIRST_MS = 3000;
 /** How much faster or slower each clock may run. */
 const DRIFT = 0.05;
 /** The minimum length of pauses and clock jumps, so that monitors detect them. */
-const LEAST_PAUSE_MS = 300;
+const MIN_PAUSE_MS = 300;
 /** Some messages are overtaken by messages from the next incarnation. */
 const CONDITIONS = { clockDrift: DRIFT, delayed: 0.04, delayMs: [20, 1200] } as const;
 /** The longest time that a message can be in flight: delayed, and then held up. */
 const OLDEST_MESSAGE_MS = 10 + 1200 + 1000;
 /** Every monitor that is not itself paused must detect a crash within this time. */
-const NOTICED_MS = OLDEST_MESSAGE_MS + (TIMEOUT_MS + 10) * (1 + 2 * DRIFT);
+const MAX_DETECTION_MS = OLDEST_MESSAGE_MS + (TIMEOUT_MS + 10) * (1 + 2 * DRIFT);
 /** After this long without faults, all processes trust each other. */
 const SETTLE_MS = 10_000;
 /** The settling time when clocks were set back: a late heartbeat can then pass for a new incarnation, for a minute. */
@@ -70,7 +70,7 @@ export interface Tally {
  * set back), pauses and clocks that drift and jump. Throws when a monitor violates an invariant.
  */
 export function runHeartbeats(seed: number): { readonly tally: Tally; readonly trace: number } {
-  const processes = new Processes(seed);
+  const processes = new HeartbeatCluster(seed);
   try {
     processes.run();
   } catch (error) {
@@ -82,7 +82,7 @@ export function runHeartbeats(seed: number): { readonly tally: Tally; readonly t
   return { tally: processes.tally, trace: processes.simulation.trace };
 }
 
-class Processes implements SimulatedProtocol<
+class HeartbeatCluster implements SimulatedProtocol<
   HeartbeatMessage,
   HeartbeatCommand,
   HeartbeatOutput,
@@ -112,10 +112,10 @@ class Processes implements SimulatedProtocol<
       cutMs: [100, 3000],
     } as const;
     const faults = nemesis({ seed, nodes: NODES, durationMs: this.#durationMs, weights });
-    const onEvent = (event: TraceEvent): void => this.#saw(event);
+    const onEvent = (event: TraceEvent): void => this.#onTrace(event);
     this.simulation = new Simulation({ seed, nodes: NODES, faults, conditions: CONDITIONS, onEvent }, this);
     this.#started = true;
-    for (const id of NODES) this.#introduce(id);
+    for (const id of NODES) this.#connectPeers(id);
   }
 
   run(): void {
@@ -127,7 +127,7 @@ class Processes implements SimulatedProtocol<
     this.simulation.run(this.#durationMs);
     this.simulation.heal();
     for (const { application } of this.simulation.nodes.values())
-      if (application.disturbedAt === Infinity) this.#resumed(application);
+      if (application.disturbedAt === Infinity) this.#recordResume(application);
     this.simulation.run(this.#setsClocksBack ? SETTLE_CLOCKS_MS : SETTLE_MS);
     this.#requireTrust();
   }
@@ -140,13 +140,13 @@ class Processes implements SimulatedProtocol<
     const startTimeUs = 1_700_000_000_000_000 + Math.floor(now * 1000) - back;
     const gpid: Gpid = { ip: `10.0.0.${NODES.indexOf(id)}`, port: 1, startTimeUs, pid: number };
     const options: HeartbeatOptions = { gpid, intervalMs: INTERVAL_MS, firstHeartbeatMs: FIRST_MS };
-    if (this.#started) this.simulation.after(1, () => this.#introduce(id));
+    if (this.#started) this.simulation.after(1, () => this.#connectPeers(id));
     const run = formatGpid(gpid);
     const fresh = { disturbedAt: -Infinity, resumedAt: [], banned: new Map(), heard: new Map() };
     return { machine: create(options, initialState(options)), application: { run, startedAt: now, ...fresh } };
   }
 
-  #introduce(id: NodeId): void {
+  #connectPeers(id: NodeId): void {
     const host = this.simulation.nodes.get(id)!;
     for (const peer of NODES) {
       if (peer === id) continue;
@@ -163,12 +163,12 @@ class Processes implements SimulatedProtocol<
       const banned = host.application.banned.get(output.peer) ?? new Set();
       // After a clock was set back, a late heartbeat can supersede a live incarnation, which returns within a minute.
       const lives = this.simulation.nodes.get(output.peer)!.application.run === output.run;
-      if (banned.has(output.run) && !lives) this.#violated(`${host.id} brings a dead run of ${output.peer} back`);
+      if (banned.has(output.run) && !lives) this.#fail(`${host.id} brings a dead run of ${output.peer} back`);
       if (output.type === 'trusted') return;
       if (parseGpid(output.run).startTimeUs > parseGpid(output.previous).startTimeUs) banned.add(output.previous);
       host.application.banned.set(output.peer, banned);
     } else if (output.type === 'suspected' && output.reason === 'silence') {
-      this.#convicted(host, output.peer, output.run);
+      this.#checkSuspicion(host, output.peer, output.run);
     }
   }
 
@@ -176,12 +176,12 @@ class Processes implements SimulatedProtocol<
    * Checks that a peer is suspected for silence only after the monitor ran for a full timeout without a heartbeat. The
    * monitor's first pause restarts the timeout; each later pause counts as up to two intervals.
    */
-  #convicted({ id, application }: Host, peer: NodeId, run: string | null): void {
+  #checkSuspicion({ id, application }: Host, peer: NodeId, run: string | null): void {
     const heardAt = run === null ? application.startedAt : application.heard.get(`${peer} ${run}`)!.at;
     const [resumedAt = heardAt, ...again] = application.resumedAt.filter((at) => at >= heardAt);
     const since = this.simulation.now - resumedAt + 2 * INTERVAL_MS * again.length;
     const least = (run === null ? FIRST_MS : TIMEOUT_MS) / (1 + DRIFT) - 1;
-    if (since < least) this.#violated(`${id} convicts ${peer} ${run} after ${since} ms`);
+    if (since < least) this.#fail(`${id} convicts ${peer} ${run} after ${since} ms`);
   }
 
   #crash(host: Host, downMs = this.#random() < 0.2 ? 4000 : 5 + 600 * this.#random()): void {
@@ -190,14 +190,14 @@ class Processes implements SimulatedProtocol<
     this.simulation.fault({ type: 'crash', node: host.id, downMs });
     const monitors = [...this.simulation.nodes.values()].filter((other) => other !== host && other.up);
     const incarnations = monitors.map(({ application }) => application);
-    this.simulation.after(NOTICED_MS, () => {
+    this.simulation.after(MAX_DETECTION_MS, () => {
       for (const [i, monitor] of monitors.entries()) {
         const { application } = monitor;
         // An earlier pause of the monitor extends the deadline just as a heartbeat does.
         if (!monitor.up || application !== incarnations[i] || application.disturbedAt >= at) continue;
         const known = monitor.state().peers.find(({ id }) => id === host.id);
         if (known?.run !== run) continue;
-        if (known.condition === 'trusted') this.#violated(`${monitor.id} has not noticed the crash of ${host.id}`);
+        if (known.condition === 'trusted') this.#fail(`${monitor.id} has not noticed the crash of ${host.id}`);
         this.tally.crashesNoticed++;
       }
     });
@@ -210,21 +210,21 @@ class Processes implements SimulatedProtocol<
   }
 
   #pause(host: Host): void {
-    const ms = LEAST_PAUSE_MS + 3000 * this.#random() ** 2;
+    const ms = MIN_PAUSE_MS + 3000 * this.#random() ** 2;
     const { application } = host;
     application.disturbedAt = Infinity;
     this.simulation.fault({ type: 'pause', node: host.id, ms });
     this.simulation.after(ms, () => {
-      if (application.disturbedAt === Infinity) this.#resumed(application);
+      if (application.disturbedAt === Infinity) this.#recordResume(application);
     });
   }
 
   #jump(host: Host): void {
-    if (host.application.disturbedAt < Infinity) this.#resumed(host.application);
-    this.simulation.fault({ type: 'clockJump', node: host.id, ms: LEAST_PAUSE_MS + 5000 * this.#random() });
+    if (host.application.disturbedAt < Infinity) this.#recordResume(host.application);
+    this.simulation.fault({ type: 'clockJump', node: host.id, ms: MIN_PAUSE_MS + 5000 * this.#random() });
   }
 
-  #resumed(application: Incarnation): void {
+  #recordResume(application: Incarnation): void {
     application.disturbedAt = this.simulation.now;
     application.resumedAt.push(this.simulation.now);
   }
@@ -235,7 +235,7 @@ class Processes implements SimulatedProtocol<
     this.simulation.after(200, () => (host.up ? this.#crash(host) : undefined));
   }
 
-  #saw({ at, node, what }: TraceEvent): void {
+  #onTrace({ at, node, what }: TraceEvent): void {
     if (what.type !== 'message' || !this.#started) return;
     const { from, message } = what as unknown as { from: NodeId; message: HeartbeatMessage };
     if (message.type === 'stopping') return;
@@ -252,22 +252,22 @@ class Processes implements SimulatedProtocol<
         if (other === host) continue;
         const { condition, run } = known.get(other.id)!;
         if (condition !== 'trusted' || run !== other.application.run)
-          this.#violated(`in the end ${host.id} takes ${other.id} for ${condition}, run ${run}`);
+          this.#fail(`in the end ${host.id} takes ${other.id} for ${condition}, run ${run}`);
       }
     }
   }
 
   /** At random intervals, applies a fault to a node that is up and not paused. */
-  #every(meanMs: number, happen: (host: Host) => void): void {
+  #every(meanMs: number, inject: (host: Host) => void): void {
     this.simulation.after(2 * meanMs * this.#random(), () => {
       if (this.simulation.now >= this.#durationMs - 700) return;
       const host = this.simulation.nodes.get(NODES[Math.floor(NODES.length * this.#random())]!)!;
-      if (host.up && host.application.disturbedAt < Infinity) happen(host);
-      this.#every(meanMs, happen);
+      if (host.up && host.application.disturbedAt < Infinity) inject(host);
+      this.#every(meanMs, inject);
     });
   }
 
-  #violated(what: string): never {
+  #fail(what: string): never {
     throw new InvariantViolation(what);
   }
 }

@@ -14,13 +14,13 @@ import { uncaughtDuring } from '../../../replication/raft/node-cluster.js';
 import { catchWarnings } from '../../../support/warnings.js';
 import { gpidOf, runOf } from './any-message.js';
 
-type Heard = readonly [name: string, value: unknown];
+type RecordedEvent = readonly [name: string, value: unknown];
 
 interface Member {
   readonly heartbeats: Heartbeats;
   readonly transport: Transport;
   /** Every event, oldest first. `takeEvents` empties the list. */
-  readonly heard: Heard[];
+  readonly heard: RecordedEvent[];
   /** The logged lines. */
   readonly lines: string[];
 }
@@ -40,7 +40,7 @@ class Processes {
       warn: (line: string) => void lines.push(`! ${line}`),
     };
     const heartbeats = new Heartbeats({ gpid, transport, clock: this.timers, logger, ...options });
-    const heard: Heard[] = [];
+    const heard: RecordedEvent[] = [];
     const names: (keyof HeartbeatsEvents)[] = ['trusted', 'suspected', 'restarted', 'stopped', 'paused', 'error'];
     for (const name of names) heartbeats.on(name, (value: unknown) => heard.push([name, value]));
     onTestFinished(() => heartbeats.close());
@@ -52,7 +52,7 @@ class Processes {
   }
 }
 
-const said = ({ heard }: Member): string[] =>
+const takeEvents = ({ heard }: Member): string[] =>
   heard.splice(0).map(([name, value]) => `${name} ${(value as { peer?: string }).peer ?? ''}`.trim());
 
 async function pair(options: Partial<HeartbeatsOptions> = {}): Promise<{ processes: Processes; a: Member; b: Member }> {
@@ -62,7 +62,7 @@ async function pair(options: Partial<HeartbeatsOptions> = {}): Promise<{ process
   a.heartbeats.watch('b');
   b.heartbeats.beatTo('a');
   await processes.run(1500);
-  expect(said(a)).toEqual(['trusted b']);
+  expect(takeEvents(a)).toEqual(['trusted b']);
   return { processes, a, b };
 }
 
@@ -73,8 +73,8 @@ describe('Heartbeats over a transport', () => {
     b.heartbeats.watch('a');
     b.heartbeats.report({ load: 0.5, metadata: { zone: 'x' } });
     await processes.run(60_000);
-    expect(said(b)).toEqual(['trusted a']);
-    expect(said(a)).toEqual([]);
+    expect(takeEvents(b)).toEqual(['trusted a']);
+    expect(takeEvents(a)).toEqual([]);
     const [peer] = a.heartbeats.peers();
     expect(peer).toEqual(a.heartbeats.peer('b'));
     expect(peer).toMatchObject({ id: 'b', condition: 'trusted', run: runOf(2, 1), load: 0.5, metadata: { zone: 'x' } });
@@ -95,7 +95,7 @@ describe('Heartbeats over a transport', () => {
     expect(b.heartbeats.status().dropped).toBe(5);
     processes.network.connect('a', 'b');
     await processes.run(1000);
-    expect(said(a)).toEqual(['trusted b']);
+    expect(takeEvents(a)).toEqual(['trusted b']);
     b.heartbeats.stopBeatingTo('a');
     await processes.run(6000);
     expect(a.heard).toMatchObject([['suspected', { peer: 'b', reason: 'silence' }]]);
@@ -173,14 +173,14 @@ describe('Heartbeats over a transport', () => {
       b.heartbeats.progress();
       await processes.run(100);
     }
-    expect(said(a)).toEqual(['trusted b']);
+    expect(takeEvents(a)).toEqual(['trusted b']);
     expect(b.heartbeats.status().withheld).toBe(0);
     await processes.run(10_000);
-    expect(said(a)).toEqual(['suspected b']);
+    expect(takeEvents(a)).toEqual(['suspected b']);
     expect(b.heartbeats.status().withheld).toBeGreaterThan(5);
     b.heartbeats.progress();
     await processes.run(1500);
-    expect(said(a)).toEqual(['trusted b']);
+    expect(takeEvents(a)).toEqual(['trusted b']);
   });
 
   it('emits `paused` when the local process was paused', async () => {
@@ -191,7 +191,7 @@ describe('Heartbeats over a transport', () => {
     await processes.run(1);
     a.heartbeats.watch('c'); // wakes the monitor
     await processes.run(1);
-    expect(said(a)).toEqual(['paused']);
+    expect(takeEvents(a)).toEqual(['paused']);
     expect(a.heartbeats.status().pauses).toBe(1);
   });
 
@@ -335,7 +335,7 @@ describe('the Heartbeats lifecycle', () => {
       a.heartbeats.beatTo(peer);
     }
     await processes.run(60_000);
-    expect([said(a), a.heartbeats.peers().length]).toEqual([[], 1]);
+    expect([takeEvents(a), a.heartbeats.peers().length]).toEqual([[], 1]);
   });
 
   it('rejects invalid arguments synchronously', async () => {

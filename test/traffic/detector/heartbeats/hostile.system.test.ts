@@ -17,7 +17,7 @@ import {
 } from '../../../../src/entries/detector/heartbeats.js';
 import { budget } from '../../../support/budget.js';
 import { catchWarnings } from '../../../support/warnings.js';
-import { nearMessage, runOf } from './any-message.js';
+import { fuzzedMessage, runOf } from './any-message.js';
 import { MachineRun } from './machine-run.js';
 
 const RUN = runOf(2, 1);
@@ -37,7 +37,7 @@ describe('parsing untrusted heartbeat messages', () => {
       expect(entries.length).toBeLessThanOrEqual(MAX_METADATA_ENTRIES);
       expect(entries.flat().join('').length).toBeLessThanOrEqual(MAX_METADATA_CHARACTERS);
     };
-    fc.assert(fc.property(fc.oneof(nearMessage, fc.anything()), check), { numRuns: budget(500, 3000) });
+    fc.assert(fc.property(fc.oneof(fuzzedMessage, fc.anything()), check), { numRuns: budget(500, 3000) });
   });
 
   it.each([
@@ -99,10 +99,10 @@ describe.each(Object.keys(detectors) as (keyof typeof detectors)[])(
         run.run(1000);
         run.beat('b', { sequence });
       }
-      expect(run.said()).toEqual(['trusted b']);
+      expect(run.takeEvents()).toEqual(['trusted b']);
       expect(run.machine.counters()).toMatchObject({ early: 3, received: 60 });
       run.run(60_000);
-      expect(run.said()).toEqual(['suspected b']);
+      expect(run.takeEvents()).toEqual(['suspected b']);
     });
 
     it('is briefly suspected and then trusted again if its first sequence number was bogus', () => {
@@ -112,10 +112,10 @@ describe.each(Object.keys(detectors) as (keyof typeof detectors)[])(
         run.run(1000);
         run.beat('b', { sequence });
       }
-      expect(run.said()).toEqual(['trusted b', 'suspected b', 'trusted b']);
+      expect(run.takeEvents()).toEqual(['trusted b', 'suspected b', 'trusted b']);
       expect(run.peer('b').lastSequence).toBe(59);
       run.run(60_000);
-      expect(run.said()).toEqual(['suspected b']);
+      expect(run.takeEvents()).toEqual(['suspected b']);
     });
 
     it('is trusted again within a minute after a plausible but wrong sequence number', () => {
@@ -130,7 +130,7 @@ describe.each(Object.keys(detectors) as (keyof typeof detectors)[])(
       }
       expect(run.peer('b').lastSequence).toBe(119);
       run.run(120_000);
-      expect(run.said().at(-1)).toBe('suspected b');
+      expect(run.takeEvents().at(-1)).toBe('suspected b');
     });
 
     it('is suspected when it sends the largest valid sequence number and then goes silent', () => {
@@ -138,9 +138,9 @@ describe.each(Object.keys(detectors) as (keyof typeof detectors)[])(
       run.runWith(['b'], 30_000);
       run.run(60_000);
       run.beat('b', { sequence: Math.floor(2 ** 45 / 1000) });
-      expect(run.said()).toEqual(['trusted b', 'suspected b', 'trusted b']);
+      expect(run.takeEvents()).toEqual(['trusted b', 'suspected b', 'trusted b']);
       run.run(60_000);
-      expect(run.said()).toEqual(['suspected b']);
+      expect(run.takeEvents()).toEqual(['suspected b']);
     });
   },
 );
@@ -151,7 +151,7 @@ describe('a hostile peer', () => {
     run.watch('b');
     for (let number = 0; number < 1000; number++) run.beat('b', { run: runOf(2, number), sequence: 0 });
     for (let number = 0; number < 100; number++) run.beat('b', { run: `no gpid ${number}`, sequence: 0 });
-    expect(run.said().filter((what) => what === 'restarted b')).toHaveLength(999);
+    expect(run.takeEvents().filter((what) => what === 'restarted b')).toHaveLength(999);
     expect(run.machine.counters().badRuns).toBe(100);
     expect(JSON.stringify(run.machine.state()).length).toBeLessThan(2000);
   });
@@ -162,9 +162,9 @@ describe('a hostile peer', () => {
     run.beat('b', { intervalMs: 86_400_000 });
     run.beat('c', { intervalMs: 10_000 });
     run.run(49_900);
-    expect(run.said()).toEqual(['trusted b', 'trusted c']);
+    expect(run.takeEvents()).toEqual(['trusted b', 'trusted c']);
     run.run(200);
-    expect(run.said()).toEqual(['suspected b', 'suspected c']);
+    expect(run.takeEvents()).toEqual(['suspected b', 'suspected c']);
   });
 
   it('cannot lock out later incarnations by claiming the maximum start time', () => {
@@ -173,10 +173,10 @@ describe('a hostile peer', () => {
     run.beat('b');
     run.beat('b', { run: `10.0.0.2:4100:${Number.MAX_SAFE_INTEGER}:1`, sequence: 0 });
     run.beat('b', { run: runOf(2, 3) });
-    expect(run.said()).toEqual(['trusted b', 'restarted b']);
+    expect(run.takeEvents()).toEqual(['trusted b', 'restarted b']);
     run.run(6000);
     run.beat('b', { run: runOf(2, 3) });
-    expect(run.said()).toEqual(['suspected b', 'restarted b']);
+    expect(run.takeEvents()).toEqual(['suspected b', 'restarted b']);
   });
 
   it('is tracked by sequence number even if its `sentAt` jumps back and forth', () => {
@@ -186,12 +186,12 @@ describe('a hostile peer', () => {
       run.run(1000);
       run.beat('b', { sentAt });
     }
-    expect(run.said()).toEqual(['trusted b']);
+    expect(run.takeEvents()).toEqual(['trusted b']);
     expect(run.peer('b')).toMatchObject({ lastSentAt: 7, lost: 0 });
   });
 
   it('cannot affect the status of other peers', () => {
-    const actions = fc.array(fc.tuple(fc.integer({ min: 0, max: 900 }), nearMessage), { maxLength: 50 });
+    const actions = fc.array(fc.tuple(fc.integer({ min: 0, max: 900 }), fuzzedMessage), { maxLength: 50 });
     const check = (hostile: readonly (readonly [number, unknown])[]): void => {
       const run = new MachineRun({ watchAll: true });
       run.watch('b');
@@ -203,7 +203,7 @@ describe('a hostile peer', () => {
         run.beat('b');
       }
       run.run(6000);
-      const ofB = run.said().filter((what) => what.endsWith(' b'));
+      const ofB = run.takeEvents().filter((what) => what.endsWith(' b'));
       expect(ofB).toEqual(hostile.length === 0 ? [] : ['trusted b', 'suspected b']);
     };
     fc.assert(fc.property(actions, check), { numRuns: budget(30, 100) });

@@ -12,26 +12,26 @@ import {
 import { machineCases, type MachineSetup } from '../../../../src/entries/testing.js';
 import { budget } from '../../../support/budget.js';
 import { runCases } from '../../../tools/testing/conformance/run-cases.js';
-import { narrow, RandomInputs } from './random-inputs.js';
+import { tightOptions, RandomInputs } from './random-inputs.js';
 
 const outputs: Record<string, number> = {};
 const counted: Partial<Record<keyof HeartbeatCounters, number>> = {};
 const conditions: Record<string, number> = {};
 
-function look({ peers, counters }: HeartbeatState): void {
+function recordCoverage({ peers, counters }: HeartbeatState): void {
   for (const { condition } of peers) conditions[condition] = (conditions[condition] ?? 0) + 1;
   for (const [name, count] of Object.entries(counters) as [keyof HeartbeatCounters, number][])
     if (count > 0) counted[name] = (counted[name] ?? 0) + 1;
 }
 
 const setup: MachineSetup<HeartbeatMessage, HeartbeatCommand, HeartbeatOutput, never, HeartbeatState> = {
-  start: (seed) => create(narrow(seed), initialState(narrow(seed))),
-  resume: (state, seed) => create(narrow(seed), state),
+  start: (seed) => create(tightOptions(seed), initialState(tightOptions(seed))),
+  resume: (state, seed) => create(tightOptions(seed), state),
   inputs(random) {
     const drawn = new RandomInputs(random);
     return {
       next(state) {
-        look(state);
+        recordCoverage(state);
         return drawn.next(state);
       },
       did(effects) {
@@ -55,6 +55,6 @@ describe('the heartbeat state machine', () => {
       expect({ [name]: conditions[name] ?? 0 }).toEqual({
         [name]: expect.toSatisfy((count: number) => count > budget(20, 300)),
       });
-    expect(Object.keys(counted).sort()).toEqual(Object.keys(initialState(narrow(1)).counters).sort());
+    expect(Object.keys(counted).sort()).toEqual(Object.keys(initialState(tightOptions(1)).counters).sort());
   });
 });

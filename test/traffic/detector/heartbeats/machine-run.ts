@@ -13,14 +13,14 @@ import {
 import { gpidOf, runOf } from './any-message.js';
 
 /** An output and its time. */
-export type Happened = readonly [at: number, output: HeartbeatOutput];
+export type TimedOutput = readonly [at: number, output: HeartbeatOutput];
 
 /** Drives a heartbeat machine by hand, with manually advanced time. */
 export class MachineRun {
   readonly machine: HeartbeatMachine;
   now = 0;
-  /** All outputs, oldest first; cleared by {@link MachineRun.heard}. */
-  outputs: Happened[] = [];
+  /** All outputs, oldest first; cleared by {@link MachineRun.takeOutputs}. */
+  outputs: TimedOutput[] = [];
   sent: { readonly at: number; readonly to: NodeId; readonly message: HeartbeatMessage }[] = [];
   wakes = 0;
   readonly #sequences = new Map<string, number>();
@@ -88,15 +88,15 @@ export class MachineRun {
   }
 
   /** Returns and clears the recorded outputs. */
-  heard(): Happened[] {
+  takeOutputs(): TimedOutput[] {
     const { outputs } = this;
     this.outputs = [];
     return outputs;
   }
 
   /** Returns and clears the recorded outputs, each formatted as its type and peer. */
-  said(): string[] {
-    return this.heard().map(([, output]) => ('peer' in output ? `${output.type} ${output.peer}` : output.type));
+  takeEvents(): string[] {
+    return this.takeOutputs().map(([, output]) => ('peer' in output ? `${output.type} ${output.peer}` : output.type));
   }
 
   peer(id: NodeId): HeartbeatPeer {

@@ -9,7 +9,7 @@ const peers = Array.from({ length: COUNT }, (_, i) => `node-${i}`);
 const run = runOf(2, 1);
 
 /** Counts the calls to `DeadlineQueue.set` during `work`. */
-function calls(work: () => void): number {
+function countQueueUpdates(work: () => void): number {
   const set = vi.spyOn(DeadlineQueue.prototype, 'set');
   try {
     work();
@@ -24,7 +24,7 @@ describe(`a monitor with ${COUNT} peers`, () => {
   let sequence = 0;
 
   /** Runs one second in which each peer sends one heartbeat, at staggered times. */
-  const second = (): void => {
+  const runOneSecond = (): void => {
     sequence++;
     for (let part = 0; part < 20; part++) {
       monitor.run(50);
@@ -38,22 +38,22 @@ describe(`a monitor with ${COUNT} peers`, () => {
 
   it('does not update the deadline queue on every heartbeat', () => {
     for (const peer of peers) monitor.watch(peer);
-    second();
+    runOneSecond();
     // Each peer is rescheduled about once in five seconds, not on each heartbeat.
-    const touched = calls(() => {
-      for (let i = 0; i < 10; i++) second();
+    const touched = countQueueUpdates(() => {
+      for (let i = 0; i < 10; i++) runOneSecond();
     });
     expect(touched).toBeGreaterThan(COUNT);
     expect(touched).toBeLessThan(2.6 * COUNT);
     expect(monitor.wakes).toBeLessThanOrEqual(11 * 64);
-    expect(monitor.said().filter((what) => !what.startsWith('trusted'))).toEqual([]);
+    expect(monitor.takeEvents().filter((what) => !what.startsWith('trusted'))).toEqual([]);
     expect(monitor.machine.counters().received).toBe(11 * COUNT);
   });
 
   it('suspects each peer exactly once when all go silent', () => {
     const before = monitor.wakes;
     monitor.run(6000);
-    const said = monitor.said();
+    const said = monitor.takeEvents();
     expect(said).toHaveLength(COUNT);
     expect(new Set(said).size).toBe(COUNT);
     expect(said[0]).toMatch(/^suspected/);

@@ -16,11 +16,11 @@ describe('a monitor', () => {
     expect(run.peer('b')).toMatchObject({ condition: 'awaited', run: null, suspicion: 0, threshold: null });
     run.run(300);
     run.beat('b');
-    expect(run.heard()).toEqual([[300, { type: 'trusted', peer: 'b', run: RUN }]]);
+    expect(run.takeOutputs()).toEqual([[300, { type: 'trusted', peer: 'b', run: RUN }]]);
     run.runWith(['b'], 60_000);
-    expect(run.heard()).toEqual([]);
+    expect(run.takeOutputs()).toEqual([]);
     run.run(10_000);
-    const [[at, output]] = run.heard() as [[number, unknown]];
+    const [[at, output]] = run.takeOutputs() as [[number, unknown]];
     expect(output).toEqual({ type: 'suspected', peer: 'b', run: RUN, reason: 'silence' });
     expect(at).toBeGreaterThanOrEqual(65_300);
     expect(at).toBeLessThan(65_300 + TICK_MS);
@@ -32,23 +32,23 @@ describe('a monitor', () => {
     run.watch('b');
     run.beat('b');
     run.run(20_000);
-    expect(run.said()).toEqual(['trusted b', 'suspected b']);
+    expect(run.takeEvents()).toEqual(['trusted b', 'suspected b']);
     run.beat('b', { sequence: 20 });
     run.beat('b', { sequence: 21 });
-    expect(run.heard()).toEqual([[20_000, { type: 'trusted', peer: 'b', run: RUN }]]);
+    expect(run.takeOutputs()).toEqual([[20_000, { type: 'trusted', peer: 'b', run: RUN }]]);
     run.run(4900);
-    expect(run.heard()).toEqual([]);
+    expect(run.takeOutputs()).toEqual([]);
     run.run(200);
-    expect(run.said()).toEqual(['suspected b']);
+    expect(run.takeEvents()).toEqual(['suspected b']);
   });
 
   it('suspects a peer that sends nothing within `firstHeartbeatMs`, regardless of the detector', () => {
     const run = new MachineRun({ firstHeartbeatMs: 4000, detector: () => new LogisticPhi() });
     run.watch('b');
     run.run(3999);
-    expect(run.heard()).toEqual([]);
+    expect(run.takeOutputs()).toEqual([]);
     run.run(1 + TICK_MS);
-    const [[at, output]] = run.heard() as [[number, unknown]];
+    const [[at, output]] = run.takeOutputs() as [[number, unknown]];
     expect(output).toEqual({ type: 'suspected', peer: 'b', run: null, reason: 'silence' });
     expect(at).toBeLessThan(4000 + TICK_MS);
   });
@@ -61,9 +61,9 @@ describe('a monitor', () => {
       const run = new MachineRun({ intervalMs });
       run.watch('b');
       run.run(firstMs - 1);
-      expect(run.heard()).toEqual([]);
+      expect(run.takeOutputs()).toEqual([]);
       run.run(intervalMs);
-      expect(run.said()).toEqual(['suspected b']);
+      expect(run.takeEvents()).toEqual(['suspected b']);
     }
   });
 
@@ -93,7 +93,7 @@ describe('a monitor', () => {
     run.run(4500);
     run.freeze(600); // both peers are now overdue, and the monitor wakes slightly late
     run.step({ type: 'wake' }, run.arrival('b', { sequence: 4 }));
-    expect(run.said()).toEqual(['trusted b', 'trusted c', 'suspected c']);
+    expect(run.takeEvents()).toEqual(['trusted b', 'trusted c', 'suspected c']);
   });
 
   it('reports overdue peers in order of deadline, then id', () => {
@@ -103,10 +103,10 @@ describe('a monitor', () => {
     run.run(1);
     run.step(run.arrival('d'), run.arrival('c'), run.arrival('b'));
     run.run(4000);
-    run.heard();
+    run.takeOutputs();
     run.freeze(4000);
     run.step({ type: 'wake' });
-    expect(run.said()).toEqual(['suspected a', 'suspected b', 'suspected c', 'suspected d']);
+    expect(run.takeEvents()).toEqual(['suspected a', 'suspected b', 'suspected c', 'suspected d']);
   });
 
   it('keeps suspecting a peer after a heartbeat so late that the next is already overdue', () => {
@@ -114,12 +114,12 @@ describe('a monitor', () => {
     run.watch('b');
     run.runWith(['b'], 20_000);
     run.run(3000);
-    expect(run.said()).toEqual(['trusted b', 'suspected b']);
+    expect(run.takeEvents()).toEqual(['trusted b', 'suspected b']);
     run.beat('b', { sequence: 20 }); // sent two seconds ago
-    expect(run.heard()).toEqual([]);
+    expect(run.takeOutputs()).toEqual([]);
     expect(run.peer('b')).toMatchObject({ condition: 'suspected', lastSequence: 20 });
     run.beat('b', { sequence: 23 });
-    expect(run.said()).toEqual(['trusted b']);
+    expect(run.takeEvents()).toEqual(['trusted b']);
   });
 
   it('suspects a peer immediately on disconnect, and trusts it at the next heartbeat', () => {
@@ -127,14 +127,14 @@ describe('a monitor', () => {
     run.watch('b', 'c');
     run.step({ type: 'peer', id: 'c', up: false }); // c has sent no heartbeat yet
     run.beat('b');
-    run.heard();
+    run.takeOutputs();
     run.step({ type: 'peer', id: 'b', up: false }, { type: 'peer', id: 'x', up: false });
     run.step({ type: 'peer', id: 'b', up: false });
-    expect(run.heard()).toEqual([[0, { type: 'suspected', peer: 'b', run: RUN, reason: 'disconnected' }]]);
+    expect(run.takeOutputs()).toEqual([[0, { type: 'suspected', peer: 'b', run: RUN, reason: 'disconnected' }]]);
     run.step({ type: 'peer', id: 'b', up: true });
-    expect(run.heard()).toEqual([]);
+    expect(run.takeOutputs()).toEqual([]);
     run.beat('b');
-    expect(run.said()).toEqual(['trusted b']);
+    expect(run.takeEvents()).toEqual(['trusted b']);
   });
 
   it('ignores disconnects with `suspectOnDisconnect: false`', () => {
@@ -142,7 +142,7 @@ describe('a monitor', () => {
     run.watch('b');
     run.beat('b');
     run.step({ type: 'peer', id: 'b', up: false });
-    expect(run.said()).toEqual(['trusted b']);
+    expect(run.takeEvents()).toEqual(['trusted b']);
   });
 
   it('never suspects a stopped peer, and ignores heartbeats that its stop message overtook', () => {
@@ -150,16 +150,16 @@ describe('a monitor', () => {
     run.watch('b');
     run.beat('b');
     run.step({ type: 'message', from: 'b', message: { type: 'stopping', run: RUN } });
-    expect(run.heard().at(-1)).toEqual([0, { type: 'stopped', peer: 'b', run: RUN }]);
+    expect(run.takeOutputs().at(-1)).toEqual([0, { type: 'stopped', peer: 'b', run: RUN }]);
     run.beat('b');
     run.step({ type: 'message', from: 'b', message: { type: 'stopping', run: RUN } });
     run.step({ type: 'peer', id: 'b', up: false });
     run.run(100_000);
-    expect(run.heard()).toEqual([]);
+    expect(run.takeOutputs()).toEqual([]);
     expect(run.machine.counters().stale).toBe(2);
     expect(run.peer('b')).toMatchObject({ condition: 'stopped', reason: null, suspicion: 0, threshold: null });
     run.beat('b', { run: runOf(2, 2) });
-    expect(run.said()).toEqual(['restarted b']);
+    expect(run.takeEvents()).toEqual(['restarted b']);
   });
 
   it('marks a peer as stopped even if the stop message is its first message', () => {
@@ -168,7 +168,7 @@ describe('a monitor', () => {
     run.step({ type: 'message', from: 'b', message: { type: 'stopping', run: RUN } });
     run.beat('b', { sequence: 2 ** 40 });
     run.run(100_000);
-    expect(run.said()).toEqual(['stopped b']);
+    expect(run.takeEvents()).toEqual(['stopped b']);
     expect(run.peer('b')).toMatchObject({ condition: 'stopped', lastSequence: null, silentMs: Infinity });
   });
 
@@ -181,12 +181,12 @@ describe('a monitor', () => {
     run.beat('b');
     run.step({ type: 'message', from: 'c', message: { type: 'stopping', run: RUN } });
     run.run(100_000);
-    expect(run.said()).toEqual(['trusted b']);
+    expect(run.takeEvents()).toEqual(['trusted b']);
     expect(run.machine.counters()).toMatchObject({ unwatched: 2, received: 1 });
     run.watch('c', 'b');
     run.beat('b');
     run.run(5100);
-    expect(run.said()).toEqual(['trusted b', 'suspected b']);
+    expect(run.takeEvents()).toEqual(['trusted b', 'suspected b']);
   });
 
   it('watches every heartbeat sender with `watchAll`, up to `maxPeers`', () => {
@@ -194,20 +194,20 @@ describe('a monitor', () => {
     run.step({ type: 'message', from: 'x', message: { type: 'stopping', run: RUN } });
     run.beat('x', { run: 'no gpid' });
     for (const id of ['b', 'c', 'd', 'e']) run.beat(id);
-    expect(run.said()).toEqual(['trusted b', 'trusted c', 'trusted d', 'refused e']);
+    expect(run.takeEvents()).toEqual(['trusted b', 'trusted c', 'trusted d', 'refused e']);
     expect(run.machine.counters()).toMatchObject({ unwatched: 1, badRuns: 1, refused: 1, received: 3 });
     run.command({ type: 'unwatch', peer: 'c' });
     run.beat('e');
-    expect(run.said()).toEqual(['trusted e']);
+    expect(run.takeEvents()).toEqual(['trusted e']);
   });
 
   it('emits `refused` only once each time the peer table fills up', () => {
     const run = new MachineRun({ watchAll: true, maxPeers: 1 });
     for (const id of ['b', 'c', 'd', 'c']) run.beat(id);
-    expect(run.said()).toEqual(['trusted b', 'refused c']);
+    expect(run.takeEvents()).toEqual(['trusted b', 'refused c']);
     run.command({ type: 'unwatch', peer: 'b' });
     for (const id of ['c', 'd', 'd']) run.beat(id);
-    expect(run.said()).toEqual(['trusted c', 'refused d']);
+    expect(run.takeEvents()).toEqual(['trusted c', 'refused d']);
     expect(run.machine.counters().refused).toBe(5);
   });
 
@@ -216,10 +216,10 @@ describe('a monitor', () => {
     run.watch('b');
     for (const id of ['c', 'b', 'd', 'e']) run.beat(id);
     for (const from of ['b', 'd', 'c']) run.step({ type: 'message', from, message: { type: 'stopping', run: RUN } });
-    run.heard();
+    run.takeOutputs();
     run.runWith(['e'], 1000);
     for (const id of ['f', 'g', 'h']) run.beat(id);
-    expect(run.said()).toEqual(['trusted f', 'trusted g', 'refused h']);
+    expect(run.takeEvents()).toEqual(['trusted f', 'trusted g', 'refused h']);
     const known = (): string[] => run.machine.peers(run.now).map(({ id }) => id);
     expect(known().sort()).toEqual(['b', 'e', 'f', 'g']);
     run.run(10_000);
@@ -250,13 +250,13 @@ describe('a monitor', () => {
     run.run(10_000);
     expect(run.machine.peers(run.now).map(({ id }) => id)).toEqual(['b', 'c', 'f']);
     run.beat('d', { run: runOf(2, 2) });
-    expect(run.said().at(-1)).toBe('trusted d');
+    expect(run.takeEvents().at(-1)).toBe('trusted d');
   });
 
   it('emits `refused` when `watch` would exceed `maxPeers`', () => {
     const run = new MachineRun({ maxPeers: 2 });
     run.watch('b', 'c', 'd', 'c');
-    expect(run.heard()).toEqual([[0, { type: 'refused', peer: 'd', limit: 2 }]]);
+    expect(run.takeOutputs()).toEqual([[0, { type: 'refused', peer: 'd', limit: 2 }]]);
     expect(run.machine.peers(0).map(({ id }) => id)).toEqual(['b', 'c']);
     expect(run.machine.counters().refused).toBe(1);
   });
@@ -298,9 +298,9 @@ it('peers that reuse the slots of unwatched peers get their own deadlines', () =
   run.command({ type: 'unwatch', peer: 'a' }, { type: 'unwatch', peer: 'b' });
   run.watch('d', 'e', 'f');
   for (const peer of ['f', 'c', 'e', 'd']) run.runWith([peer], 300);
-  run.heard();
+  run.takeOutputs();
   run.run(6000);
-  expect(run.said()).toEqual(['suspected f', 'suspected c', 'suspected e', 'suspected d']);
+  expect(run.takeEvents()).toEqual(['suspected f', 'suspected c', 'suspected e', 'suspected d']);
 });
 
 it('a peer that recovered from suspicion is not evicted for a new peer', () => {

@@ -9,7 +9,7 @@ const PEERS = ['b', 'c', 'd'];
  * Three peers send heartbeats for 20 s. The monitor then pauses for `ms`, and wakes to the buffered heartbeats of
  * `alive`.
  */
-function paused(
+function runWithPause(
   ms: number,
   alive: readonly string[],
   detector?: (peer: string, ms: number) => FailureDetector,
@@ -17,7 +17,7 @@ function paused(
   const run = new MachineRun(detector === undefined ? {} : { detector });
   run.watch(...PEERS);
   run.runWith(PEERS, 20_000);
-  run.heard();
+  run.takeOutputs();
   run.freeze(ms);
   const buffered = Array.from({ length: ms / 1000 }, () => alive.map((peer) => run.arrival(peer))).flat();
   run.step({ type: 'wake' }, ...buffered);
@@ -34,42 +34,42 @@ describe.each(Object.keys(detectors))('a paused monitor with %s detector', (name
   const detector = detectors[name];
 
   it('emits `paused`, keeps trusting live peers, and suspects a dead peer one timeout later', () => {
-    const run = paused(60_000, ['b', 'c'], detector);
-    const [[resumedAt, said], ...others] = run.heard() as unknown as [[number, { ms: number }]];
+    const run = runWithPause(60_000, ['b', 'c'], detector);
+    const [[resumedAt, said], ...others] = run.takeOutputs() as unknown as [[number, { ms: number }]];
     expect([resumedAt, said, others]).toEqual([80_000, { type: 'paused', ms: expect.any(Number) }, []]);
     expect(said.ms).toBeGreaterThanOrEqual(59_000); // it would have woken within a second
     expect(said.ms).toBeLessThan(60_000);
     run.runWith(['b', 'c'], 20_000);
-    const [[at, output], ...more] = run.heard() as [[number, unknown]];
+    const [[at, output], ...more] = run.takeOutputs() as [[number, unknown]];
     expect([output, more]).toEqual([{ type: 'suspected', peer: 'd', run: runOf(2, 1), reason: 'silence' }, []]);
     expect(at).toBeGreaterThan(80_000 + 1000);
     expect(at).toBeLessThan(80_000 + 6000);
     run.runWith(['b', 'c'], 60_000);
-    expect(run.heard()).toEqual([]);
+    expect(run.takeOutputs()).toEqual([]);
     expect(run.peer('b')).toMatchObject({ condition: 'trusted', heartbeats: 160, lost: 0 });
   });
 
   it('suspects no live peer when the heartbeats sent during the pause were lost', () => {
-    const run = paused(60_000, [], detector);
+    const run = runWithPause(60_000, [], detector);
     for (const peer of PEERS) run.beat(peer, { sequence: 79 });
     run.runWith(PEERS, 60_000);
-    expect(run.said()).toEqual(['paused']);
+    expect(run.takeEvents()).toEqual(['paused']);
     expect(run.machine.counters()).toMatchObject({ pauses: 1, early: 0, stale: 0 });
   });
 
   it('does not let the burst of buffered heartbeats skew the detector', () => {
     const deadlineAfter = (run: MachineRun): number => {
       run.runWith(['c'], 10_000);
-      run.heard();
+      run.takeOutputs();
       run.run(30_000);
-      return run.heard().find(([, output]) => 'peer' in output && output.peer === 'c')![0] - run.now;
+      return run.takeOutputs().find(([, output]) => 'peer' in output && output.peer === 'c')![0] - run.now;
     };
     const steady = new MachineRun(detector === undefined ? {} : { detector });
     steady.watch(...PEERS);
     steady.runWith(['c'], 20_000);
-    steady.heard();
+    steady.takeOutputs();
     const learned = deadlineAfter(steady);
-    expect(Math.abs(deadlineAfter(paused(60_000, ['c'], detector)) - learned)).toBeLessThanOrEqual(17);
+    expect(Math.abs(deadlineAfter(runWithPause(60_000, ['c'], detector)) - learned)).toBeLessThanOrEqual(17);
   });
 });
 
@@ -79,11 +79,11 @@ describe('a monitor whose timers are often late', () => {
     const run = new MachineRun();
     run.watch('b');
     if (beats) run.beat('b');
-    run.heard();
+    run.takeOutputs();
     for (let i = 0; i < 1000; i++) {
       run.freeze(wakes(i));
       run.step({ type: 'wake' });
-      if (run.said().includes('suspected b')) return run.now;
+      if (run.takeEvents().includes('suspected b')) return run.now;
     }
     return Infinity;
   };
@@ -107,34 +107,36 @@ describe('a monitor whose timers are often late', () => {
       run.freeze(60_000);
       run.step({ type: 'wake' }, ...Array.from({ length: 60 }, () => run.arrival('b')));
     }
-    expect(new Set(run.said())).toEqual(new Set(['paused', 'trusted b']));
+    expect(new Set(run.takeEvents())).toEqual(new Set(['paused', 'trusted b']));
   });
 
   it('suspects a peer that disconnects right after a pause, even if more pauses follow', () => {
-    const run = paused(60_000, ['b', 'c', 'd'], () => new FixedTimeout({ timeoutMs: 3_600_000 }));
+    const run = runWithPause(60_000, ['b', 'c', 'd'], () => new FixedTimeout({ timeoutMs: 3_600_000 }));
     run.step({ type: 'peer', id: 'b', up: false });
-    run.heard();
+    run.takeOutputs();
     for (let minute = 0; minute < 3; minute++) {
       run.freeze(60_000);
       run.step({ type: 'wake' });
     }
-    expect(run.said().filter((what) => what !== 'paused')).toEqual(['suspected b']);
+    expect(run.takeEvents().filter((what) => what !== 'paused')).toEqual(['suspected b']);
   });
 });
 
 describe('a paused monitor', () => {
   it('acts on a disconnect at the end of the grace period, unless the peer is back', () => {
-    const run = paused(60_000, PEERS, () => new FixedTimeout({ timeoutMs: 3_600_000 }));
+    const run = runWithPause(60_000, PEERS, () => new FixedTimeout({ timeoutMs: 3_600_000 }));
     for (const id of PEERS) run.step({ type: 'peer', id, up: false });
-    run.heard();
+    run.takeOutputs();
     run.step({ type: 'peer', id: 'c', up: true });
     run.beat('d');
     run.run(999);
-    expect(run.heard()).toEqual([]);
+    expect(run.takeOutputs()).toEqual([]);
     run.run(20);
-    expect(run.heard()).toMatchObject([[expect.any(Number), { type: 'suspected', peer: 'b', reason: 'disconnected' }]]);
+    expect(run.takeOutputs()).toMatchObject([
+      [expect.any(Number), { type: 'suspected', peer: 'b', reason: 'disconnected' }],
+    ]);
     run.run(100_000);
-    expect(run.heard()).toEqual([]);
+    expect(run.takeOutputs()).toEqual([]);
   });
 
   it('detects the pause at its first input of any type', () => {
@@ -142,25 +144,25 @@ describe('a paused monitor', () => {
       const run = new MachineRun();
       run.watch('b');
       run.beat('b');
-      run.heard();
+      run.takeOutputs();
       run.freeze(60_000);
       if (input === 'message') run.beat('b');
       else run.step(input === 'wake' ? { type: 'wake' } : { type: 'peer', id: 'b', up: false });
-      expect(run.heard()).toEqual([[60_000, { type: 'paused', ms: 59_000 }]]);
+      expect(run.takeOutputs()).toEqual([[60_000, { type: 'paused', ms: 59_000 }]]);
     }
   });
 
   it('suspects on disconnect immediately only once the grace period is over', () => {
-    const run = paused(60_000, []);
+    const run = runWithPause(60_000, []);
     run.step({ type: 'peer', id: 'b', up: false });
     run.run(999);
     run.step({ type: 'peer', id: 'c', up: false });
-    expect(run.said()).toEqual(['paused']);
+    expect(run.takeEvents()).toEqual(['paused']);
     run.run(1);
     run.step({ type: 'peer', id: 'c', up: false });
-    expect(run.said()).toEqual(['suspected c']);
+    expect(run.takeEvents()).toEqual(['suspected c']);
     run.run(5000);
-    expect(run.said()).toEqual(['suspected b', 'suspected d']);
+    expect(run.takeEvents()).toEqual(['suspected b', 'suspected d']);
   });
 
   it('detects restarts, stops and recoveries among the buffered messages', () => {
@@ -168,7 +170,7 @@ describe('a paused monitor', () => {
     run.watch(...PEERS);
     run.runWith(['b', 'c'], 5000);
     run.run(6000);
-    run.heard();
+    run.takeOutputs();
     run.freeze(60_000);
     run.step(
       { type: 'wake' },
@@ -177,7 +179,7 @@ describe('a paused monitor', () => {
       { type: 'message', from: 'c', message: { type: 'stopping', run: runOf(2, 1) } },
       run.arrival('d'),
     );
-    expect(run.said()).toEqual(['paused', 'restarted b', 'stopped c', 'trusted d']);
+    expect(run.takeEvents()).toEqual(['paused', 'restarted b', 'stopped c', 'trusted d']);
     // The timing of a buffered first heartbeat must not be used to reject later sequence numbers.
     run.run(1500);
     run.beat('b', { run: runOf(2, 2), sequence: 500 });
@@ -193,9 +195,9 @@ describe('a paused monitor', () => {
     run.run(5000);
     run.freeze(60_000);
     run.run(9900);
-    expect(run.said()).toEqual(['paused']);
+    expect(run.takeEvents()).toEqual(['paused']);
     run.run(200);
-    expect(run.said()).toEqual(['suspected b']);
+    expect(run.takeEvents()).toEqual(['suspected b']);
   });
 
   it('emits `paused` when a timer is more than `pauseToleranceMs` late', () => {
@@ -208,7 +210,7 @@ describe('a paused monitor', () => {
       run.run(1500);
       run.freeze(500 + lateMs);
       run.step({ type: 'wake' });
-      expect(run.said()).toEqual(outputs);
+      expect(run.takeEvents()).toEqual(outputs);
     }
   });
 
@@ -220,12 +222,12 @@ describe('a paused monitor', () => {
     run.freeze(60_000);
     run.watch('b');
     expect(run.machine.wakeAt).toBe(121_000);
-    expect(run.said()).toEqual([]);
+    expect(run.takeEvents()).toEqual([]);
   });
 });
 
 it('a monitor that pauses twice suspects no peer after the second pause', () => {
-  const run = paused(60_000, []);
+  const run = runWithPause(60_000, []);
   run.freeze(60_000);
   run.step({ type: 'wake' });
   run.runWith([], 2000);

@@ -22,7 +22,7 @@ const DETECTORS: readonly ((intervalMs: number) => FailureDetector)[] = [
 ];
 
 /** Options with short times and small limits, so that a short run hits all of them. */
-export function narrow(seed: number): HeartbeatOptions {
+export function tightOptions(seed: number): HeartbeatOptions {
   const make = DETECTORS[seed % DETECTORS.length]!;
   return {
     gpid: gpidOf(1, 1),
@@ -48,20 +48,20 @@ export class RandomInputs {
 
   next(state: HeartbeatState): HeartbeatInput {
     this.#now = Math.max(this.#now, ...state.peers.map(({ heardAt }) => heardAt));
-    if (this.#random() < 0.6) return { type: 'message', from: this.#one(...PEERS), message: this.#message(state) };
+    if (this.#random() < 0.6) return { type: 'message', from: this.#pick(...PEERS), message: this.#message(state) };
     if (this.#random() < 0.05) return { type: 'command', command: { type: 'stop' } };
-    return this.#one<HeartbeatInput>(
+    return this.#pick<HeartbeatInput>(
       { type: 'wake' },
       { type: 'stored', upTo: 0 },
-      { type: 'peer', id: this.#one(...PEERS), up: this.#random() < 0.5 },
-      { type: 'command', command: { type: 'beatTo', peer: this.#one(...PEERS) } },
-      { type: 'command', command: { type: 'stopBeatingTo', peer: this.#one(...PEERS) } },
-      { type: 'command', command: { type: 'watch', peer: this.#one(...PEERS) } },
-      { type: 'command', command: { type: 'watch', peer: this.#one(...PEERS) } },
-      { type: 'command', command: { type: 'unwatch', peer: this.#one(...PEERS) } },
+      { type: 'peer', id: this.#pick(...PEERS), up: this.#random() < 0.5 },
+      { type: 'command', command: { type: 'beatTo', peer: this.#pick(...PEERS) } },
+      { type: 'command', command: { type: 'stopBeatingTo', peer: this.#pick(...PEERS) } },
+      { type: 'command', command: { type: 'watch', peer: this.#pick(...PEERS) } },
+      { type: 'command', command: { type: 'watch', peer: this.#pick(...PEERS) } },
+      { type: 'command', command: { type: 'unwatch', peer: this.#pick(...PEERS) } },
       {
         type: 'command',
-        command: { type: 'report', load: this.#one(null, 0.5), metadata: this.#one(null, { a: 'b' }) },
+        command: { type: 'report', load: this.#pick(null, 0.5), metadata: this.#pick(null, { a: 'b' }) },
       },
       { type: 'command', command: { type: 'progress' } },
     );
@@ -71,12 +71,12 @@ export class RandomInputs {
     const run = this.#random() < 0.05 ? 'no gpid' : runOf(2, 1 + Math.floor(this.#random() ** 4 * 8));
     if (this.#random() < 0.03) return { type: 'stopping', run };
     const highest = Math.max(0, ...state.peers.map(({ last }) => (last < 1e6 ? last : 0)));
-    const sequence = highest + this.#one(1, 1, 1, 1, 2, 0, -1, 1e5, 1e9);
+    const sequence = highest + this.#pick(1, 1, 1, 1, 2, 0, -1, 1e5, 1e9);
     const beat: Heartbeat = { type: 'beat', run, sequence: Math.max(0, sequence), sentAt: this.#now, intervalMs: 8 };
-    return this.#one<Heartbeat>(beat, beat, { ...beat, load: 1 }, { ...beat, metadata: { zone: 'x' } });
+    return this.#pick<Heartbeat>(beat, beat, { ...beat, load: 1 }, { ...beat, metadata: { zone: 'x' } });
   }
 
-  #one<T>(...choices: readonly T[]): T {
+  #pick<T>(...choices: readonly T[]): T {
     return choices[Math.floor(this.#random() * choices.length)]!;
   }
 }

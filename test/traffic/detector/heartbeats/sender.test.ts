@@ -129,18 +129,18 @@ describe('a heartbeat sender', () => {
     run.freeze(1);
     run.step({ type: 'wake' }, { type: 'command', command: { type: 'stop' } });
     expect(run.sent).toEqual(['b', 'c'].map((to) => ({ at: 1500, to, message: { type: 'stopping', run: RUN } })));
-    expect(run.said()).toEqual(['left']);
+    expect(run.takeEvents()).toEqual(['left']);
     run.command({ type: 'stop' }, { type: 'beatTo', peer: 'e' });
     run.beat('d');
     run.run(100_000);
     expect(run.sent).toHaveLength(2);
-    expect(run.said()).toEqual(['left', 'trusted d', 'suspected d']);
+    expect(run.takeEvents()).toEqual(['left', 'trusted d', 'suspected d']);
   });
 
   it('emits `refused` when `beatTo` would exceed `maxPeers`', () => {
     const run = new MachineRun({ maxPeers: 2 });
     run.command(...['b', 'c', 'd', 'b'].map((peer) => ({ type: 'beatTo', peer }) as const));
-    expect(run.heard()).toEqual([[0, { type: 'refused', peer: 'd', limit: 2 }]]);
+    expect(run.takeOutputs()).toEqual([[0, { type: 'refused', peer: 'd', limit: 2 }]]);
     run.run(1000);
     expect(run.sent.map(({ to }) => to)).toEqual(['b', 'c']);
   });

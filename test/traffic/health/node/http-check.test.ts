@@ -5,16 +5,16 @@ import { describe, expect, it } from 'vitest';
 import { InvalidOptionError } from 'quorate/core';
 import { HealthCheckError, httpCheck, type HttpCheckOptions } from 'quorate/health/node';
 import { Authority } from '../../../io/transport/certificates.js';
-import { freePort, patient, SmallServer } from './small-server.js';
+import { freePort, neverAborted, SmallServer } from './small-server.js';
 import { nameWithTwoAddresses } from './two-addresses.js';
 
 /**
  * Runs a check against a test server, and waits for its connection to close. Returns the error message, or `undefined`
  * if it passes.
  */
-async function checked(answer: RequestListener, options?: HttpCheckOptions): Promise<string | undefined> {
+async function runCheck(answer: RequestListener, options?: HttpCheckOptions): Promise<string | undefined> {
   const server = await SmallServer.http(answer);
-  const error = await failure(httpCheck(options)(server.node, patient));
+  const error = await rejectionOf(httpCheck(options)(server.node, neverAborted));
   await server.idle();
   expect(server.accepted).toBe(1);
   if (error === undefined) return undefined;
@@ -23,7 +23,7 @@ async function checked(answer: RequestListener, options?: HttpCheckOptions): Pro
   return (error as Error).message.replace(server.node, 'NODE');
 }
 
-async function failure(check: unknown): Promise<unknown> {
+async function rejectionOf(check: unknown): Promise<unknown> {
   return await Promise.resolve(check).then(
     () => undefined,
     (error: unknown) => error,
@@ -44,9 +44,9 @@ const withBody =
 
 describe('httpCheck request', () => {
   /** Runs a check, and returns the request that the server received. */
-  async function asked(options: HttpCheckOptions): Promise<IncomingMessage> {
+  async function captureRequest(options: HttpCheckOptions): Promise<IncomingMessage> {
     let request: IncomingMessage | undefined;
-    await checked((message, response) => {
+    await runCheck((message, response) => {
       request = message;
       response.end();
     }, options);
@@ -54,13 +54,13 @@ describe('httpCheck request', () => {
   }
 
   it('sends GET / on a dedicated connection by default', async () => {
-    const { method, url, headers } = await asked({});
+    const { method, url, headers } = await captureRequest({});
     expect({ method, url, connection: headers.connection }).toEqual({ method: 'GET', url: '/', connection: 'close' });
     expect(headers.host).toMatch(/^127\.0\.0\.1:\d+$/);
   });
 
   it('uses the configured method, path, query and headers', async () => {
-    const { method, url, headers } = await asked({
+    const { method, url, headers } = await captureRequest({
       method: 'HEAD',
       path: '/health?deep=1',
       headers: { host: 'api.example', 'x-check': 'yes' },
@@ -72,17 +72,19 @@ describe('httpCheck request', () => {
   it('connects to the host and port returned by `address`', async () => {
     const server = await SmallServer.http(withStatus(200));
     const port = Number(server.node.split(':')[1]);
-    expect(await failure(httpCheck({ address: () => ({ host: '127.0.0.1', port }) })('a', patient))).toBeUndefined();
+    expect(
+      await rejectionOf(httpCheck({ address: () => ({ host: '127.0.0.1', port }) })('a', neverAborted)),
+    ).toBeUndefined();
   });
 });
 
 describe('httpCheck response status', () => {
   it.each([200, 204, 299])('passes on status %d', async (status) => {
-    expect(await checked(withStatus(status))).toBeUndefined();
+    expect(await runCheck(withStatus(status))).toBeUndefined();
   });
 
   it.each([302, 404, 500, 503])('fails on status %d without following redirects', async (status) => {
-    expect(await checked(withStatus(status, { location: '/' }))).toBe(
+    expect(await runCheck(withStatus(status, { location: '/' }))).toBe(
       `NODE answered GET / with status ${status}; expected 200 to 299`,
     );
   });
@@ -95,7 +97,7 @@ describe('httpCheck response status', () => {
     [401, true],
     [402, false],
   ])('with `expectedStatus` 300 to 308 and 401, status %d passes: %s', async (status, passes) => {
-    const message = await checked(withStatus(status), { expectedStatus: [[300, 308], 401] });
+    const message = await runCheck(withStatus(status), { expectedStatus: [[300, 308], 401] });
     expect(message === undefined).toBe(passes);
     if (!passes) expect(message).toContain('expected 300 to 308, 401');
   });
@@ -109,41 +111,41 @@ describe('httpCheck response status', () => {
     };
     const headers = { connection: 'Upgrade', upgrade: 'websocket' };
     const options = expectedStatus === undefined ? { headers } : { headers, expectedStatus };
-    expect(await checked(upgrade, options)).toBe(message);
+    expect(await runCheck(upgrade, options)).toBe(message);
   });
 });
 
 describe('httpCheck response body', () => {
   it('matches across chunk boundaries', async () => {
     const parts = [Buffer.from('all is w'), Buffer.from('ell ✓').subarray(0, 5), Buffer.from('✓').subarray(1)];
-    expect(await checked(withBody(...parts), { bodyMatch: 'well ✓' })).toBeUndefined();
-    expect(await checked(withBody(...parts), { bodyMatch: /w.ll ✓$/ })).toBeUndefined();
+    expect(await runCheck(withBody(...parts), { bodyMatch: 'well ✓' })).toBeUndefined();
+    expect(await runCheck(withBody(...parts), { bodyMatch: /w.ll ✓$/ })).toBeUndefined();
   });
 
   it.each([
     ['up', 'NODE answered GET / with "down"; expected "up" in its first 65536 bytes'],
     [/^up$/i, 'NODE answered GET / with "down"; expected /^up$/i in its first 65536 bytes'],
   ])('fails if the body does not match %s', async (bodyMatch, message) => {
-    expect(await checked(withBody('down'), { bodyMatch })).toBe(message);
+    expect(await runCheck(withBody('down'), { bodyMatch })).toBe(message);
   });
 
   it('ignores a byte order mark', async () => {
-    expect(await checked(withBody('\ufeffup'), { bodyMatch: /^up$/ })).toBeUndefined();
+    expect(await runCheck(withBody('\ufeffup'), { bodyMatch: /^up$/ })).toBeUndefined();
   });
 
   it('truncates a long body in the error message', async () => {
-    expect(await checked(withBody('x'.repeat(81)), { bodyMatch: 'up' })).toContain(`"${'x'.repeat(77)}..."`);
+    expect(await runCheck(withBody('x'.repeat(81)), { bodyMatch: 'up' })).toContain(`"${'x'.repeat(77)}..."`);
   });
 
   it('fails on an unexpected status even if the body matches', async () => {
     const answer: RequestListener = (_, response) => response.writeHead(500).end('up');
-    expect(await checked(answer, { bodyMatch: 'up' })).toContain('status 500');
+    expect(await runCheck(answer, { bodyMatch: 'up' })).toContain('status 500');
   });
 
   it('searches exactly the first `maxBodyBytes` bytes', async () => {
     const answer = withBody('12345678', '90');
-    expect(await checked(answer, { bodyMatch: '0', maxBodyBytes: 10 })).toBeUndefined();
-    expect(await checked(answer, { bodyMatch: '0', maxBodyBytes: 9 })).toContain('in its first 9 bytes');
+    expect(await runCheck(answer, { bodyMatch: '0', maxBodyBytes: 10 })).toBeUndefined();
+    expect(await runCheck(answer, { bodyMatch: '0', maxBodyBytes: 9 })).toContain('in its first 9 bytes');
   });
 
   /** Streams a body until the client disconnects, counting the bytes sent. */
@@ -160,26 +162,26 @@ describe('httpCheck response body', () => {
 
   it('stops reading an endless body at `maxBodyBytes`', async () => {
     const sent = { bytes: 0 };
-    expect(await checked(endless(sent), { bodyMatch: 'up' })).toContain('in its first 65536 bytes');
+    expect(await runCheck(endless(sent), { bodyMatch: 'up' })).toContain('in its first 65536 bytes');
     expect(sent.bytes).toBeLessThan(16_000_000); // allows for OS socket buffers
   });
 
   it('does not wait for the body when `bodyMatch` is not set', async () => {
-    expect(await checked(endless({ bytes: 0 }))).toBeUndefined();
+    expect(await runCheck(endless({ bytes: 0 }))).toBeUndefined();
   });
 
   it('fails if the body is truncated', async () => {
     const answer: RequestListener = (_, response) => {
       response.write('u', () => response.socket!.destroy());
     };
-    expect(await checked(answer, { bodyMatch: 'u' })).toBe('NODE did not answer GET /: aborted');
+    expect(await runCheck(answer, { bodyMatch: 'u' })).toBe('NODE did not answer GET /: aborted');
   });
 });
 
 describe('httpCheck', () => {
   it('fails when the connection is refused', async () => {
     const node = `127.0.0.1:${await freePort()}`;
-    const error = await failure(httpCheck({ path: '/x' })(node, patient));
+    const error = await rejectionOf(httpCheck({ path: '/x' })(node, neverAborted));
     expect(error).toBeInstanceOf(HealthCheckError);
     expect(error).toMatchObject({ cause: { code: 'ECONNREFUSED' } });
     expect((error as Error).message).toContain(`${node} did not answer GET /x: connect ECONNREFUSED`);
@@ -190,18 +192,18 @@ describe('httpCheck', () => {
     ['does not speak HTTP', 'SSH-2.0-OpenSSH_9.6\r\n'],
   ])('fails when the server %s', async (_, greeting) => {
     const server = await SmallServer.tcp((socket) => socket.end(greeting));
-    expect(await failure(httpCheck()(server.node, patient))).toBeInstanceOf(HealthCheckError);
+    expect(await rejectionOf(httpCheck()(server.node, neverAborted))).toBeInstanceOf(HealthCheckError);
     await server.idle();
   });
 
   it('fails if the node name is not an address', async () => {
-    expect(await failure(httpCheck()('a', patient))).toBeInstanceOf(InvalidOptionError);
+    expect(await rejectionOf(httpCheck()('a', neverAborted))).toBeInstanceOf(InvalidOptionError);
   });
 
   it('rejects without connecting if the signal is already aborted', async () => {
     const server = await SmallServer.http(() => {});
     const reason = new Error('enough');
-    expect(await failure(httpCheck()(server.node, { signal: AbortSignal.abort(reason) }))).toBe(reason);
+    expect(await rejectionOf(httpCheck()(server.node, { signal: AbortSignal.abort(reason) }))).toBe(reason);
     expect(server.accepted).toBe(0);
   });
 
@@ -215,8 +217,8 @@ describe('httpCheck', () => {
     });
     const controller = new AbortController();
     const reason = new Error('enough');
-    const failed = failure(httpCheck(options)(server.node, { signal: controller.signal }));
-    await httpCheck({ path: '/other' })(server.node, patient); // gives the first response time to arrive
+    const failed = rejectionOf(httpCheck(options)(server.node, { signal: controller.signal }));
+    await httpCheck({ path: '/other' })(server.node, neverAborted); // gives the first response time to arrive
     controller.abort(reason);
     expect(await failed).toBe(reason);
     await server.idle();
@@ -225,7 +227,7 @@ describe('httpCheck', () => {
   it('removes its abort listeners', async () => {
     const server = await SmallServer.http(withBody('up'));
     const { signal } = new AbortController();
-    for (const bodyMatch of ['up', 'down']) await failure(httpCheck({ bodyMatch })(server.node, { signal }));
+    for (const bodyMatch of ['up', 'down']) await rejectionOf(httpCheck({ bodyMatch })(server.node, { signal }));
     // Bounded by the test runner's timeout.
     while (getEventListeners(signal, 'abort').length > 0) await new Promise((resolve) => setImmediate(resolve));
   });
@@ -235,11 +237,11 @@ describe('httpCheck', () => {
     const { cert, key, ca } = await authority.issue('node.example');
     const server = await SmallServer.https({ cert, key }, withStatus(200));
     const trusting = httpCheck({ tls: { ca, servername: 'node.example' } });
-    expect(await failure(trusting(server.node, patient))).toBeUndefined();
-    const other = await failure(httpCheck({ tls: { ca, servername: 'other.example' } })(server.node, patient));
+    expect(await rejectionOf(trusting(server.node, neverAborted))).toBeUndefined();
+    const other = await rejectionOf(httpCheck({ tls: { ca, servername: 'other.example' } })(server.node, neverAborted));
     expect(other).toMatchObject({ cause: { code: 'ERR_TLS_CERT_ALTNAME_INVALID' } });
-    expect(await failure(httpCheck({ tls: {} })(server.node, patient))).toBeInstanceOf(HealthCheckError);
-    expect(await failure(httpCheck()(server.node, patient))).toBeInstanceOf(HealthCheckError);
+    expect(await rejectionOf(httpCheck({ tls: {} })(server.node, neverAborted))).toBeInstanceOf(HealthCheckError);
+    expect(await rejectionOf(httpCheck()(server.node, neverAborted))).toBeInstanceOf(HealthCheckError);
     await server.idle();
   });
 
@@ -274,7 +276,7 @@ describe('httpCheck', () => {
 
   it('reports the error for each address of a host name', async () => {
     const port = await freePort();
-    const error = await failure(httpCheck()(`${nameWithTwoAddresses()}:${port}`, patient));
+    const error = await rejectionOf(httpCheck()(`${nameWithTwoAddresses()}:${port}`, neverAborted));
     expect((error as Error).message).toMatch(
       / did not answer GET \/: connect E\w+ ::1:\d+.*; connect ECONNREFUSED 127/,
     );
@@ -282,7 +284,7 @@ describe('httpCheck', () => {
 
   it('accepts a RegExp from another realm', async () => {
     const bodyMatch = runInNewContext('/w.ll/') as RegExp;
-    expect(await checked(withBody('well'), { bodyMatch })).toBeUndefined();
+    expect(await runCheck(withBody('well'), { bodyMatch })).toBeUndefined();
   });
 
   it('rejects `bodyMatch` with the HEAD method', () => {

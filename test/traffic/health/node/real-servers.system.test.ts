@@ -3,14 +3,14 @@ import { expect, it, onTestFinished } from 'vitest';
 import { isQuorateError } from 'quorate/core';
 import { HealthChecks, type HealthChecksOptions } from 'quorate/health';
 import { httpCheck, tcpCheck } from 'quorate/health/node';
-import { endsByItself } from '../../../io/transport/ends-by-itself.js';
+import { expectExit } from '../../../io/transport/expect-exit.js';
 import { SmallServer } from './small-server.js';
 
 /** The timeout is long enough for slow machines. Only the test of a hanging server shortens it. */
 const QUICK = { intervalMs: 10, timeoutMs: 15_000, firstCheckWithinMs: 10 };
 
 /** Runs health checks in real time, and lets a test wait for their results. */
-class Watch {
+class HealthWatcher {
   readonly changes: string[] = [];
   readonly checks: HealthChecks;
   #wake: (() => void) | undefined;
@@ -53,9 +53,9 @@ class Watch {
 }
 
 /** How a server responds to a health check. */
-type Mood = (response: ServerResponse) => void;
+type Behaviour = (response: ServerResponse) => void;
 
-const moods = {
+const behaviours = {
   well: (response) => response.end('up'),
   failing: (response) => response.writeHead(500).end('up'),
   hanging: () => {},
@@ -67,11 +67,11 @@ const moods = {
     response.on('drain', more);
     more();
   },
-} satisfies Record<string, Mood>;
+} satisfies Record<string, Behaviour>;
 
 /** Starts a server whose behaviour the test can switch through `state.mood`. */
-async function moody(): Promise<{ server: SmallServer; state: { mood: Mood } }> {
-  const state: { mood: Mood } = { mood: moods.well };
+async function startSwitchableServer(): Promise<{ server: SmallServer; state: { mood: Behaviour } }> {
+  const state: { mood: Behaviour } = { mood: behaviours.well };
   const answer: RequestListener = (_, response) => state.mood(response);
   return { server: await SmallServer.http(answer), state };
 }
@@ -82,16 +82,16 @@ it.each([
   ['returns the wrong body', 'strange', 'health-check-failed', '"starting"'],
   ['sends an endless body', 'endless', 'health-check-failed', 'in its first 65536 bytes'],
 ] as const)('marks a server unhealthy while it %s, and healthy after it recovers', async (_, mood, code, message) => {
-  const { server, state } = await moody();
-  const watch = new Watch(mood === 'hanging' ? { timeoutMs: 200 } : {});
+  const { server, state } = await startSwitchableServer();
+  const watch = new HealthWatcher(mood === 'hanging' ? { timeoutMs: 200 } : {});
   watch.checks.add(server.node);
   await watch.results(3);
   expect(watch.changes).toEqual([]);
-  state.mood = moods[mood];
+  state.mood = behaviours[mood];
   await watch.until(server.node, false);
   expect(isQuorateError(watch.error(server.node), code)).toBe(true);
   expect((watch.error(server.node) as Error).message).toContain(message);
-  state.mood = moods.well;
+  state.mood = behaviours.well;
   await watch.until(server.node, true);
   await watch.checks.close();
   await server.idle();
@@ -102,8 +102,8 @@ it.each([
   ['HTTP', httpCheck({ bodyMatch: 'up' })],
   ['TCP', tcpCheck()],
 ])('the %s check detects a dead server, and its restart on the same port', async (_, check) => {
-  const { server } = await moody();
-  const watch = new Watch({ check });
+  const { server } = await startSwitchableServer();
+  const watch = new HealthWatcher({ check });
   watch.checks.add(server.node);
   await watch.results(3);
   await server.die();
@@ -115,29 +115,29 @@ it.each([
 });
 
 it('a server that flaps below the threshold stays healthy', async () => {
-  const { server, state } = await moody();
+  const { server, state } = await startSwitchableServer();
   let checks = 0;
-  state.mood = (response) => (checks++ % 3 === 2 ? moods.well : moods.failing)(response);
-  const watch = new Watch();
+  state.mood = (response) => (checks++ % 3 === 2 ? behaviours.well : behaviours.failing)(response);
+  const watch = new HealthWatcher();
   watch.checks.add(server.node);
   await watch.results(20);
   expect(watch.changes).toEqual([]);
 });
 
 it('a hanging server passes the TCP check, since its kernel still accepts connections', async () => {
-  const { server, state } = await moody();
-  state.mood = moods.hanging;
-  const watch = new Watch({ check: tcpCheck() });
+  const { server, state } = await startSwitchableServer();
+  state.mood = behaviours.hanging;
+  const watch = new HealthWatcher({ check: tcpCheck() });
   watch.checks.add(server.node);
   await watch.results(5);
   expect(watch.checks.isHealthy(server.node)).toBe(true);
 });
 
 it('marks only the failing servers as unhealthy among many', async () => {
-  const servers = await Promise.all(Array.from({ length: 20 }, () => moody()));
-  const watch = new Watch({ maxConcurrent: 4 });
+  const servers = await Promise.all(Array.from({ length: 20 }, () => startSwitchableServer()));
+  const watch = new HealthWatcher({ maxConcurrent: 4 });
   for (const { server } of servers) watch.checks.add(server.node);
-  for (const { state } of servers.slice(0, 10)) state.mood = moods.failing;
+  for (const { state } of servers.slice(0, 10)) state.mood = behaviours.failing;
   for (const { server } of servers.slice(0, 10)) await watch.until(server.node, false);
   expect(servers.map(({ server }) => watch.checks.isHealthy(server.node))).toEqual(servers.map((_, i) => i >= 10));
   await watch.checks.close();
@@ -145,9 +145,9 @@ it('marks only the failing servers as unhealthy among many', async () => {
 });
 
 it('close() closes the connections of in-flight checks', async () => {
-  const { server, state } = await moody();
+  const { server, state } = await startSwitchableServer();
   const asked = new Promise<void>((resolve) => (state.mood = () => resolve()));
-  const watch = new Watch({ timeoutMs: 60_000 });
+  const watch = new HealthWatcher({ timeoutMs: 60_000 });
   watch.checks.add(server.node);
   await asked;
   await watch.checks.close();
@@ -156,7 +156,7 @@ it('close() closes the connections of in-flight checks', async () => {
 });
 
 it('neither scheduled checks nor checks aborted by close() keep the process alive', async () => {
-  await endsByItself(`
+  await expectExit(`
     import { createServer } from 'node:net';
     import { once } from 'node:events';
     import { HealthChecks } from './src/entries/health.ts';

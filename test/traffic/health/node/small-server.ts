@@ -8,28 +8,28 @@ import { onTestFinished } from 'vitest';
 export class SmallServer {
   /** How many connections were accepted. */
   accepted = 0;
-  readonly #make: () => TcpServer;
+  readonly #createServer: () => TcpServer;
   #server: TcpServer | undefined;
   readonly #sockets = new Set<Socket>();
   #port = 0;
 
   private constructor(make: () => TcpServer) {
-    this.#make = make;
+    this.#createServer = make;
   }
 
   static async tcp(connection: (socket: Socket) => void = () => {}): Promise<SmallServer> {
-    return await SmallServer.#started(() => createTcpServer(connection));
+    return await SmallServer.#launch(() => createTcpServer(connection));
   }
 
   static async http(answer: RequestListener): Promise<SmallServer> {
-    return await SmallServer.#started(() => createServer(answer));
+    return await SmallServer.#launch(() => createServer(answer));
   }
 
   static async https(identity: { cert: string; key: string }, answer: RequestListener): Promise<SmallServer> {
-    return await SmallServer.#started(() => createSecureServer(identity, answer));
+    return await SmallServer.#launch(() => createSecureServer(identity, answer));
   }
 
-  static async #started(make: () => TcpServer): Promise<SmallServer> {
+  static async #launch(make: () => TcpServer): Promise<SmallServer> {
     const server = new SmallServer(make);
     await server.start();
     onTestFinished(() => server.die());
@@ -47,7 +47,7 @@ export class SmallServer {
   }
 
   async start(): Promise<void> {
-    const server = (this.#server = this.#make());
+    const server = (this.#server = this.#createServer());
     server.on('connection', (socket: Socket) => {
       this.accepted++;
       this.#sockets.add(socket);
@@ -90,4 +90,4 @@ export async function freePort(): Promise<number> {
 }
 
 /** Check options with a signal that never aborts. */
-export const patient = { signal: new AbortController().signal };
+export const neverAborted = { signal: new AbortController().signal };

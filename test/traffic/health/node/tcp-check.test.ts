@@ -2,19 +2,19 @@ import { getEventListeners } from 'node:events';
 import { expect, it } from 'vitest';
 import { InvalidOptionError } from 'quorate/core';
 import { HealthCheckError, tcpCheck } from 'quorate/health/node';
-import { freePort, patient, SmallServer } from './small-server.js';
+import { freePort, neverAborted, SmallServer } from './small-server.js';
 import { nameWithTwoAddresses } from './two-addresses.js';
 
 it('tcpCheck passes when a connection is accepted, and closes the connection', async () => {
   const server = await SmallServer.tcp();
-  await tcpCheck()(server.node, patient);
+  await tcpCheck()(server.node, neverAborted);
   await server.idle();
   expect(server.accepted).toBe(1);
 });
 
 it('tcpCheck fails with a HealthCheckError when the connection is refused', async () => {
   const node = `127.0.0.1:${await freePort()}`;
-  const error = await failure(tcpCheck()(node, patient));
+  const error = await rejectionOf(tcpCheck()(node, neverAborted));
   expect(error).toBeInstanceOf(HealthCheckError);
   expect(error).toMatchObject({ code: 'health-check-failed', outcome: 'failed', cause: { code: 'ECONNREFUSED' } });
   expect((error as Error).message).toMatch(`cannot connect to ${node}: `);
@@ -22,7 +22,7 @@ it('tcpCheck fails with a HealthCheckError when the connection is refused', asyn
 
 it('tcpCheck reports the error for each address of a host name', async () => {
   const port = await freePort();
-  const error = await failure(tcpCheck()(`${nameWithTwoAddresses()}:${port}`, patient));
+  const error = await rejectionOf(tcpCheck()(`${nameWithTwoAddresses()}:${port}`, neverAborted));
   expect((error as Error).message).toMatch(
     /cannot connect to both.test:\d+: connect E\w+ ::1:\d+.*; connect ECONNREFUSED 127/,
   );
@@ -32,7 +32,7 @@ it('tcpCheck removes its abort listeners', async () => {
   const server = await SmallServer.tcp();
   const { signal } = new AbortController();
   for (let i = 0; i < 3; i++) await tcpCheck()(server.node, { signal });
-  await failure(tcpCheck()(`127.0.0.1:${await freePort()}`, { signal }));
+  await rejectionOf(tcpCheck()(`127.0.0.1:${await freePort()}`, { signal }));
   // Bounded by the test runner's timeout.
   while (getEventListeners(signal, 'abort').length > 0) await new Promise((resolve) => setImmediate(resolve));
 });
@@ -42,7 +42,7 @@ it('tcpCheck connects to the host and port returned by `address`', async () => {
   const [host, port] = server.node.split(':');
   await tcpCheck({ address: (node) => ({ host: node === 'a' ? host! : 'nowhere.invalid', port: Number(port) }) })(
     'a',
-    patient,
+    neverAborted,
   );
   expect(server.accepted).toBe(1);
 });
@@ -50,15 +50,15 @@ it('tcpCheck connects to the host and port returned by `address`', async () => {
 it.each(['a', '127.0.0.1', '127.0.0.1:0', '127.0.0.1:65536', '::1:80', 'http://127.0.0.1:80'])(
   'tcpCheck rejects the invalid address %s',
   async (node) => {
-    expect(await failure(tcpCheck()(node, patient))).toBeInstanceOf(InvalidOptionError);
+    expect(await rejectionOf(tcpCheck()(node, neverAborted))).toBeInstanceOf(InvalidOptionError);
   },
 );
 
 it('tcpCheck opens no connection if the signal is already aborted', async () => {
   const server = await SmallServer.tcp();
   const reason = new Error('enough');
-  expect(await failure(tcpCheck()(server.node, { signal: AbortSignal.abort(reason) }))).toBe(reason);
-  await tcpCheck()(server.node, patient);
+  expect(await rejectionOf(tcpCheck()(server.node, { signal: AbortSignal.abort(reason) }))).toBe(reason);
+  await tcpCheck()(server.node, neverAborted);
   expect(server.accepted).toBe(1);
 });
 
@@ -66,13 +66,13 @@ it('tcpCheck rejects with the abort reason when aborted while connecting', async
   const server = await SmallServer.tcp();
   const controller = new AbortController();
   const reason = new Error('enough');
-  const failed = failure(tcpCheck()(server.node, { signal: controller.signal }));
+  const failed = rejectionOf(tcpCheck()(server.node, { signal: controller.signal }));
   controller.abort(reason);
   expect(await failed).toBe(reason);
   await server.idle();
 });
 
-async function failure(check: unknown): Promise<unknown> {
+async function rejectionOf(check: unknown): Promise<unknown> {
   return await Promise.resolve(check).then(
     () => expect.fail('it passed'),
     (error: unknown) => error,

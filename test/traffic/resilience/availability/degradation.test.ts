@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { Degradation } from 'quorate/resilience';
 import { VirtualClock } from 'quorate/testing';
 
-function make(): { clock: VirtualClock; degradation: Degradation; levels: number[] } {
+function setUp(): { clock: VirtualClock; degradation: Degradation; levels: number[] } {
   const clock = new VirtualClock();
   const levels: number[] = [];
   const degradation = new Degradation({
@@ -16,7 +16,7 @@ function make(): { clock: VirtualClock; degradation: Degradation; levels: number
 
 describe('Degradation', () => {
   it('raises the level immediately under load, and lowers it one step per `calmMs`', () => {
-    const { clock, degradation, levels } = make();
+    const { clock, degradation, levels } = setUp();
     for (const load of [0.5, 0.95, 0.1, 0.8, 0.1]) degradation.report(load);
     expect(degradation.status()).toEqual({ level: 2, isFixed: false, off: ['recommendations', 'search'] });
     for (let second = 0; second < 25; second++) {
@@ -27,7 +27,7 @@ describe('Degradation', () => {
   });
 
   it('waits a full `calmMs` again before lowering the level a second time', () => {
-    const { clock, degradation } = make();
+    const { clock, degradation } = setUp();
     degradation.report(0.95);
     const levels = [0, 10_000, 9999, 1].map((ms) => {
       clock.advance(ms);
@@ -38,7 +38,7 @@ describe('Degradation', () => {
   });
 
   it('does not lower the level while load spikes keep recurring', () => {
-    const { clock, degradation, levels } = make();
+    const { clock, degradation, levels } = setUp();
     for (let second = 0; second < 100; second++) {
       degradation.report(second % 5 === 0 ? 0.75 : 0.1);
       clock.advance(1000);
@@ -47,7 +47,7 @@ describe('Degradation', () => {
   });
 
   it('runs enabled features, and uses the fallback or rejects for disabled features', async () => {
-    const { degradation } = make();
+    const { degradation } = setUp();
     const [first, second] = [{ key: 'recommendations' }, { key: 'search' }];
     expect(await degradation.run(() => [1], first)).toEqual([1]);
     degradation.setLevel(2);
@@ -59,7 +59,7 @@ describe('Degradation', () => {
   });
 
   it('lets setFeature() override the level, and setLevel() override the load', () => {
-    const { degradation } = make();
+    const { degradation } = setUp();
     degradation.setFeature('search', false);
     degradation.setLevel(1);
     degradation.report(1);
@@ -73,7 +73,7 @@ describe('Degradation', () => {
   });
 
   it('rejects invalid options and unknown features', async () => {
-    const { degradation } = make();
+    const { degradation } = setUp();
     expect(() => new Degradation({ levels: [0.9, 0.7], features: {} })).toThrow('levels[1] is 0.7');
     expect(() => new Degradation({ levels: [1], features: { a: { offFrom: 2 } } })).toThrow('offFrom of a is 2');
     expect(() => degradation.report(NaN)).toThrow('load is NaN');
@@ -82,7 +82,7 @@ describe('Degradation', () => {
 });
 
 it('setLevel() resets the `calmMs` timer', () => {
-  const { clock, degradation } = make();
+  const { clock, degradation } = setUp();
   for (const load of [0.95, 0.1]) degradation.report(load);
   degradation.setLevel(2);
   clock.advance(10_000);

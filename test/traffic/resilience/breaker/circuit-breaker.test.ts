@@ -6,7 +6,7 @@ import { VirtualClock } from 'quorate/testing';
 import { uncaughtDuring } from '../../../replication/raft/node-cluster.js';
 import { NaiveBreaker } from './naive-breaker.js';
 
-function make(options: CircuitBreakerOptions = {}): { clock: VirtualClock; breaker: CircuitBreaker } {
+function setUp(options: CircuitBreakerOptions = {}): { clock: VirtualClock; breaker: CircuitBreaker } {
   const clock = new VirtualClock();
   return { clock, breaker: new CircuitBreaker({ minCalls: 2, openMs: 1000, random: () => 0, clock, ...options }) };
 }
@@ -38,7 +38,7 @@ describe('CircuitBreaker', () => {
     fc.assert(
       fc.property(settings, steps, (drawn, all) => {
         const options = { ...drawn, ...window, openMs: 50, maxOpenMs: 1e9, probeTimeoutMs: 60 };
-        const { clock, breaker } = make(options);
+        const { clock, breaker } = setUp(options);
         const twin = new NaiveBreaker(options);
         const open: (readonly [number, NonNullable<ReturnType<NaiveBreaker['enter']>>])[] = [];
         for (const { pause, begin, which, result } of all) {
@@ -62,12 +62,12 @@ describe('CircuitBreaker', () => {
     const onStateChange = (): never => {
       throw new Error('listener');
     };
-    const { breaker } = make({ onStateChange });
+    const { breaker } = setUp({ onStateChange });
     expect(await uncaughtDuring(() => failTwice(breaker))).toMatchObject([{ message: 'listener' }]);
   });
 
   it('rejects with `retryAfterMs` while open, and closes after one successful probe', async () => {
-    const { clock, breaker } = make();
+    const { clock, breaker } = setUp();
     await failTwice(breaker);
     clock.advance(400);
     await expect(breaker.run(() => 1)).rejects.toMatchObject({
@@ -88,7 +88,7 @@ describe('CircuitBreaker', () => {
   });
 
   it('doubles the open time after each failed probe, minus up to 20 % jitter', async () => {
-    const { clock, breaker } = make({ maxOpenMs: 3000, random: () => 0.5 });
+    const { clock, breaker } = setUp({ maxOpenMs: 3000, random: () => 0.5 });
     await failTwice(breaker);
     for (const ms of [900, 1800, 2700, 2700]) {
       expect(breaker.status().retryAfterMs).toBeCloseTo(ms);
@@ -98,13 +98,13 @@ describe('CircuitBreaker', () => {
   });
 
   it('counts calls slower than `slowCallMs` as failures', async () => {
-    const { clock, breaker } = make({ slowCallMs: 100 });
+    const { clock, breaker } = setUp({ slowCallMs: 100 });
     for (let i = 0; i < 2; i++) await breaker.run(() => clock.advance(101));
     expect(breaker.status().state).toBe('open');
   });
 
   it('counts tasks that throw before they return a promise', async () => {
-    const { breaker } = make();
+    const { breaker } = setUp();
     const task = (): never => {
       throw new Error('no');
     };
@@ -117,7 +117,7 @@ describe('CircuitBreaker', () => {
       if ((error as Error).message === 'no') return 'failed';
       throw new Error('what is this?');
     };
-    const { clock, breaker } = make({ judge });
+    const { clock, breaker } = setUp({ judge });
     await failTwice(breaker);
     clock.advance(1000);
     await expect(breaker.run(() => Promise.reject(new Error('odd')))).rejects.toThrow('what is this?');
@@ -126,7 +126,7 @@ describe('CircuitBreaker', () => {
 
   it('can be forced open or closed, and reports state changes', async () => {
     const states: string[] = [];
-    const { clock, breaker } = make({ onStateChange: (state) => states.push(state) });
+    const { clock, breaker } = setUp({ onStateChange: (state) => states.push(state) });
     breaker.force('open');
     clock.advance(1e9);
     await expect(breaker.run(() => 1)).rejects.toThrow('the circuit breaker is open');
@@ -140,7 +140,7 @@ describe('CircuitBreaker', () => {
   });
 
   it('opens at exactly 7 failures in 100 calls with a `failureRate` of 0.07', () => {
-    const { breaker } = make({ windowCalls: 100, minCalls: 100, failureRate: 0.07 });
+    const { breaker } = setUp({ windowCalls: 100, minCalls: 100, failureRate: 0.07 });
     for (let i = 0; i < 100; i++) breaker.leave(breaker.enter(), i < 7 ? 'failed' : 'succeeded');
     expect(breaker.status().state).toBe('open');
   });
@@ -152,13 +152,13 @@ describe('CircuitBreaker', () => {
     [{ openMs: 100, maxOpenMs: 50 }, 'maxOpenMs is 50'],
     [{ judge: true }, 'judge is true'],
   ])('rejects the invalid options %o', (options, message) => {
-    expect(() => make(options as CircuitBreakerOptions)).toThrow(message);
+    expect(() => setUp(options as CircuitBreakerOptions)).toThrow(message);
   });
 });
 
 describe('which results a breaker counts', () => {
   it('reopens when a probe hangs for `probeTimeoutMs`', async () => {
-    const { clock, breaker } = make({ probeTimeoutMs: 500 });
+    const { clock, breaker } = setUp({ probeTimeoutMs: 500 });
     await failTwice(breaker);
     clock.advance(1000);
     void breaker.run(() => new Promise(() => {}));
@@ -172,7 +172,7 @@ describe('which results a breaker counts', () => {
   });
 
   it('admits another probe after a probe is rejected by an inner limit', async () => {
-    const { clock, breaker } = make();
+    const { clock, breaker } = setUp();
     await failTwice(breaker);
     clock.advance(1000);
     await expect(breaker.run(() => Promise.reject(new OverloadedError('a limit', 1)))).rejects.toThrow('a limit');
@@ -183,7 +183,7 @@ describe('which results a breaker counts', () => {
 
   it('ignores the results of calls started before it opened', async () => {
     for (const result of ['succeeded', 'failed'] as const) {
-      const { clock, breaker } = make();
+      const { clock, breaker } = setUp();
       const old = breaker.enter();
       await failTwice(breaker);
       clock.advance(1000);
@@ -198,7 +198,7 @@ describe('which results a breaker counts', () => {
 
   it('ignores a probe that the caller aborts, but fails a probe that times out', async () => {
     const giveUp = async (reason: Error): Promise<string> => {
-      const { clock, breaker } = make();
+      const { clock, breaker } = setUp();
       await failTwice(breaker);
       clock.advance(1000);
       const controller = new AbortController();
@@ -215,7 +215,7 @@ describe('which results a breaker counts', () => {
   });
 
   it('does not count rejections by an inner bulkhead as failures', async () => {
-    const { breaker } = make();
+    const { breaker } = setUp();
     const bulkhead = new Bulkhead({ maxConcurrent: 1 });
     const call = (): Promise<unknown> => breaker.run(() => bulkhead.run(() => new Promise(() => {})));
     void call();
@@ -227,7 +227,7 @@ describe('which results a breaker counts', () => {
     'forgets failures after five minutes, with a clock that starts at %d',
     async (startMs) => {
       const clock = new VirtualClock(startMs);
-      const { breaker } = make({ minCalls: 3, clock });
+      const { breaker } = setUp({ minCalls: 3, clock });
       for (let i = 0; i < 2; i++) await expect(breaker.run(fail)).rejects.toThrow('no');
       clock.advance(300_000);
       await expect(breaker.run(fail)).rejects.toThrow('no');
@@ -237,7 +237,7 @@ describe('which results a breaker counts', () => {
 });
 
 it("force(null) resets a breaker's open time to `openMs`", async () => {
-  const { breaker } = make({ maxOpenMs: 60_000 });
+  const { breaker } = setUp({ maxOpenMs: 60_000 });
   await failTwice(breaker);
   breaker.force(null);
   await failTwice(breaker);
@@ -245,13 +245,13 @@ it("force(null) resets a breaker's open time to `openMs`", async () => {
 });
 
 it('honours an `openMs` above one minute, using the time passed to enter()', async () => {
-  const { breaker } = make({ openMs: 90_000 });
+  const { breaker } = setUp({ openMs: 90_000 });
   await failTwice(breaker);
   expect([89_999, 90_000].map((now) => breaker.enter(now) !== 0)).toEqual([false, true]);
 });
 
 it('keeps recorded failures when status() reads an earlier time', () => {
-  const { breaker } = make();
+  const { breaker } = setUp();
   breaker.leave(breaker.enter(), 'failed', 3000);
   expect(breaker.status().failures).toBe(1);
   breaker.leave(breaker.enter(), 'failed', 3000);

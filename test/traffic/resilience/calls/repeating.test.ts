@@ -14,7 +14,7 @@ import { VirtualClock } from 'quorate/testing';
 import { catchWarnings } from '../../../support/warnings.js';
 
 const targets = ['a', 'b', 'c'];
-const thrown = (status: number, headers = {}): Error =>
+const httpError = (status: number, headers = {}): Error =>
   Object.assign(new Error('no'), { response: { status, headers } });
 
 const RUNNERS = {
@@ -27,7 +27,7 @@ const RUNNERS = {
   },
 } satisfies Record<string, (task: () => Promise<unknown>, rules: RetryOptions) => Promise<unknown>>;
 
-async function attempts(runner: keyof typeof RUNNERS, error: Error, rules: RetryOptions): Promise<number> {
+async function countAttempts(runner: keyof typeof RUNNERS, error: Error, rules: RetryOptions): Promise<number> {
   const task = vi.fn(() => Promise.reject(error));
   await expect(RUNNERS[runner](task, rules)).rejects.toBe(error);
   return task.mock.calls.length;
@@ -35,13 +35,13 @@ async function attempts(runner: keyof typeof RUNNERS, error: Error, rules: Retry
 
 describe.each(['Retry', 'Failover'] as const)('an idempotent %s', (runner) => {
   it.each([401, 403, 404, 409, 412, 429, 501])('retries after an error with status %d', async (status) => {
-    expect(await attempts(runner, thrown(status), { idempotent: true })).toBe(3);
+    expect(await countAttempts(runner, httpError(status), { idempotent: true })).toBe(3);
   });
 
   it.each([400, 413, 414, 415, 422])(
     'does not retry after an error with status %d, which means invalid input',
     async (status) => {
-      expect(await attempts(runner, thrown(status), { idempotent: true })).toBe(1);
+      expect(await countAttempts(runner, httpError(status), { idempotent: true })).toBe(1);
     },
   );
 });
@@ -56,7 +56,7 @@ describe.each(['Retry', 'Failover'] as const)('%s after a 504, thrown or returne
     const task = vi.fn(() => Promise.resolve(new Response(null, { status: 504 })));
     expect(await RUNNERS[runner](task, rules)).toHaveProperty('status', 504);
     expect(task).toHaveBeenCalledTimes(expected);
-    expect(await attempts(runner, thrown(504), rules)).toBe(expected);
+    expect(await countAttempts(runner, httpError(504), rules)).toBe(expected);
   });
 });
 
@@ -71,19 +71,19 @@ describe.each([
     'retries a %s error only when the callback allows it',
     async (code) => {
       const error = new RequestError(code, 'no');
-      expect(await attempts(runner, error, {})).toBe(1);
-      expect(await attempts(runner, error, { [rule]: () => true })).toBe(3);
+      expect(await countAttempts(runner, error, {})).toBe(1);
+      expect(await countAttempts(runner, error, { [rule]: () => true })).toBe(3);
     },
   );
 
   it.each(['invalid-option', 'not-encodable'])('never retries the error %s', async (code) => {
-    expect(await attempts(runner, new RequestError(code, 'no'), { [rule]: () => true })).toBe(1);
+    expect(await countAttempts(runner, new RequestError(code, 'no'), { [rule]: () => true })).toBe(1);
   });
 });
 
 it.each([
-  [thrown(503, { 'retry-after': '1' }), [0, 1000, 2000]],
-  [thrown(503, { 'retry-after': '3' }), [0, 2000, 4000]],
+  [httpError(503, { 'retry-after': '1' }), [0, 1000, 2000]],
+  [httpError(503, { 'retry-after': '3' }), [0, 2000, 4000]],
   [new RequestError('rate-limited', 'no', { retryAfterMs: 60_000 }), [0, 2000, 4000]],
 ])("Retry honours an error's Retry-After delay, capped at maxBackoffMs: %#", async (error, expected) => {
   catchWarnings();

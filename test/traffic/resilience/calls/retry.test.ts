@@ -129,9 +129,9 @@ it('backOff waits for its fixed time when the random part is 0', async () => {
 });
 
 it('passes the error, attempt number and backoff to `onRetry`', async () => {
-  const [error, told] = [new OverloadedError('it', 1), [] as unknown[]];
-  await attempts([error, error, error], { onRetry: (...retry) => told.push(...retry) });
-  expect(told).toEqual([error, 1, 75, error, 2, 150]);
+  const [error, calls] = [new OverloadedError('it', 1), [] as unknown[]];
+  await attempts([error, error, error], { onRetry: (...retry) => calls.push(...retry) });
+  expect(calls).toEqual([error, 1, 75, error, 2, 150]);
 });
 
 it('retries until the budget refuses with maxAttempts: Infinity, and counts the refusal', async () => {

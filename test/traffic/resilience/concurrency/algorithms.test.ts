@@ -5,14 +5,14 @@ import { nextLimit } from '../../../../src/traffic/resilience/concurrency/algori
 const busy = { inFlight: 1000, dropped: false };
 
 /** The latency of a server that handles `capacity` concurrent calls in 10 ms each, and queues the rest. */
-function timeOf(calls: number, capacity: number): number {
+function latencyOf(calls: number, capacity: number): number {
   return 10 * Math.max(1, calls / capacity);
 }
 
 function settle(algorithm: ConcurrencyAlgorithm, capacity: number, windows: number): number[] {
   return Array.from({ length: windows }, () => {
     const inFlight = Math.floor(algorithm.limit);
-    algorithm.update({ rttMs: timeOf(inFlight, capacity), inFlight, dropped: false });
+    algorithm.update({ rttMs: latencyOf(inFlight, capacity), inFlight, dropped: false });
     return algorithm.limit;
   });
 }
@@ -33,10 +33,10 @@ describe('vegas', () => {
 
   it("converges to the server's capacity, and adapts when the capacity drops", () => {
     const algorithm = vegas({ random: () => 0 });
-    const usual = (limits: readonly number[]): number => limits.slice(-100).sort((a, b) => a - b)[50]!;
-    expect(usual(settle(algorithm, 100, 400))).toBeGreaterThan(95);
+    const recentMedian = (limits: readonly number[]): number => limits.slice(-100).sort((a, b) => a - b)[50]!;
+    expect(recentMedian(settle(algorithm, 100, 400))).toBeGreaterThan(95);
     expect(algorithm.limit).toBeLessThan(120);
-    expect(usual(settle(algorithm, 30, 3000))).toBeLessThan(40);
+    expect(recentMedian(settle(algorithm, 30, 3000))).toBeLessThan(40);
   });
 
   it('does not let its minimum RTT drift upward from its own queueing', () => {

@@ -4,7 +4,7 @@ import { DividedRateLimiter } from 'quorate/resilience';
 import { VirtualTime } from '../../../support/virtual-time.js';
 
 /** Calls each member once per millisecond for `seconds`, and returns the total number of allowed calls. */
-function passed(members: readonly DividedRateLimiter[], seconds: number, from = 0): number {
+function countAllowed(members: readonly DividedRateLimiter[], seconds: number, from = 0): number {
   let count = 0;
   for (let now = from; now < from + 1000 * seconds; now++)
     for (const one of members) if (one.allow('', 1, now)) count++;
@@ -17,16 +17,16 @@ const make = (members: number, burst = 20): DividedRateLimiter =>
 describe('DividedRateLimiter', () => {
   it.each([1, 3, 7, 20])('%d members together allow the limit', (count) => {
     const members = Array.from({ length: count }, () => make(count));
-    const all = passed(members, 10);
+    const all = countAllowed(members, 10);
     expect(all).toBeGreaterThanOrEqual(1000);
     expect(all).toBeLessThanOrEqual(1000 + 20);
   });
 
   it('overshoots the limit in proportion to unknown members, until setMembers() is called', () => {
     const members = Array.from({ length: 4 }, () => make(3));
-    expect(passed(members, 30) / 3000).toBeCloseTo(4 / 3, 1);
+    expect(countAllowed(members, 30) / 3000).toBeCloseTo(4 / 3, 1);
     for (const one of members) one.setMembers(4);
-    expect(passed(members, 30, 30_000) / 3000).toBeCloseTo(1, 1);
+    expect(countAllowed(members, 30, 30_000) / 3000).toBeCloseTo(1, 1);
   });
 
   it("admits batches larger than a member's share, while keeping the overall rate", () => {

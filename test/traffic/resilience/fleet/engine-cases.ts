@@ -1,25 +1,25 @@
 import { expect, it } from 'vitest';
 import { SqlRateLimiter, type SharedRateLimiter, type SharedRateLimiterOptions } from 'quorate/resilience';
 import { Database, mysqlDatabase, postgresDatabase, sqliteDatabase } from 'quorate/sql';
-import type { DatabasesHere } from '../../../services/transaction/databases.js';
+import type { DatabaseFixture } from '../../../services/transaction/databases.js';
 import { until } from '../../../support/until.js';
 
 /** With these options an outage fails the test, and the timeout is too long for a slow machine to cause one. */
 export const RULE = { limit: 10, windowMs: 36_000_000, timeoutMs: 60_000, whenAway: 'refuse' } as const;
 
 /** Creates a limiter with its own connections, as if on a separate server. */
-type Make = (options: Partial<SharedRateLimiterOptions>) => SharedRateLimiter;
+type LimiterFactory = (options: Partial<SharedRateLimiterOptions>) => SharedRateLimiter;
 
 export const times = <T>(length: number, make: (i: number) => T): T[] => Array.from({ length }, (_, i) => make(i));
-export const passed = async (calls: Promise<boolean>[]): Promise<number> =>
+export const countAllowed = async (calls: Promise<boolean>[]): Promise<number> =>
   (await Promise.all(calls)).filter(Boolean).length;
 
 /** Shared rate limiter tests for every engine. */
-export function sharesLimits(make: Make): void {
+export function sharedLimitCases(make: LimiterFactory): void {
   it('enforces the exact limit for a burst across newly started members', async () => {
     const members = times(3, () => make({ name: 'burst', limit: 70 }));
-    expect(await passed(times(1000, (i) => members[i % 3]!.allow('ann')))).toBe(70);
-    expect(await passed(times(300, (i) => members[0]!.allow(`user ${i}`)))).toBe(300);
+    expect(await countAllowed(times(1000, (i) => members[i % 3]!.allow('ann')))).toBe(70);
+    expect(await countAllowed(times(300, (i) => members[0]!.allow(`user ${i}`)))).toBe(300);
   });
 
   it('enforces exact limits when members charge many keys in opposite orders', async () => {
@@ -27,7 +27,7 @@ export function sharesLimits(make: Make): void {
     const counts = members.map(async (member, m) => {
       let count = 0;
       for (let round = 0; round < 10; round++)
-        count += await passed(times(100, (i) => member.allow(`${m % 2 ? i : 99 - i}`)));
+        count += await countAllowed(times(100, (i) => member.allow(`${m % 2 ? i : 99 - i}`)));
       return count;
     });
     expect((await Promise.all(counts)).reduce((sum, count) => sum + count)).toBe(100 * 25);
@@ -87,10 +87,10 @@ export function sharesLimits(make: Make): void {
     await limiter.allow('ann', 10);
     expect(await limiter.allow('ann')).toBe(false);
     await limiter.refund('ann', 2);
-    expect(await passed(times(3, () => limiter.allow('ann')))).toBe(2);
+    expect(await countAllowed(times(3, () => limiter.allow('ann')))).toBe(2);
     await limiter.reset('ann');
     await limiter.refund('ann');
-    expect(await passed(times(20, () => other.allow('ann')))).toBe(10);
+    expect(await countAllowed(times(20, () => other.allow('ann')))).toBe(10);
   });
 
   it('keeps separate counts for limiters with different names or rules', async () => {
@@ -121,14 +121,14 @@ export function sharesLimits(make: Make): void {
     ];
     keys.push(`${long}a`, `${long}b`, ...times(20, (i) => 'y'.repeat(100 + i)));
     const limiter = make({ name: 'keys', limit: 1 });
-    expect(await passed(keys.map((key) => limiter.allow(key)))).toBe(keys.length);
-    expect(await passed(keys.map((key) => limiter.allow(key)))).toBe(0);
-    expect(await passed([limiter.allow('7'), limiter.allow(7 as never)])).toBe(1);
+    expect(await countAllowed(keys.map((key) => limiter.allow(key)))).toBe(keys.length);
+    expect(await countAllowed(keys.map((key) => limiter.allow(key)))).toBe(0);
+    expect(await countAllowed([limiter.allow('7'), limiter.allow(7 as never)])).toBe(1);
   });
 }
 
 /** Shared rate limiter tests for every SQL database. */
-export function sharesLimitsInSql(here: DatabasesHere): void {
+export function sqlLimitCases(here: DatabaseFixture): void {
   const sql = (text: string) => here.database.connection((query) => query(text));
   const rowsIn = async (table: string) => Number((await sql(`SELECT count(*) AS n FROM ${table}`))[0]!['n']);
 
@@ -138,7 +138,7 @@ export function sharesLimitsInSql(here: DatabasesHere): void {
     mysqlDatabase: (pool) => mysqlDatabase(pool, { maxRetries: 0 }),
     sqliteDatabase,
   };
-  sharesLimits((more) => new SqlRateLimiter({ ...RULE, database: here.open(drivers), ...more }));
+  sharedLimitCases((more) => new SqlRateLimiter({ ...RULE, database: here.open(drivers), ...more }));
 
   it('works on a table created from `schema`, and recreates the table if it is dropped', async () => {
     const limiter = new SqlRateLimiter({ ...RULE, database: here.database, table: 'migrated' });
@@ -174,14 +174,14 @@ export function sharesLimitsInSql(here: DatabasesHere): void {
     isDown = true;
     for (let i = 0; i < 5; i++) expect(await limiter.allow('ann')).toBe(i < 2);
     isDown = false;
-    expect(await passed(times(10, () => limiter.allow('ann')))).toBe(3);
+    expect(await countAllowed(times(10, () => limiter.allow('ann')))).toBe(3);
     expect([errors, limiter.status().isAway]).toMatchObject([[{ code: 'database-unavailable' }], false]);
   });
 
   it('keeps live counts when it sweeps the expired rows between them', async () => {
     const make = () => new SqlRateLimiter({ ...RULE, database: here.database, table: 'mixed' });
     const first = make();
-    await passed([...'abcde'].map((key, i) => first.allow(key, i + 1)));
+    await countAllowed([...'abcde'].map((key, i) => first.allow(key, i + 1)));
     await sql("UPDATE mixed SET full_at = 1 WHERE id LIKE '%:b' OR id LIKE '%:e'");
     await make().allow('a');
     expect(await rowsIn('mixed')).toBe(3);

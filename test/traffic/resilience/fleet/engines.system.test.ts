@@ -9,10 +9,10 @@ import { postgresUrl, startPgbouncer } from '../../../support/servers/postgres.j
 import { startRedis, startRedisCluster, type RedisServer } from '../../../support/servers/redis.js';
 import { onEachDatabase } from '../../../services/transaction/databases.js';
 import { until } from '../../../support/until.js';
-import { passed, RULE, sharesLimits, sharesLimitsInSql, times } from './engine-cases.js';
+import { countAllowed, RULE, sharedLimitCases, sqlLimitCases, times } from './engine-cases.js';
 
 /** Compatibility tests for the default Redis keys, which differ between versions. */
-function sharesDefaultKeys(connect: () => Redis | Cluster): void {
+function defaultKeyCases(connect: () => Redis | Cluster): void {
   const make = (more = {}) => new RedisRateLimiter({ ...RULE, redis: connect(), ...more });
 
   // Each set of options reproduces the keys and values that the older version writes.
@@ -42,7 +42,7 @@ function sharesDefaultKeys(connect: () => Redis | Cluster): void {
   );
 
   it('enforces the exact limit for concurrent unnamed limiters', async () => {
-    expect(await passed(times(15, () => make().allow('at once')))).toBe(10);
+    expect(await countAllowed(times(15, () => make().allow('at once')))).toBe(10);
   });
 }
 
@@ -56,10 +56,12 @@ describe.runIf(isInstalled('redis'))('RedisRateLimiter', () => {
     await server.stop();
   });
 
-  sharesLimits((more) => new RedisRateLimiter({ ...RULE, redis: open(), ...more }));
+  sharedLimitCases((more) => new RedisRateLimiter({ ...RULE, redis: open(), ...more }));
   describe('with a name', () =>
-    sharesLimits((more) => new RedisRateLimiter({ ...RULE, redis: open(), name: 'n', keyPrefix: 'named:', ...more })));
-  sharesDefaultKeys(open);
+    sharedLimitCases(
+      (more) => new RedisRateLimiter({ ...RULE, redis: open(), name: 'n', keyPrefix: 'named:', ...more }),
+    ));
+  defaultKeyCases(open);
 
   it.each([
     ['0.1', '~quorate:limit:user:*', { keyPrefix: 'quorate:limit:' }],
@@ -81,7 +83,7 @@ describe.runIf(isInstalled('redis'))('RedisRateLimiter', () => {
 
   describe('EVALSHA', () => {
     /** A limiter that has begun to use EVALSHA, and the commands of its later calls. */
-    async function hashing(name: string) {
+    async function limiterUsingEvalsha(name: string) {
       const redis = open();
       await redis.call('ACL', 'SETUSER', name, 'on', '>test', '~*', '+@all');
       await redis.auth(name, 'test');
@@ -97,21 +99,21 @@ describe.runIf(isInstalled('redis'))('RedisRateLimiter', () => {
       ['flushed', 'SCRIPT FLUSH', ['evalsha', 'eval', 'evalsha', 'evalsha']],
       ['forbidden', 'ACL SETUSER forbidden -evalsha', ['evalsha', 'eval', 'eval', 'eval']],
     ])('counts each call once when the hash is %s', async (name, change, expected) => {
-      const { limiter, commands } = await hashing(name);
+      const { limiter, commands } = await limiterUsingEvalsha(name);
       await open().call(...(change.split(' ') as [string, ...string[]]));
       for (const remaining of [9, 8, 7]) expect(await limiter.consume()).toMatchObject({ remaining });
       expect(commands()).toEqual(expected);
     });
 
     it('does not repeat a script that may have run', async () => {
-      const { limiter, sent, commands } = await hashing('lost');
+      const { limiter, sent, commands } = await limiterUsingEvalsha('lost');
       sent.mockImplementationOnce(() => Promise.reject(new Error('Command timed out')));
       await expect(limiter.consume()).rejects.toMatchObject({ code: 'limit-unavailable' });
       expect(commands()).toEqual(['evalsha']);
     });
 
     it('does not bypass an eval that the user has replaced', async () => {
-      const { redis, limiter, commands } = await hashing('wrapped');
+      const { redis, limiter, commands } = await limiterUsingEvalsha('wrapped');
       redis.eval = redis.eval.bind(redis);
       await limiter.consume();
       expect(commands()).toEqual(['eval']);
@@ -148,26 +150,27 @@ describe.runIf(isInstalled('redis'))('RedisRateLimiter on Redis Cluster', () => 
     await cluster.stop();
   });
 
-  sharesLimits((more) => new RedisRateLimiter({ ...RULE, redis, ...more }));
-  sharesDefaultKeys(() => redis);
+  sharedLimitCases((more) => new RedisRateLimiter({ ...RULE, redis, ...more }));
+  defaultKeyCases(() => redis);
 });
 
 onEachDatabase('SqlRateLimiter', (here) => {
   const sql = (text: string) => here.database.connection((query) => query(text));
   const rowsIn = async (table: string) => Number((await sql(`SELECT count(*) AS n FROM ${table}`))[0]!['n']);
 
-  if (here.dialect !== 'sqlite') sharesLimitsInSql(here);
+  if (here.dialect !== 'sqlite') sqlLimitCases(here);
 
   it('deletes only the rows of fully refilled keys', async () => {
     const make = (windowMs: number) =>
       new SqlRateLimiter({ ...RULE, database: here.database, table: 'swept', windowMs });
     const [long, short] = [make(RULE.windowMs), make(1)];
-    await passed(times(1500, (i) => long.allow(`${i}`, 10)));
-    await passed(times(2500, (i) => short.allow(`${i}`)));
+    await countAllowed(times(1500, (i) => long.allow(`${i}`, 10)));
+    await countAllowed(times(2500, (i) => short.allow(`${i}`)));
     await until(
-      async () => (await passed(times(500, (i) => long.allow(`${i}`, 0)))) > 0 && (await rowsIn('swept')) === 1500,
+      async () =>
+        (await countAllowed(times(500, (i) => long.allow(`${i}`, 0)))) > 0 && (await rowsIn('swept')) === 1500,
     );
-    expect(await passed(times(1500, (i) => long.allow(`${i}`)))).toBe(0);
+    expect(await countAllowed(times(1500, (i) => long.allow(`${i}`)))).toBe(0);
   });
 
   if (here.dialect !== 'postgres') return;

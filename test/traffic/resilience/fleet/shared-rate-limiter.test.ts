@@ -3,14 +3,14 @@ import { RedisRateLimiter, type RedisRateLimiterOptions } from 'quorate/resilien
 import { VirtualClock } from 'quorate/testing';
 import { busyClock } from '../../../support/busy-clock.js';
 import { nextTurn } from '../../../support/next-turn.js';
-import { hanging } from './shared-rate-limiter-fixtures.js';
+import { hangingLimiter } from './shared-rate-limiter-fixtures.js';
 
 /** The debt of a key that has used up its limit, in microseconds. */
 const FULL = 1_000_000;
 
 describe('a shared limiter', () => {
   /** A mock Redis whose replies the test controls. */
-  class Fake {
+  class FakeRedis {
     readonly clock = new VirtualClock();
     readonly errors: unknown[] = [];
     asked = 0;
@@ -37,7 +37,7 @@ describe('a shared limiter', () => {
   }
 
   it("does not apply another key's cached refusal to a new key when the key table rotates", async () => {
-    const fake = new Fake();
+    const fake = new FakeRedis();
     const limiter = fake.make({ maxKeys: 2 });
     fake.answer = () => Promise.resolve(FULL);
     await limiter.allow('a');
@@ -46,7 +46,7 @@ describe('a shared limiter', () => {
   });
 
   it('caches refusals, and does not query Redis for keys over their limit', async () => {
-    const fake = new Fake();
+    const fake = new FakeRedis();
     const limiter = fake.make();
     fake.answer = () => Promise.resolve(FULL);
     for (let i = 0; i < 10; i++) expect(await limiter.allow('a')).toBe(false);
@@ -58,7 +58,7 @@ describe('a shared limiter', () => {
   });
 
   it("falls back to each member's share while Redis is down, and retries once a second", async () => {
-    const fake = new Fake();
+    const fake = new FakeRedis();
     const members = [fake.make(), fake.make(), fake.make()];
     fake.answer = () => Promise.reject(new Error('connection lost'));
     let allowed = 0;
@@ -72,7 +72,7 @@ describe('a shared limiter', () => {
   });
 
   it('reports each outage once, however many calls and attempts fail in it', async () => {
-    const fake = new Fake();
+    const fake = new FakeRedis();
     const limiter = fake.make();
     for (const state of ['first', 'still first', 'up', 'second']) {
       fake.answer = () => (state === 'up' ? Promise.resolve(0) : Promise.reject(new Error(state)));
@@ -83,7 +83,7 @@ describe('a shared limiter', () => {
   });
 
   it('run() skips the task when Redis or the local fallback refuses it', async () => {
-    const fake = new Fake();
+    const fake = new FakeRedis();
     const limiter = fake.make();
     const run = (key: string): Promise<unknown> => limiter.run(() => 'ran', { key }).catch((error: unknown) => error);
     fake.answer = () => Promise.resolve(FULL);
@@ -94,7 +94,7 @@ describe('a shared limiter', () => {
   });
 
   it('does not apply a cached refusal of a large batch to a single call', async () => {
-    const fake = new Fake();
+    const fake = new FakeRedis();
     const limiter = fake.make();
     fake.answer = () => Promise.resolve(0.75 * FULL);
     expect(await limiter.allow('a', 5)).toBe(false);
@@ -103,7 +103,7 @@ describe('a shared limiter', () => {
   });
 
   it("does not treat a caller's abort as a Redis outage", async () => {
-    const fake = new Fake();
+    const fake = new FakeRedis();
     fake.answer = () => new Promise(() => {});
     const [limiter, controller] = [fake.make(), new AbortController()];
     const call = limiter.run(() => 'ran', { signal: controller.signal });
@@ -114,21 +114,21 @@ describe('a shared limiter', () => {
   });
 
   it('batches concurrent calls, with up to `batchSize` keys per request', async () => {
-    const fake = new Fake();
+    const fake = new FakeRedis();
     const limiter = fake.make({ batchSize: 10 });
     const results = await Promise.all(Array.from({ length: 1000 }, (_, i) => limiter.allow(`user ${i % 21}`)));
     expect([fake.asked, results.filter(Boolean).length]).toEqual([3, 21 * 12]);
   });
 
   it('batches calls with different costs for one key into one request', async () => {
-    const fake = new Fake();
+    const fake = new FakeRedis();
     const limiter = fake.make({ name: 'api' });
     await Promise.all([1, 2, 3].map((calls) => limiter.allow('a', calls)));
     expect(fake.asked).toBe(1);
   });
 
   it('does not cache a refusal that was in flight during reset(), even for a numeric key', async () => {
-    const fake = new Fake();
+    const fake = new FakeRedis();
     const limiter = fake.make();
     fake.answer = () => Promise.resolve(FULL);
     await Promise.all([limiter.allow(7 as never), limiter.reset('7')]);
@@ -137,7 +137,7 @@ describe('a shared limiter', () => {
   });
 
   it('caches a refusal for at most a second, since another member may reset the key', async () => {
-    const fake = new Fake();
+    const fake = new FakeRedis();
     const limiter = fake.make({ limit: 1, windowMs: 60_000 });
     fake.answer = () => Promise.resolve(60 * FULL);
     await limiter.consume();
@@ -149,7 +149,7 @@ describe('a shared limiter', () => {
   });
 
   it('does not make later calls wait for a pending probe during an outage', async () => {
-    const fake = new Fake();
+    const fake = new FakeRedis();
     const limiter = fake.make();
     fake.answer = () => new Promise(() => {});
     void limiter.allow();
@@ -161,7 +161,7 @@ describe('a shared limiter', () => {
   });
 
   it('applies look(), refund() and reset() to the local share during an outage', async () => {
-    const fake = new Fake();
+    const fake = new FakeRedis();
     const limiter = fake.make();
     fake.answer = () => Promise.reject(new Error('away'));
     expect(await limiter.consume('a', 3)).toMatchObject({ allowed: true, limit: 4, remaining: 1 });
@@ -172,7 +172,7 @@ describe('a shared limiter', () => {
   });
 
   it('treats a timeout as an outage', async () => {
-    const fake = new Fake();
+    const fake = new FakeRedis();
     fake.answer = () => new Promise(() => {});
     const limiter = fake.make();
     const call = limiter.allow();
@@ -185,7 +185,7 @@ describe('a shared limiter', () => {
     ['allow', true],
     ['refuse', 'limit-unavailable'],
   ] as const)('applies the `whenAway` policy "%s" during an outage', async (whenAway, result) => {
-    const fake = new Fake();
+    const fake = new FakeRedis();
     fake.answer = () => Promise.reject(new Error('away'));
     const limiter = fake.make({ whenAway, limit: 1 });
     for (let i = 0; i < 3; i++)
@@ -193,7 +193,7 @@ describe('a shared limiter', () => {
   });
 
   it('treats a malformed reply as an outage, and rejects invalid options', async () => {
-    const fake = new Fake();
+    const fake = new FakeRedis();
     fake.answer = () => Promise.resolve('OK');
     const limiter = fake.make();
     expect(await limiter.allow()).toBe(true);
@@ -217,7 +217,7 @@ describe('a shared limiter', () => {
 
 describe('a limiter on a database that hangs', () => {
   it('does not use up the pool', async () => {
-    const { clock, pool, limiter } = hanging();
+    const { clock, pool, limiter } = hangingLimiter();
     for (let i = 0; i < 120; i++) await Promise.all([limiter.allow(`${i}`), clock.run(3000)]);
     expect(pool.taken).toBeLessThan(10);
   });

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
 import { expressRateLimitStore, SqlRateLimiter } from 'quorate/resilience';
 import { onSqlite } from '../../../services/transaction/databases.js';
-import { RULE, sharesLimitsInSql } from './engine-cases.js';
+import { RULE, sqlLimitCases } from './engine-cases.js';
 
-onSqlite('SqlRateLimiter', sharesLimitsInSql);
+onSqlite('SqlRateLimiter', sqlLimitCases);
 
 onSqlite('a store for express-rate-limit', (here) => {
   /** Creates a store with a limit of 3, and returns it with the hit counts of five requests. */

@@ -6,7 +6,7 @@ import { VirtualClock } from 'quorate/testing';
 import { nextTurn } from '../../../support/next-turn.js';
 import { naiveQueue } from './naive-limits.js';
 
-function make(options: Partial<LeakyQueueOptions> = {}): { clock: VirtualClock; queue: LeakyQueue } {
+function setUp(options: Partial<LeakyQueueOptions> = {}): { clock: VirtualClock; queue: LeakyQueue } {
   const clock = new VirtualClock();
   return { clock, queue: new LeakyQueue({ limit: 10, windowMs: 1000, maxWaitMs: 350, clock, ...options }) };
 }
@@ -20,7 +20,7 @@ describe('LeakyQueue', () => {
   it('releases calls at the same times as the reference model', async () => {
     await fc.assert(
       fc.asyncProperty(fc.array(fc.nat(150), { maxLength: 40 }), async (pauses) => {
-        const { clock, queue } = make();
+        const { clock, queue } = setUp();
         let sum = 0;
         const arrivals = pauses.map((pause) => (sum += pause));
         const passed: (number | null)[] = [];
@@ -39,7 +39,7 @@ describe('LeakyQueue', () => {
     const virtual = new VirtualClock();
     let stallMs = 0;
     const clock = { ...timersOf(virtual), now: () => virtual.now() + stallMs };
-    const { queue } = make({ clock });
+    const { queue } = setUp({ clock });
     const passed: number[] = [];
     for (let i = 0; i < 4; i++) void queue.run(() => passed.push(clock.now()));
     stallMs = 250;
@@ -53,7 +53,7 @@ describe('LeakyQueue', () => {
   ])('sustains 5,000 calls a second arriving %s, despite a 2 ms timer resolution', async (_, callers) => {
     const virtual = new VirtualClock();
     const after: Clock['after'] = (ms, callback) => virtual.after(Math.max(2, ms), callback);
-    const { queue } = make({
+    const { queue } = setUp({
       limit: 5000,
       maxWaitMs: 500,
       clock: { ...timersOf(virtual), now: () => virtual.now(), after },
@@ -72,7 +72,7 @@ describe('LeakyQueue', () => {
   });
 
   it('keeps a separate queue for each key', async () => {
-    const { clock, queue } = make();
+    const { clock, queue } = setUp();
     const passed: string[] = [];
     for (const key of ['a', 'a', 'b', 'b']) void queue.run(() => passed.push(key + clock.now()), { key });
     await clock.run(1000);
@@ -80,7 +80,7 @@ describe('LeakyQueue', () => {
   });
 
   it('rejects with `retryAfterMs` beyond `maxWaitMs`, and as overloaded beyond `maxQueued`', async () => {
-    const { clock, queue } = make({ maxQueued: 3 });
+    const { clock, queue } = setUp({ maxQueued: 3 });
     const calls = [1, 2, 3, 4, 5].map(() => queue.run(() => {}));
     await expect(calls[4]).rejects.toMatchObject({ code: 'rate-limited', outcome: 'failed', retryAfterMs: 50 });
     await expect(queue.run(() => {}, { key: 'b' })).resolves.toBeUndefined();
@@ -91,7 +91,7 @@ describe('LeakyQueue', () => {
   });
 
   it('rejects queued calls on close(), which is idempotent', async () => {
-    const { queue } = make();
+    const { queue } = setUp();
     await queue.run(() => {});
     const waiting = queue.run(() => {});
     await Promise.all([queue.close(), queue[Symbol.asyncDispose]()]);
@@ -100,7 +100,7 @@ describe('LeakyQueue', () => {
   });
 
   it('frees the queue slots of aborted calls', async () => {
-    const { clock, queue } = make();
+    const { clock, queue } = setUp();
     const controller = new AbortController();
     const { signal } = controller;
     await queue.run(() => {});
@@ -133,14 +133,14 @@ it.each([
   [2, 0],
   [20, 1],
 ])('with maxKeys %i, delays %i calls for the least recently used of three keys', async (maxKeys, queued) => {
-  const { clock, queue } = make({ maxKeys });
+  const { clock, queue } = setUp({ maxKeys });
   for (const key of 'abca') void queue.run(() => {}, { key });
   expect(queue.status().queued).toBe(queued);
   await clock.run(100);
 });
 
 it("passes the caller's signal to the task, even after queueing", async () => {
-  const { clock, queue } = make();
+  const { clock, queue } = setUp();
   const { signal } = new AbortController();
   const calls = [1, 2, 3].map(() => queue.run((given) => given === signal, { signal }));
   await clock.run(200);

@@ -10,7 +10,7 @@ const make = (options: Partial<RateLimiterOptions> = {}): RateLimiter =>
   new RateLimiter({ limit: 10, windowMs: 1000, clock, ...options });
 
 /** Simulates a client that calls as fast as possible. Returns the most calls allowed in any 1000 ms window. */
-function greediest(limiter: RateLimiter, from: number): number {
+function peakCallsPerWindow(limiter: RateLimiter, from: number): number {
   const passed: number[] = [];
   for (let now = from; now < from + 5000; now++)
     for (let i = 0; i < 30 && limiter.allow('', 1, now); i++) passed.push(now);
@@ -94,7 +94,7 @@ describe('RateLimiter', () => {
     ['slidingLog', { algorithm: slidingLog }, 10],
     ['slidingCounter', { algorithm: slidingCounter }, 19],
   ])('limits a greedy client to the peak documented in the guide: %s', (_, options, most) => {
-    expect(greediest(make(options), 999)).toBe(most);
+    expect(peakCallsPerWindow(make(options), 999)).toBe(most);
   });
 
   it('keeps its counts when a timestamp is slightly earlier than the previous timestamp', () => {

@@ -56,7 +56,7 @@ type Client = Record<string, (input: Input, options?: CallOptions) => Promise<Me
 const listen = { host: '127.0.0.1', port: 0 };
 
 /** Each entry starts one kind of listener and returns its port. */
-const PORTS = {
+const LISTENERS = {
   'node:http': (server: RpcServer) => portOf(createServer(fetchListener(httpHandler(server)))),
   'node:http2': (server: RpcServer) => portOf(createHttp2Server(fetchListener(httpHandler(server)))),
   async openGrpcServer(server: RpcServer) {
@@ -74,9 +74,9 @@ async function portOf(listener: ReturnType<typeof createServer | typeof createHt
   return (listener.address() as AddressInfo).port;
 }
 
-type Way = readonly [protocol: 'Connect' | 'gRPC', '1.1' | '2', 'proto' | 'json' | 'gzip', keyof typeof PORTS];
+type Variant = readonly [protocol: 'Connect' | 'gRPC', '1.1' | '2', 'proto' | 'json' | 'gzip', keyof typeof LISTENERS];
 
-function transportOf([protocol, httpVersion, form]: Way, port: number): Transport {
+function transportOf([protocol, httpVersion, form]: Variant, port: number): Transport {
   const baseUrl = `http://127.0.0.1:${port}`;
   const [sessionManager, agent] = [new Http2SessionManager(baseUrl), new Agent({ keepAlive: true })];
   onTestFinished(() => (sessionManager.abort(), agent.destroy()));
@@ -93,12 +93,12 @@ function transportOf([protocol, httpVersion, form]: Way, port: number): Transpor
 const clientOf = (transport: Transport, service = 'TestService') =>
   createClient(services.getService(`grpc.testing.${service}`)!, transport) as unknown as Client;
 
-async function start(way: Way) {
+async function start(variant: Variant) {
   const errors: unknown[] = [];
   const onError = (error: unknown) => void errors.push(error);
   const server = rpcServer({ services: [interopHandlers], codecs: [protobufCodec(interopRoot)], onError });
-  const port = await PORTS[way[3]](server);
-  const transport = transportOf(way, port);
+  const port = await LISTENERS[variant[3]](server);
+  const transport = transportOf(variant, port);
   return { server, errors, port, transport, client: clientOf(transport) };
 }
 
@@ -123,7 +123,7 @@ const [IN, OUT] = [
   [31_415, 9, 2653, 58_979],
 ];
 
-const WAYS: readonly Way[] = [
+const VARIANTS: readonly Variant[] = [
   ['Connect', '1.1', 'proto', 'node:http'],
   ['Connect', '1.1', 'json', 'node:http'],
   ['Connect', '2', 'proto', 'node:http2'],
@@ -134,108 +134,121 @@ const WAYS: readonly Way[] = [
   ['gRPC', '2', 'gzip', 'openGrpcServer'],
 ];
 
-describe.each(WAYS)('the interop cases, with connect-node as the client: %s, HTTP/%s, %s, served by %s', (...way) => {
-  it('answers an empty call', async () => {
-    expect(await (await start(way)).client.emptyCall!({})).toEqual({ $typeName: 'grpc.testing.Empty' });
-  });
-
-  it('answers a large call', async () => {
-    const { payload } = await (await start(way)).client.unaryCall!({ ...ofSize(271_828), responseSize: 314_159 });
-    expect(payload!.body.length).toBe(314_159);
-  });
-
-  it('reads a client stream', async () => {
-    const total = await (await start(way)).client.streamingInputCall!(from(IN.map((size) => ofSize(size))));
-    expect(total.aggregatedPayloadSize).toBe(74_922);
-  });
-
-  it('sends a stream', async () => {
-    const answers = (await start(way)).client.streamingOutputCall!({
-      responseParameters: OUT.map((size) => ({ size })),
+describe.each(VARIANTS)(
+  'the interop cases, with connect-node as the client: %s, HTTP/%s, %s, served by %s',
+  (...variant) => {
+    it('answers an empty call', async () => {
+      expect(await (await start(variant)).client.emptyCall!({})).toEqual({ $typeName: 'grpc.testing.Empty' });
     });
-    expect(await sizesOf(answers)).toEqual(OUT);
-  });
 
-  it('answers each item of a stream before the next is sent', async () => {
-    const [requests, sizes] = [createWritableIterable<Message>(), [] as number[]];
-    const ask = (at: number) => void requests.write({ ...ofSize(IN[at]), responseParameters: [{ size: OUT[at]! }] });
-    ask(0);
-    for await (const { payload } of (await start(way)).client.fullDuplexCall!(requests)) {
-      if (sizes.push(payload!.body.length) < OUT.length) ask(sizes.length);
-      else requests.close();
-    }
-    expect(sizes).toEqual(OUT);
-  });
+    it('answers a large call', async () => {
+      const { payload } = await (await start(variant)).client.unaryCall!({ ...ofSize(271_828), responseSize: 314_159 });
+      expect(payload!.body.length).toBe(314_159);
+    });
 
-  it('answers an empty stream', async () => {
-    expect(await sizesOf((await start(way)).client.fullDuplexCall!(from([])))).toEqual([]);
-  });
+    it('reads a client stream', async () => {
+      const total = await (await start(variant)).client.streamingInputCall!(from(IN.map((size) => ofSize(size))));
+      expect(total.aggregatedPayloadSize).toBe(74_922);
+    });
 
-  it.each(['streamingInputCall', 'fullDuplexCall'])('ends the handler of %s when it is cancelled', async (name) => {
-    const [{ client, server, errors }, caller] = [await start(way), new AbortController()];
-    const requests = createWritableIterable<Message>();
-    requests.write({ ...ofSize(1), responseParameters: [{ size: 1 }] }).catch(() => {});
-    const call = client[name]!(requests, { signal: caller.signal });
-    const error = errorOf(name === 'fullDuplexCall' ? sizesOf(call) : call);
-    await expect.poll(() => server.status().running).toBe(1);
-    caller.abort();
-    expect((await error).code).toBe(Code.Canceled);
-    await expect.poll(() => server.status().running).toBe(0);
-    expect(errors).toEqual([]);
-  });
+    it('sends a stream', async () => {
+      const answers = (await start(variant)).client.streamingOutputCall!({
+        responseParameters: OUT.map((size) => ({ size })),
+      });
+      expect(await sizesOf(answers)).toEqual(OUT);
+    });
 
-  it('enforces the deadline of an idle call on the server side', async () => {
-    const requests = createWritableIterable<Message>();
-    requests.write({}).catch(() => {});
-    const headers = way[0] === 'gRPC' ? { 'grpc-timeout': '50m' } : { 'connect-timeout-ms': '50' };
-    const { code, details } = await errorOf(sizesOf((await start(way)).client.fullDuplexCall!(requests, { headers })));
-    expect([code, details.length]).toEqual([Code.DeadlineExceeded, 1]);
-  });
+    it('answers each item of a stream before the next is sent', async () => {
+      const [requests, sizes] = [createWritableIterable<Message>(), [] as number[]];
+      const ask = (at: number) => void requests.write({ ...ofSize(IN[at]), responseParameters: [{ size: OUT[at]! }] });
+      ask(0);
+      for await (const { payload } of (await start(variant)).client.fullDuplexCall!(requests)) {
+        if (sizes.push(payload!.body.length) < OUT.length) ask(sizes.length);
+        else requests.close();
+      }
+      expect(sizes).toEqual(OUT);
+    });
 
-  it.each(['unaryCall', 'streamingOutputCall'])('sends headers and trailers with the response of %s', async (name) => {
-    const got: (string | null)[] = [];
-    const call = (await start(way)).client[name]!(
-      {},
-      {
-        headers: { [INITIAL]: 'first', [TRAILING]: 'q6ur' },
-        onHeader: (headers) => got.push(headers.get(INITIAL)),
-        onTrailer: (trailers) => got.push(trailers.get(TRAILING)),
+    it('answers an empty stream', async () => {
+      expect(await sizesOf((await start(variant)).client.fullDuplexCall!(from([])))).toEqual([]);
+    });
+
+    it.each(['streamingInputCall', 'fullDuplexCall'])('ends the handler of %s when it is cancelled', async (name) => {
+      const [{ client, server, errors }, caller] = [await start(variant), new AbortController()];
+      const requests = createWritableIterable<Message>();
+      requests.write({ ...ofSize(1), responseParameters: [{ size: 1 }] }).catch(() => {});
+      const call = client[name]!(requests, { signal: caller.signal });
+      const error = errorOf(name === 'fullDuplexCall' ? sizesOf(call) : call);
+      await expect.poll(() => server.status().running).toBe(1);
+      caller.abort();
+      expect((await error).code).toBe(Code.Canceled);
+      await expect.poll(() => server.status().running).toBe(0);
+      expect(errors).toEqual([]);
+    });
+
+    it('enforces the deadline of an idle call on the server side', async () => {
+      const requests = createWritableIterable<Message>();
+      requests.write({}).catch(() => {});
+      const headers = variant[0] === 'gRPC' ? { 'grpc-timeout': '50m' } : { 'connect-timeout-ms': '50' };
+      const { code, details } = await errorOf(
+        sizesOf((await start(variant)).client.fullDuplexCall!(requests, { headers })),
+      );
+      expect([code, details.length]).toEqual([Code.DeadlineExceeded, 1]);
+    });
+
+    it.each(['unaryCall', 'streamingOutputCall'])(
+      'sends headers and trailers with the response of %s',
+      async (name) => {
+        const got: (string | null)[] = [];
+        const call = (await start(variant)).client[name]!(
+          {},
+          {
+            headers: { [INITIAL]: 'first', [TRAILING]: 'q6ur' },
+            onHeader: (headers) => got.push(headers.get(INITIAL)),
+            onTrailer: (trailers) => got.push(trailers.get(TRAILING)),
+          },
+        );
+        await (name === 'unaryCall' ? call : sizesOf(call));
+        expect(got).toEqual(['first', 'q6ur']);
       },
     );
-    await (name === 'unaryCall' ? call : sizesOf(call));
-    expect(got).toEqual(['first', 'q6ur']);
-  });
 
-  it.each(['unaryCall', 'streamingOutputCall'])(
-    'returns every status code, and a message with special characters, from %s',
-    async (name) => {
-      const [{ client }, message] = [await start(way), '\t\nspace at both ends,\r\n100 % of the BMP ☺ and beyond 😈 '];
-      for (let code = 1; code <= 16; code++) {
-        const call = client[name]!({ responseStatus: { code, message } });
-        const told = code === Number(Code.Internal) ? { code } : { code, rawMessage: message }; // the message of an internal error stays on the server
-        expect(await errorOf(name === 'unaryCall' ? call : sizesOf(call))).toMatchObject(told);
-      }
-    },
-  );
+    it.each(['unaryCall', 'streamingOutputCall'])(
+      'returns every status code, and a message with special characters, from %s',
+      async (name) => {
+        const [{ client }, message] = [
+          await start(variant),
+          '\t\nspace at both ends,\r\n100 % of the BMP ☺ and beyond 😈 ',
+        ];
+        for (let code = 1; code <= 16; code++) {
+          const call = client[name]!({ responseStatus: { code, message } });
+          const expected = code === Number(Code.Internal) ? { code } : { code, rawMessage: message }; // the message of an internal error stays on the server
+          expect(await errorOf(name === 'unaryCall' ? call : sizesOf(call))).toMatchObject(expected);
+        }
+      },
+    );
 
-  it.each(['TestService', 'UnimplementedService'])(
-    "returns UNIMPLEMENTED with quorate's code and outcome for a method that %s lacks",
-    async (service) => {
-      const { code, details } = await errorOf(clientOf((await start(way)).transport, service).unimplementedCall!({}));
-      const own = errorOfStatus(
-        { code, message: '', details: details as never },
-        `grpc.testing.${service}/UnimplementedCall`,
-      );
-      expect([code, own.code, own.outcome]).toEqual([Code.Unimplemented, 'unknown-method', 'failed']);
-    },
-  );
-});
+    it.each(['TestService', 'UnimplementedService'])(
+      "returns UNIMPLEMENTED with quorate's code and outcome for a method that %s lacks",
+      async (service) => {
+        const { code, details } = await errorOf(
+          clientOf((await start(variant)).transport, service).unimplementedCall!({}),
+        );
+        const own = errorOfStatus(
+          { code, message: '', details: details as never },
+          `grpc.testing.${service}/UnimplementedCall`,
+        );
+        expect([code, own.code, own.outcome]).toEqual([Code.Unimplemented, 'unknown-method', 'failed']);
+      },
+    );
+  },
+);
 
 describe('a shared port', () => {
   it('answers gRPC, Connect and plain JSON', async () => {
     const { port } = await start(['gRPC', '2', 'proto', 'openGrpcServer']);
-    const calls = WAYS.map((way) => clientOf(transportOf(way, port)).unaryCall!({ responseSize: 3 }));
-    expect((await Promise.all(calls)).map(({ payload }) => payload!.body.length)).toEqual(WAYS.map(() => 3));
+    const calls = VARIANTS.map((variant) => clientOf(transportOf(variant, port)).unaryCall!({ responseSize: 3 }));
+    expect((await Promise.all(calls)).map(({ payload }) => payload!.body.length)).toEqual(VARIANTS.map(() => 3));
     expect(
       (await fetch(`http://127.0.0.1:${port}/grpc.testing.TestService/emptyCall`, { method: 'POST' })).status,
     ).toBe(200);

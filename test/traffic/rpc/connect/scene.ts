@@ -77,17 +77,17 @@ export function messages(...values: unknown[]): Uint8Array {
 }
 
 /** Creates a body that yields these chunks and then stays open. */
-export function openBody(...pieces: Uint8Array[]) {
+export function openBody(...chunks: Uint8Array[]) {
   const state = { isCancelled: false };
   const body = new ReadableStream<Uint8Array>({
-    start: (controller) => pieces.forEach((piece) => controller.enqueue(piece)),
+    start: (controller) => chunks.forEach((chunk) => controller.enqueue(chunk)),
     cancel: () => void (state.isCancelled = true),
   });
   return { body, state };
 }
 
 /** Converts a Connect error to the error that a quorate client would throw. */
-function ownErrorOf({ code, message, details }: ConnectError, path: string) {
+function toQuorateError({ code, message, details }: ConnectError, path: string) {
   const decoded = details.map(({ type, value }) => ({ type, value: Buffer.from(value, 'base64') }));
   return errorOfStatus({ code: STATUSES.findIndex(([name]) => name === code), message, details: decoded }, path);
 }
@@ -97,7 +97,7 @@ export async function refusalOf(answered: Response | Promise<Response>, path = '
   const response = await answered;
   const body = (await response.json()) as ConnectError;
   const headers = Object.fromEntries(response.headers);
-  return { status: response.status, headers, ...body, own: ownErrorOf(body, path) };
+  return { status: response.status, headers, ...body, own: toQuorateError(body, path) };
 }
 
 /** Reads and parses a whole streaming response. */
@@ -107,5 +107,5 @@ export async function streamOf(answered: Response | Promise<Response>, path = ''
   const items = found.map(({ bytes }): unknown => JSON.parse(Buffer.from(bytes).toString()));
   const end = items.pop() as { error?: ConnectError; metadata?: object };
   const [headers, flags] = [Object.fromEntries(response.headers), found.map((one) => one.flags)];
-  return { status: response.status, headers, flags, items, end, own: end.error && ownErrorOf(end.error, path) };
+  return { status: response.status, headers, flags, items, end, own: end.error && toQuorateError(end.error, path) };
 }

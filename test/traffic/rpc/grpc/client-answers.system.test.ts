@@ -1,12 +1,12 @@
 import { once } from 'node:events';
 import { describe, expect, it } from 'vitest';
-import { bare, drain, echo, HEAD, reply } from './client-scene.js';
+import { serveRawHttp2, drain, echo, HEAD, reply } from './client-scene.js';
 import { frame } from './scene.js';
 
 describe('a server stream', () => {
   it('applies backpressure while unread, without blocking other calls', async () => {
     let sent = 0;
-    const { download, write } = await bare(async (stream, count) => {
+    const { download, write } = await serveRawHttp2(async (stream, count) => {
       if (count > 0) return echo(stream);
       stream.respond(HEAD, { waitForTrailers: true });
       for (; sent < 200; sent++) if (!stream.write(frame('a'.repeat(50_000)))) await once(stream, 'drain');
@@ -30,7 +30,7 @@ describe('a client stream', () => {
         isEnded = true;
       }
     }
-    const { upload, write, streams } = await bare((stream, count) => count > 0 && echo(stream));
+    const { upload, write, streams } = await serveRawHttp2((stream, count) => count > 0 && echo(stream));
     const output = upload(items());
     for (let round = 0; round < 100; round++) await write(1);
     expect(given).toBeLessThan(10);

@@ -10,8 +10,8 @@ import { VirtualClock } from '../../../../src/tools/testing/virtual-clock.js';
 import { envelope } from '../../../../src/traffic/rpc/envelopes.js';
 import { parseTimeout } from '../../../../src/traffic/rpc/grpc/fields.js';
 import {
-  andWait,
-  bare,
+  yieldThenHang,
+  serveRawHttp2,
   clientOf,
   drain,
   echo,
@@ -20,40 +20,40 @@ import {
   kinds,
   OK,
   reply,
-  type Answer,
+  type RawStreamHandler,
 } from './client-scene.js';
 import { frame, serve } from './scene.js';
 
 /** Makes a non-idempotent call, checks that it was sent only once, and returns its result or error. */
-async function resultOf(answer: Answer, options: Partial<GrpcClientOptions> = {}) {
-  const { write, heads } = await bare(answer, options);
+async function resultOf(answer: RawStreamHandler, options: Partial<GrpcClientOptions> = {}) {
+  const { write, heads } = await serveRawHttp2(answer, options);
   const result = await failureOf(write(1));
   expect(heads).toHaveLength(1);
   return result;
 }
 
-const onlyHead = (fields: OutgoingHttpHeaders) => (stream: ServerHttp2Stream) =>
+const trailersOnly = (fields: OutgoingHttpHeaders) => (stream: ServerHttp2Stream) =>
   stream.respond({ ...HEAD, ...fields }, { endStream: true });
 const unknown = (code: string) => ({ code, outcome: 'unknown' });
 const NOT_FOUND = { 'grpc-status': '5', 'grpc-message': 'no such item' };
 
 describe('the gRPC status of a response', () => {
-  it.each<[string, Answer]>([
+  it.each<[string, RawStreamHandler]>([
     ['the trailers', (stream) => reply(stream, [], NOT_FOUND)],
     ['the trailers after a message', (stream) => reply(stream, [frame(1)], NOT_FOUND)],
     ['the trailers after half a message', (stream) => reply(stream, [frame(123).subarray(0, 6)], NOT_FOUND)],
-    ['a trailers-only response', onlyHead(NOT_FOUND)],
+    ['a trailers-only response', trailersOnly(NOT_FOUND)],
     ['headers followed by an empty body', (stream) => (stream.respond({ ...HEAD, ...NOT_FOUND }), stream.end())],
-    ['headers with a non-200 HTTP status', onlyHead({ ...NOT_FOUND, ':status': 503, 'content-type': 'text/html' })],
+    ['headers with a non-200 HTTP status', trailersOnly({ ...NOT_FOUND, ':status': 503, 'content-type': 'text/html' })],
     ['the trailers when the headers disagree', (stream) => reply(stream, [frame(1)], NOT_FOUND, OK)],
   ])('is read from %s', async (_, answer) => {
     expect(await resultOf(answer)).toMatchObject({ ...unknown('not-found'), message: 'no such item' });
   });
 
-  it.each<[string, Answer]>([
+  it.each<[string, RawStreamHandler]>([
     ['there are no trailers', (stream) => (stream.respond(HEAD), stream.end(frame(1)))],
     ['the trailers have none', (stream) => reply(stream, [frame(1)], { other: '1' })],
-    ['there are only headers', onlyHead({})],
+    ['there are only headers', trailersOnly({})],
     ['it precedes a message', (stream) => (stream.respond({ ...HEAD, ...OK }), stream.end(frame(1)))],
     ['the stream is closed before any answer', (stream) => stream.close()],
   ])('is reported as missing when %s', async (_, answer) => {
@@ -71,7 +71,7 @@ describe('the gRPC status of a response', () => {
 
   it('tolerates bad percent-encoding in its message, and ignores invalid details', async () => {
     const fields = { ...NOT_FOUND, 'grpc-message': '100% %zz %E2%98%BA %E2', 'grpc-status-details-bin': '/////' };
-    expect(await resultOf(onlyHead(fields))).toMatchObject({ code: 'not-found', message: '100% %zz ☺ \uFFFD' });
+    expect(await resultOf(trailersOnly(fields))).toMatchObject({ code: 'not-found', message: '100% %zz ☺ \uFFFD' });
   });
 
   it.each([
@@ -125,9 +125,9 @@ describe('the gRPC status of a response', () => {
 describe('the messages of a unary response', () => {
   const GZIP = { 'grpc-encoding': 'gzip' };
 
-  it.each<[string, Answer, string]>([
+  it.each<[string, RawStreamHandler, string]>([
     ['none', (stream) => reply(stream, []), 'not-supported'],
-    ['none in a trailers-only response', onlyHead(OK), 'not-supported'],
+    ['none in a trailers-only response', trailersOnly(OK), 'not-supported'],
     ['two', (stream) => reply(stream, [frame(1), frame(2)]), 'not-supported'],
     [
       'one with an unknown compression',
@@ -152,7 +152,7 @@ describe('the messages of a unary response', () => {
 
   it('are refused as soon as the length prefix exceeds the limit, and the stream is reset', async () => {
     const prefix = frame('a'.repeat(99)).subarray(0, 5);
-    const { write, streams } = await bare((stream) => (stream.respond(HEAD), stream.write(prefix)), {
+    const { write, streams } = await serveRawHttp2((stream) => (stream.respond(HEAD), stream.write(prefix)), {
       maxMessageBytes: 100,
     });
     expect(await failureOf(write(1))).toMatchObject({
@@ -163,12 +163,12 @@ describe('the messages of a unary response', () => {
   });
 
   it('are refused when they are past the limit once decompressed', async () => {
-    const answer: Answer = (stream) => reply(stream, [envelope(1, gzipSync('1'.repeat(1001)))], OK, GZIP);
+    const answer: RawStreamHandler = (stream) => reply(stream, [envelope(1, gzipSync('1'.repeat(1001)))], OK, GZIP);
     expect(await resultOf(answer, { maxMessageBytes: 1000 })).toMatchObject(unknown('too-large'));
   });
 
   it('are read from frames of one byte', async () => {
-    const answer: Answer = async (stream) => {
+    const answer: RawStreamHandler = async (stream) => {
       stream.respond(HEAD, { waitForTrailers: true });
       for (const byte of frame('abc')) await new Promise((resolve) => stream.write(Uint8Array.of(byte), resolve));
       reply(stream, []);
@@ -179,7 +179,7 @@ describe('the messages of a unary response', () => {
 
 describe('a server stream', () => {
   it('yields its items before its error, and is not retried once it has begun', async () => {
-    const { download, heads, client } = await bare((stream) =>
+    const { download, heads, client } = await serveRawHttp2((stream) =>
       reply(stream, [frame(1), frame(2)], { 'grpc-status': '14' }),
     );
     const items = download(1);
@@ -190,18 +190,18 @@ describe('a server stream', () => {
   });
 
   it('is retried if it fails before its first item', async () => {
-    const { download } = await bare((stream, count) =>
-      count === 0 ? onlyHead({ 'grpc-status': '14' })(stream) : reply(stream, [frame(1)]),
+    const { download } = await serveRawHttp2((stream, count) =>
+      count === 0 ? trailersOnly({ 'grpc-status': '14' })(stream) : reply(stream, [frame(1)]),
     );
     expect(await drain(download(1))).toEqual({ items: [1] });
   });
 
   it('is empty for a trailers-only OK response', async () => {
-    expect(await drain((await bare(onlyHead(OK))).download(1))).toEqual({ items: [] });
+    expect(await drain((await serveRawHttp2(trailersOnly(OK))).download(1))).toEqual({ items: [] });
   });
 
   it('ends with an error when its connection is lost between two items', async () => {
-    const { download, sessions } = await bare((stream) => (stream.respond(HEAD), stream.write(frame(1))));
+    const { download, sessions } = await serveRawHttp2((stream) => (stream.respond(HEAD), stream.write(frame(1))));
     const items = download(1);
     await items.next();
     sessions[0]!.destroy();
@@ -210,7 +210,7 @@ describe('a server stream', () => {
 
   it('keeps all items for a slow reader when the connection closes after the status', async () => {
     const all = Array.from({ length: 100 }, (_, at) => String(at).repeat(500));
-    const { download, client, sessions } = await bare((stream) => reply(stream, all.map(frame)));
+    const { download, client, sessions } = await serveRawHttp2((stream) => reply(stream, all.map(frame)));
     const items = download(1);
     await items.next();
     await expect.poll(() => client.status().calls).toBe(0);
@@ -224,7 +224,7 @@ describe('a client stream', () => {
   /** Starts a server that reads the request and records whether it ended cleanly. */
   async function reading() {
     const [begun, ended] = [deferred<unknown>(), deferred<unknown>()];
-    const served = await bare((stream) => {
+    const served = await serveRawHttp2((stream) => {
       stream.on('data', begun.resolve).on('end', () => ended.resolve(stream.rstCode || 'whole'));
       stream.on('close', () => ended.resolve(stream.rstCode));
     });
@@ -233,7 +233,7 @@ describe('a client stream', () => {
 
   it('is reset instead of ended cleanly when it is cancelled', async () => {
     const [{ upload, begun, ended }, controller] = [await reading(), new AbortController()];
-    void failureOf(upload(andWait(1), { signal: controller.signal }));
+    void failureOf(upload(yieldThenHang(1), { signal: controller.signal }));
     await begun;
     controller.abort();
     expect(await ended).toBe(constants.NGHTTP2_CANCEL);
@@ -256,7 +256,7 @@ describe('a client stream', () => {
 
 describe('a gRPC client request', () => {
   it('has the gRPC headers, the authority and the metadata, which cannot override them', async () => {
-    const { write, heads } = await bare(echo, { authority: 'stock.test' });
+    const { write, heads } = await serveRawHttp2(echo, { authority: 'stock.test' });
     await write(1, {
       metadata: { tenant: 'a', 'content-type': 'text/html', 'grpc-timeout': '1n' },
       timeoutMs: Infinity,
@@ -276,24 +276,24 @@ describe('a gRPC client request', () => {
     ['an onMetadata that is not a function', 1, { onMetadata: 1 as never }, 'invalid-option'],
     ['an input that cannot be encoded', 1n, {}, 'not-encodable'],
   ])('is not sent if it has %s', async (_, input, options, code) => {
-    const { write, client } = await bare(echo);
+    const { write, client } = await serveRawHttp2(echo);
     expect(await failureOf(write(input, options))).toMatchObject({ code, outcome: 'failed' });
     expect(client.status()).toMatchObject({ calls: 0, connections: 0 });
   });
 
   it('is compressed with gzip', async () => {
-    const pieces: Buffer[] = [];
-    const answer: Answer = (stream) =>
-      stream.on('data', (piece: Buffer) => pieces.push(piece)).on('end', () => reply(stream, [frame(1)]));
-    const { write, heads } = await bare(answer, { compression: 'gzip' });
+    const chunks: Buffer[] = [];
+    const answer: RawStreamHandler = (stream) =>
+      stream.on('data', (chunk: Buffer) => chunks.push(chunk)).on('end', () => reply(stream, [frame(1)]));
+    const { write, heads } = await serveRawHttp2(answer, { compression: 'gzip' });
     await write('a'.repeat(1000));
-    const body = Buffer.concat(pieces);
+    const body = Buffer.concat(chunks);
     expect([heads[0]!['grpc-encoding'], body[0], gunzipSync(body.subarray(5)).length]).toEqual(['gzip', 1, 1002]);
   });
 
   it('carries the remaining time in grpc-timeout, and is reset at the deadline', async () => {
     const clock = new VirtualClock();
-    const { write, heads, streams } = await bare(() => {}, { clock });
+    const { write, heads, streams } = await serveRawHttp2(() => {}, { clock });
     const ended = failureOf(write(1, { timeoutMs: 1000 }));
     clock.advance(300); // while it waits for the connection
     await expect.poll(() => parseTimeout(heads[0]?.['grpc-timeout'])).toBe(700);
@@ -303,7 +303,7 @@ describe('a gRPC client request', () => {
   });
 
   it('is not reset after a complete response', async () => {
-    const { write, upload, streams } = await bare(echo);
+    const { write, upload, streams } = await serveRawHttp2(echo);
     await Promise.all([write(1), upload([1])]);
     await write(1);
     expect(streams.slice(0, 2).map(({ rstCode }) => rstCode)).toEqual([0, 0]);
@@ -312,7 +312,7 @@ describe('a gRPC client request', () => {
 
 describe('onMetadata', () => {
   it("runs in its own call's async context, as does the source, even on a shared connection", async () => {
-    const [{ upload }, storage, seen] = [await bare(echo), new AsyncLocalStorage<string>(), [] as string[]];
+    const [{ upload }, storage, seen] = [await serveRawHttp2(echo), new AsyncLocalStorage<string>(), [] as string[]];
     onTestFinished(() => storage.disable()); // an enabled AsyncLocalStorage slows down every promise in the process
     const call = (name: string) => {
       const note = () => seen.push(`${name} in ${storage.getStore()}`);
@@ -326,14 +326,17 @@ describe('onMetadata', () => {
   });
 
   it('receives a trailers-only response as trailers, with base64 values padded', async () => {
-    const [{ write }, got] = [await bare(onlyHead({ ...NOT_FOUND, 'id-bin': ['AQ', 'AgM='] })), [] as unknown[]];
+    const [{ write }, got] = [
+      await serveRawHttp2(trailersOnly({ ...NOT_FOUND, 'id-bin': ['AQ', 'AgM='] })),
+      [] as unknown[],
+    ];
     await failureOf(write(1, { onMetadata: (metadata: Metadata, part) => got.push([part, metadata['id-bin']]) }));
     expect(got).toEqual([['trailers', 'AQ==,AgM=']]);
   });
 
   it('gets the headers of a stream before its first item', async () => {
     const [{ download }, got] = [
-      await bare((stream) => stream.respond({ ...HEAD, region: 'a' })),
+      await serveRawHttp2((stream) => stream.respond({ ...HEAD, region: 'a' })),
       deferred<Metadata>(),
     ];
     void drain(download(1, { onMetadata: got.resolve }));
@@ -350,7 +353,7 @@ it.each([
   ],
 ])('sends with %s', async (_, codec, expected) => {
   const codecs = ['first', 'second'].map((name) => ({ ...jsonCodec(), type: `application/${name}` }));
-  const { client, heads } = await bare(onlyHead(NOT_FOUND), { codecs });
+  const { client, heads } = await serveRawHttp2(trailersOnly(NOT_FOUND), { codecs });
   await failureOf(client.service({ ...kinds, codec }).write(1));
   expect(heads).toMatchObject([{ 'content-type': expected }]);
 });

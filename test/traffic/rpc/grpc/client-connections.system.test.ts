@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
 import { describe, expect, it } from 'vitest';
 import { VirtualClock } from '../../../../src/tools/testing/virtual-clock.js';
-import { bareTcp, clientOf, failureOf, rawFrame } from './client-scene.js';
+import { serveRawTcp, clientOf, failureOf, rawFrame } from './client-scene.js';
 import { goAway, SETTINGS } from './client-connections-fixtures.js';
 
 describe('connecting', () => {
@@ -13,7 +13,7 @@ describe('connecting', () => {
       (socket: Socket) => socket.resume().end(Buffer.concat([rawFrame(SETTINGS, 0, 0), goAway(0, 0)])),
     ],
   ])('backs off exponentially across all calls and reports once when a server %s', async (_, onSocket) => {
-    const [clock, { address, sockets }] = [new VirtualClock(), await bareTcp(onSocket)];
+    const [clock, { address, sockets }] = [new VirtualClock(), await serveRawTcp(onSocket)];
     const { write, client, errors } = clientOf([address], { clock, random: () => 0, timeoutMs: 4000 });
     const calls = Array.from({ length: 20 }, () => failureOf(write(1)));
     for (let ms = 0; ms < 4000; ms += 10) {

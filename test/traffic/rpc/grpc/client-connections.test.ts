@@ -7,9 +7,9 @@ import { jsonCodec } from '../../../../src/entries/rpc.js';
 import { grpcClient } from '../../../../src/entries/rpc/grpc.js';
 import { VirtualClock } from '../../../../src/tools/testing/virtual-clock.js';
 import {
-  andWait,
-  bare,
-  bareTcp,
+  yieldThenHang,
+  serveRawHttp2,
+  serveRawTcp,
   clientOf,
   drain,
   echo,
@@ -33,9 +33,9 @@ const {
  * Starts a server that sends its SETTINGS and then only frames that the test writes. `ids` collects the stream ids of
  * calls.
  */
-async function scripted(onCall: (socket: Socket, id: number) => unknown = () => {}) {
+async function scriptedServer(onCall: (socket: Socket, id: number) => unknown = () => {}) {
   const [ids, pings] = [[] as number[], [] as Socket[]];
-  const served = await bareTcp((socket) => {
+  const served = await serveRawTcp((socket) => {
     socket.write(rawFrame(SETTINGS, 0, 0));
     readFrames(socket, (type, id) => {
       if (type === PING) pings.push(socket);
@@ -46,7 +46,7 @@ async function scripted(onCall: (socket: Socket, id: number) => unknown = () => 
 }
 
 /** Creates a client that uses the servers round robin, in this order. */
-const inTurn = (servers: Parameters<typeof clientOf>[0], options = {}) =>
+const roundRobinClient = (servers: Parameters<typeof clientOf>[0], options = {}) =>
   clientOf(servers, { balancer: new RoundRobin([]), codecs: [jsonCodec()], ...options });
 
 function sourceOf(list: string[]) {
@@ -56,7 +56,7 @@ function sourceOf(list: string[]) {
 
 describe('a call that the server has not processed', () => {
   it('is retried after REFUSED_STREAM, even beyond `maxAttempts`', async () => {
-    const { write } = await bare((stream, count) => (count < 2 ? stream.close(REFUSED) : echo(stream)), {
+    const { write } = await serveRawHttp2((stream, count) => (count < 2 ? stream.close(REFUSED) : echo(stream)), {
       maxAttempts: 1,
     });
     expect(await write(1)).toEqual([1]);
@@ -65,9 +65,9 @@ describe('a call that the server has not processed', () => {
   it.each([NGHTTP2_NO_ERROR, NGHTTP2_ENHANCE_YOUR_CALM, REFUSED])(
     'is retried only if its stream id is above the last id of a GOAWAY with code %i',
     async (code) => {
-      const leaving = await scripted((socket, id) => id === 3 && socket.end(goAway(1, code)));
-      const [other, { source, set }] = [await bare(echo), sourceOf([leaving.address])];
-      const { write, client } = inTurn(source);
+      const leaving = await scriptedServer((socket, id) => id === 3 && socket.end(goAway(1, code)));
+      const [other, { source, set }] = [await serveRawHttp2(echo), sourceOf([leaving.address])];
+      const { write, client } = roundRobinClient(source);
       await expect.poll(() => client.status().servers).toHaveLength(1);
       const taken = failureOf(write(1));
       await expect.poll(() => leaving.ids).toEqual([1]);
@@ -80,7 +80,7 @@ describe('a call that the server has not processed', () => {
 
   it('has an unknown outcome if REFUSED_STREAM follows the response headers', async () => {
     const head = Buffer.concat([Buffer.of(0x88, 0x5f, 16), Buffer.from('application/grpc')]); // in HPACK
-    const { address, ids } = await scripted((socket, id) =>
+    const { address, ids } = await scriptedServer((socket, id) =>
       socket.write(Buffer.concat([rawFrame(HEADERS, 4, id, head), rawFrame(RST_STREAM, 0, id, words(REFUSED))])),
     );
     const { write } = clientOf([address], { timeoutMs: 10_000 });
@@ -95,7 +95,7 @@ describe('a call that the server has not processed', () => {
       await second.promise;
       yield* [2, 3];
     }
-    const { upload } = await bare((stream, count) => {
+    const { upload } = await serveRawHttp2((stream, count) => {
       if (count === 0) return void stream.once('data', () => stream.close(REFUSED));
       second.resolve();
       echo(stream);
@@ -104,21 +104,21 @@ describe('a call that the server has not processed', () => {
   });
 
   it('fails without a retry when its stream has outgrown the replay buffer', async () => {
-    const { upload, heads } = await bare((stream) => stream.on('data', () => stream.close(REFUSED)));
-    expect(await failureOf(upload(andWait('a'.repeat(256 << 10))))).toMatchObject({ outcome: 'failed' });
+    const { upload, heads } = await serveRawHttp2((stream) => stream.on('data', () => stream.close(REFUSED)));
+    expect(await failureOf(upload(yieldThenHang('a'.repeat(256 << 10))))).toMatchObject({ outcome: 'failed' });
     expect(heads).toHaveLength(1);
   });
 });
 
 describe('a call that the server may have processed', () => {
   it('is not retried after a GOAWAY with INTERNAL_ERROR, whose last id is unreliable in Node.js', async () => {
-    const { address, ids } = await scripted((socket) => socket.end(goAway(0, NGHTTP2_INTERNAL_ERROR)));
+    const { address, ids } = await scriptedServer((socket) => socket.end(goAway(0, NGHTTP2_INTERNAL_ERROR)));
     const error = await failureOf(clientOf([address], { timeoutMs: 10_000 }).write(1));
     expect([error, ids]).toMatchObject([{ code: 'connection-lost', outcome: 'unknown' }, [1]]);
   });
 
   it('is retried after a lost connection only if it is idempotent', async () => {
-    const { write, read, heads } = await bare((stream, count) =>
+    const { write, read, heads } = await serveRawHttp2((stream, count) =>
       count < 2 ? stream.session!.destroy() : echo(stream),
     );
     expect(await failureOf(write(1))).toMatchObject({ code: 'connection-lost', outcome: 'unknown' });
@@ -126,8 +126,8 @@ describe('a call that the server may have processed', () => {
   });
 
   it('is hedged on another server, and the slow attempt is cancelled', async () => {
-    const [clock, slow, quick] = [new VirtualClock(), await bare(() => {}), await bare(echo)];
-    const output = inTurn([slow.address, quick.address], { hedgeMs: 10, clock }).read(1);
+    const [clock, slow, quick] = [new VirtualClock(), await serveRawHttp2(() => {}), await serveRawHttp2(echo)];
+    const output = roundRobinClient([slow.address, quick.address], { hedgeMs: 10, clock }).read(1);
     await expect.poll(() => slow.streams).toHaveLength(1);
     clock.advance(10);
     expect(await output).toEqual([1]);
@@ -135,7 +135,7 @@ describe('a call that the server may have processed', () => {
   });
 
   it('finishes after a GOAWAY, while new calls get a new connection', async () => {
-    const { write, streams, sessions, client } = await bare((stream, count) => count > 0 && echo(stream));
+    const { write, streams, sessions, client } = await serveRawHttp2((stream, count) => count > 0 && echo(stream));
     const first = write(1);
     await write(2);
     sessions[0]!.goaway();
@@ -151,11 +151,11 @@ describe('stream resets', () => {
   it.each(['write', 'upload'] as const)(
     'the reset of `%s` is deferred when another call has just failed, to avoid a Node.js 20 crash',
     async (kind) => {
-      const client = await bare((stream, count) => count === 1 && reply(stream, [], { 'grpc-status': '3' }));
+      const client = await serveRawHttp2((stream, count) => count === 1 && reply(stream, [], { 'grpc-status': '3' }));
       const request = vi.spyOn(Object.getPrototypeOf(await dial(client.address)) as ClientHttp2Session, 'request');
       onTestFinished(() => request.mockRestore());
       const controller = new AbortController();
-      void failureOf(client[kind](kind === 'write' ? ([1] as never) : andWait(1), { signal: controller.signal }));
+      void failureOf(client[kind](kind === 'write' ? ([1] as never) : yieldThenHang(1), { signal: controller.signal }));
       await failureOf(client.write(2));
       controller.abort();
       expect(request.mock.results[0]!.value).toMatchObject({ closed: false });
@@ -166,7 +166,7 @@ describe('stream resets', () => {
 
 describe('a gRPC client', () => {
   it('connects on the first call, and only once for concurrent calls', async () => {
-    const { write, client, sessions, address } = await bare(echo);
+    const { write, client, sessions, address } = await serveRawHttp2(echo);
     expect(client.status()).toEqual({ state: 'open', calls: 0, connections: 0, servers: [{ address, state: 'idle' }] });
     const calls = [1, 2, 3].map((input) => write(input));
     expect(client.status()).toMatchObject({ calls: 3, servers: [{ state: 'connecting' }] });
@@ -176,8 +176,8 @@ describe('a gRPC client', () => {
   });
 
   it('stops connecting after `connectTimeoutMs`, and later calls skip that server', async () => {
-    const [clock, silent, good] = [new VirtualClock(), await bareTcp(), await bare(echo)];
-    const { write, client } = inTurn([silent.address, good.address], { clock, connectTimeoutMs: 1000 });
+    const [clock, silent, good] = [new VirtualClock(), await serveRawTcp(), await serveRawHttp2(echo)];
+    const { write, client } = roundRobinClient([silent.address, good.address], { clock, connectTimeoutMs: 1000 });
     const first = write(1);
     clock.advance(1000);
     expect(await first).toEqual([1]);
@@ -188,12 +188,12 @@ describe('a gRPC client', () => {
   });
 
   it('reports the outcome `failed` for a call that times out while connecting', async () => {
-    const { write } = clientOf([(await bareTcp()).address]);
+    const { write } = clientOf([(await serveRawTcp()).address]);
     expect(await failureOf(write(1, { timeoutMs: 20 }))).toMatchObject({ code: 'timeout', outcome: 'failed' });
   });
 
   it('opens a new connection when stream ids are exhausted', async () => {
-    const { write, sessions, address, streams } = await bare(echo);
+    const { write, sessions, address, streams } = await serveRawHttp2(echo);
     const prototype = Object.getPrototypeOf(await dial(address)) as ClientHttp2Session;
     const { request } = prototype;
     const spy = vi.spyOn(prototype, 'request').mockImplementationOnce(function (this: ClientHttp2Session, ...given) {
@@ -208,7 +208,7 @@ describe('a gRPC client', () => {
 
 describe('the limits on calls', () => {
   it("queues calls beyond the server's stream limit, and reports `failed` if they time out unsent", async () => {
-    const { write, streams } = await bare(
+    const { write, streams } = await serveRawHttp2(
       (stream, count) => count > 0 && echo(stream),
       {},
       { settings: { maxConcurrentStreams: 1 } },
@@ -221,7 +221,7 @@ describe('the limits on calls', () => {
   });
 
   it('refuses calls beyond `maxCalls`', async () => {
-    const { write } = await bare(echo, { maxCalls: 2 });
+    const { write } = await serveRawHttp2(echo, { maxCalls: 2 });
     const results = await Promise.all([1, 2, 3].map((input) => failureOf(write(input))));
     expect(results).toMatchObject([{ output: [1] }, { output: [2] }, { code: 'overloaded', outcome: 'failed' }]);
   });
@@ -230,7 +230,7 @@ describe('the limits on calls', () => {
 describe('keep-alive', () => {
   it('pings every five minutes, only while a call is open', async () => {
     const clock = new VirtualClock();
-    const { write, download, sessions } = await bare(
+    const { write, download, sessions } = await serveRawHttp2(
       (stream) => (stream.id === 7 ? stream.respond(HEAD) : echo(stream)),
       { clock },
     );
@@ -245,9 +245,9 @@ describe('keep-alive', () => {
   });
 
   it('ends the calls of a server that does not answer a ping', async () => {
-    const [clock, { address, ids, pings }] = [new VirtualClock(), await scripted()];
+    const [clock, { address, ids, pings }] = [new VirtualClock(), await scriptedServer()];
     const { chat, client } = clientOf([address], { clock, keepAliveMs: 1000, keepAliveTimeoutMs: 100 });
-    const ended = drain(chat(andWait()));
+    const ended = drain(chat(yieldThenHang()));
     await expect.poll(() => ids).toEqual([1]);
     clock.advance(1000);
     await expect.poll(() => pings).toHaveLength(1);
@@ -261,7 +261,7 @@ describe('keep-alive', () => {
   });
 
   it('detects a dead connection by pinging when a call times out', async () => {
-    const [clock, { address, ids }] = [new VirtualClock(), await scripted()];
+    const [clock, { address, ids }] = [new VirtualClock(), await scriptedServer()];
     const { write, client } = clientOf([address], { clock, timeoutMs: 50, keepAliveTimeoutMs: 100 });
     void failureOf(write(1));
     await expect.poll(() => ids).toEqual([1]);
@@ -271,7 +271,7 @@ describe('keep-alive', () => {
 
   it('pings a slow server only once for all calls that time out', async () => {
     const clock = new VirtualClock();
-    const { write, streams, sessions } = await bare(() => {}, { clock, timeoutMs: 50 });
+    const { write, streams, sessions } = await serveRawHttp2(() => {}, { clock, timeoutMs: 50 });
     let pings = 0;
     for (let count = 1; count <= 4; count++) {
       void failureOf(write(1));
@@ -283,9 +283,9 @@ describe('keep-alive', () => {
   });
 
   it('doubles its ping interval after too_many_pings, and reports the change', async () => {
-    const [clock, { address, ids, pings, sockets }] = [new VirtualClock(), await scripted()];
+    const [clock, { address, ids, pings, sockets }] = [new VirtualClock(), await scriptedServer()];
     const { chat, errors } = clientOf([address], { clock, keepAliveMs: 3000 });
-    const first = drain(chat(andWait()));
+    const first = drain(chat(yieldThenHang()));
     await expect.poll(() => ids).toEqual([1]);
     clock.advance(3000);
     sockets[0]!.write(goAway(1, NGHTTP2_ENHANCE_YOUR_CALM, 'too_many_pings'));
@@ -294,7 +294,7 @@ describe('keep-alive', () => {
     const pingsAfter = async (ms: number) => {
       const count = ids.length;
       clock.advance(ms);
-      void drain(chat(andWait())); // arrives after any ping
+      void drain(chat(yieldThenHang())); // arrives after any ping
       await expect.poll(() => ids).toHaveLength(count + 1);
       return pings.filter((socket) => socket === sockets[1]).length;
     };
@@ -304,9 +304,9 @@ describe('keep-alive', () => {
 
 describe('a client with a server source', () => {
   it('lets a removed server finish its calls, then closes the connection', async () => {
-    const [old, next] = [await bare(() => {}), await bare(echo)];
+    const [old, next] = [await serveRawHttp2(() => {}), await serveRawHttp2(echo)];
     const { source, set } = sourceOf([old.address]);
-    const { write, client } = inTurn(source);
+    const { write, client } = roundRobinClient(source);
     const first = write(1);
     await expect.poll(() => old.streams).toHaveLength(1);
     set([next.address]);
@@ -318,9 +318,9 @@ describe('a client with a server source', () => {
   });
 
   it.each([false, true])('reports and ignores an address without a port (skipInvalid: %s)', async (skipInvalid) => {
-    const { address } = await bare(echo);
+    const { address } = await serveRawHttp2(echo);
     const { source, set } = sourceOf([address]);
-    const { write, errors, client } = inTurn(Object.assign(source, { skipInvalid }));
+    const { write, errors, client } = roundRobinClient(Object.assign(source, { skipInvalid }));
     await write(1);
     set([address, '127.0.0.1']);
     await expect.poll(() => errors).toMatchObject([{ message: expect.stringContaining('host:port') }]);
@@ -330,7 +330,11 @@ describe('a client with a server source', () => {
 
 describe('closing', () => {
   it('rejects sent calls with the outcome `unknown`, and queued or later calls with `failed`', async () => {
-    const { write, client, streams, sessions } = await bare(() => {}, {}, { settings: { maxConcurrentStreams: 1 } });
+    const { write, client, streams, sessions } = await serveRawHttp2(
+      () => {},
+      {},
+      { settings: { maxConcurrentStreams: 1 } },
+    );
     const calls = [failureOf(write(1)), failureOf(write(2))];
     await expect.poll(() => streams).toHaveLength(1);
     await client.close();
@@ -341,7 +345,7 @@ describe('closing', () => {
   });
 
   it('ends a call that waits for a source to list a server', async () => {
-    const { write, client } = clientOf(andWait<string[]>());
+    const { write, client } = clientOf(yieldThenHang<string[]>());
     const ended = failureOf(write(1));
     await client.close();
     expect(await ended).toMatchObject({ code: 'closed', outcome: 'failed' });

@@ -5,7 +5,7 @@ import { meaningOf } from '../../../../src/entries/core.js';
 import { defineService, method, protobufCodec, type Metadata } from '../../../../src/entries/rpc.js';
 import type { GrpcClientOptions } from '../../../../src/entries/rpc/grpc.js';
 import { Authority } from '../../../io/transport/certificates.js';
-import { andWait, clientOf, drain, failureOf } from './client-scene.js';
+import { yieldThenHang, clientOf, drain, failureOf } from './client-scene.js';
 import { INITIAL, interop, interopRoot, ofSize, TRAILING, type Message } from './interop.js';
 import { connectNodeServer, grpcJsServer, ourServer, type PeerServer } from './peer-servers.js';
 
@@ -69,7 +69,7 @@ describe.each([
 
   it('cancels a call before its first item', async () => {
     const [{ streamingInputCall, streams }, controller] = [await start(), new AbortController()];
-    const ended = failureOf(streamingInputCall(andWait(), { signal: controller.signal }));
+    const ended = failureOf(streamingInputCall(yieldThenHang(), { signal: controller.signal }));
     await expect.poll(streams).toBe(1);
     controller.abort();
     expect(await ended).toBe(controller.signal.reason);
@@ -78,7 +78,7 @@ describe.each([
 
   it('cancels a call when its reader stops after the first response', async () => {
     const { fullDuplexCall, streams } = await start();
-    for await (const _ of fullDuplexCall(andWait({ responseParameters: [{ size: 31_415 }] }))) {
+    for await (const _ of fullDuplexCall(yieldThenHang({ responseParameters: [{ size: 31_415 }] }))) {
       expect(streams()).toBe(1);
       break;
     }
@@ -88,7 +88,7 @@ describe.each([
   it('gives up on a silent server at the deadline', async () => {
     const { fullDuplexCall, emptyCall } = await start();
     await emptyCall();
-    const { error } = await drain(fullDuplexCall(andWait(ofSize(27_182)), { timeoutMs: 50 }));
+    const { error } = await drain(fullDuplexCall(yieldThenHang(ofSize(27_182)), { timeoutMs: 50 }));
     expect(error).toMatchObject({ code: 'timeout' });
   });
 
@@ -117,7 +117,7 @@ describe.each([
     const { unaryCall, fullDuplexCall } = await start();
     const expected = { message: responseStatus.message };
     expect(await failureOf(unaryCall({ responseStatus }))).toMatchObject(expected);
-    expect((await drain(fullDuplexCall(andWait({ responseStatus })))).error).toMatchObject(expected);
+    expect((await drain(fullDuplexCall(yieldThenHang({ responseStatus })))).error).toMatchObject(expected);
   });
 
   it.each(['TestService', 'UnimplementedService'])('gets `unknown-method` for a method that %s lacks', async (name) => {

@@ -4,14 +4,14 @@ import { describe, expect, it } from 'vitest';
 import { deferred } from '../../../../src/base/waiting/index.js';
 import { implement, protobufCodec } from '../../../../src/entries/rpc.js';
 import { budget, isThorough } from '../../../support/budget.js';
-import { bare, clientOf, drain, echo, failureOf, kinds } from './client-scene.js';
+import { serveRawHttp2, clientOf, drain, echo, failureOf, kinds } from './client-scene.js';
 import { interop, interopRoot } from './interop.js';
 import { grpcJsServer } from './peer-servers.js';
 import { serve } from './scene.js';
 
 describe.runIf(isThorough)('under load', () => {
   /** Makes calls from 16 loops until `action` is done. */
-  async function during(
+  async function callDuring(
     call: (number: number) => Promise<unknown>,
     action: (more: () => Promise<void>) => Promise<void>,
   ) {
@@ -34,7 +34,7 @@ describe.runIf(isThorough)('under load', () => {
     const servers = await Promise.all(Array.from({ length: count }, () => open(0)));
     const client = clientOf(servers.map(({ address }) => address));
     const call = (number: number) => (number % 4 === 0 ? client.upload([0, number]) : client.write(number));
-    const { made, failures } = await during(call, async (more) => {
+    const { made, failures } = await callDuring(call, async (more) => {
       for (let round = 0; round < 4; round++) {
         const at = round % count;
         await more();
@@ -65,7 +65,7 @@ describe.runIf(isThorough)('under load', () => {
   it('no call fails while a grpc-js server closes connections at their maximum age', async () => {
     const { address } = await grpcJsServer({ 'grpc.max_connection_age_ms': 50 });
     const { unaryCall } = clientOf([address], { codecs: [protobufCodec(interopRoot)] }).client.service(interop);
-    const { failures } = await during(
+    const { failures } = await callDuring(
       () => unaryCall({ responseSize: 1 }),
       async (more) => {
         for (let round = 0; round < budget(4, 10); round++) await more();
@@ -78,7 +78,7 @@ describe.runIf(isThorough)('under load', () => {
 it.each(['', 'await client.close();'])(
   'keeps the process alive only until its calls finish (last statement: "%s")',
   async (last) => {
-    const { address } = await bare(echo);
+    const { address } = await serveRawHttp2(echo);
     const program = `
       import { defineService, jsonCodec, method } from './src/entries/rpc.ts';
       import { grpcClient } from './src/entries/rpc/grpc.ts';

@@ -35,16 +35,20 @@ async function listening(server: Server): Promise<string> {
 }
 
 /** @param count - the number of earlier calls */
-export type Answer = (stream: ServerHttp2Stream, count: number) => unknown;
+export type RawStreamHandler = (stream: ServerHttp2Stream, count: number) => unknown;
 
 /** Starts a raw HTTP/2 server, and a JSON client connected to it. */
-export async function bare(answer: Answer, options: Partial<GrpcClientOptions> = {}, own: ServerOptions = {}) {
+export async function serveRawHttp2(
+  answer: RawStreamHandler,
+  options: Partial<GrpcClientOptions> = {},
+  serverOptions: ServerOptions = {},
+) {
   const [heads, streams, sessions] = [
     [] as IncomingHttpHeaders[],
     [] as ServerHttp2Stream[],
     [] as ServerHttp2Session[],
   ];
-  const server = createServer(own).on('session', (session) => sessions.push(session.on('error', () => {})));
+  const server = createServer(serverOptions).on('session', (session) => sessions.push(session.on('error', () => {})));
   server.on('stream', (stream: ServerHttp2Stream, head) => {
     heads.push(head);
     void answer(stream, streams.push(stream.on('error', () => {})) - 1);
@@ -55,7 +59,7 @@ export async function bare(answer: Answer, options: Partial<GrpcClientOptions> =
 }
 
 /** Starts a raw TCP server. */
-export async function bareTcp(onSocket: (socket: Socket) => unknown = () => {}) {
+export async function serveRawTcp(onSocket: (socket: Socket) => unknown = () => {}) {
   const sockets: Socket[] = [];
   onTestFinished(() => sockets.forEach((socket) => socket.destroy()));
   const server = createTcpServer((socket) => (sockets.push(socket.on('error', () => {})), void onSocket(socket)));
@@ -79,8 +83,8 @@ export function reply(
 /** Responds with the list of received messages. */
 export function echo(stream: ServerHttp2Stream): void {
   const [reader, values] = [new EnvelopeReader(2 ** 30, ''), [] as unknown[]];
-  stream.on('data', (piece: Buffer) =>
-    reader.push(piece, ({ bytes }) => values.push(JSON.parse(Buffer.from(bytes).toString()))),
+  stream.on('data', (chunk: Buffer) =>
+    reader.push(chunk, ({ bytes }) => values.push(JSON.parse(Buffer.from(bytes).toString()))),
   );
   stream.on('end', () => stream.closed || reply(stream, [frame(values)]));
 }
@@ -96,8 +100,8 @@ export function rawFrame(type: number, flags: number, id: number, payload: Uint8
 /** Calls `onFrame` with the type, stream id and flags of each frame that a client sends. */
 export function readFrames(socket: Socket, onFrame: (type: number, id: number, flags: number) => unknown): void {
   let [bytes, at] = [Buffer.alloc(0), 24]; // skips the connection preface
-  socket.on('data', (piece: Buffer) => {
-    bytes = Buffer.concat([bytes, piece]);
+  socket.on('data', (chunk: Buffer) => {
+    bytes = Buffer.concat([bytes, chunk]);
     for (let end; at + 9 <= bytes.length && (end = at + 9 + bytes.readUIntBE(at, 3)) <= bytes.length; at = end) {
       onFrame(bytes[at + 3]!, bytes.readUInt32BE(at + 5), bytes[at + 4]!);
     }
@@ -123,7 +127,7 @@ export const failureOf = (call: Promise<unknown>): Promise<unknown> =>
   );
 
 /** Yields the items, and then hangs forever. */
-export async function* andWait<Item>(...items: Item[]): AsyncGenerator<Item> {
+export async function* yieldThenHang<Item>(...items: Item[]): AsyncGenerator<Item> {
   yield* items;
   await new Promise(() => {});
 }

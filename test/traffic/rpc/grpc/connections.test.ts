@@ -3,7 +3,7 @@ import { VirtualClock } from 'quorate/testing';
 import { tryOrUndefined } from '../../../../src/base/core/callback-results.js';
 import { checkGrpcOptions } from '../../../../src/traffic/rpc/grpc/client-options.js';
 import { Connections } from '../../../../src/traffic/rpc/grpc/connections.js';
-import { bare, bareTcp } from './client-scene.js';
+import { serveRawHttp2, serveRawTcp } from './client-scene.js';
 
 function setUp() {
   const clock = new VirtualClock();
@@ -14,7 +14,7 @@ function setUp() {
 }
 
 it('stops only the calls that are waiting for removed servers', async () => {
-  const addresses = await Promise.all([1, 2, 3].map(async () => (await bareTcp()).address));
+  const addresses = await Promise.all([1, 2, 3].map(async () => (await serveRawTcp()).address));
   const { connections } = setUp();
   const stopped: number[] = [];
   for (let i = 0; i < 9; i++) connections.to(addresses[i % 3]!).add({ start: () => 1, stop: () => stopped.push(i) });
@@ -23,7 +23,7 @@ it('stops only the calls that are waiting for removed servers', async () => {
 });
 
 it('reports a silent server once, at the seventh failure in a row', async () => {
-  const { address } = await bareTcp();
+  const { address } = await serveRawTcp();
   const { clock, report, connections } = setUp();
   const reports = Array.from({ length: 8 }, () => {
     tryOrUndefined(() => connections.to(address));
@@ -34,7 +34,7 @@ it('reports a silent server once, at the seventh failure in a row', async () => 
 });
 
 it('retires a connection past a budget of 900 resets, which refills by one every 35 ms', async () => {
-  const { address } = await bare(() => {});
+  const { address } = await serveRawHttp2(() => {});
   const { clock, connections } = setUp();
   const connection = connections.to(address);
   await new Promise<void>((resolve) => {

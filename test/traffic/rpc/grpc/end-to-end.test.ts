@@ -3,7 +3,7 @@ import { answerMetadata, implement, RequestError } from '../../../../src/entries
 import type { GrpcClientOptions } from '../../../../src/entries/rpc/grpc.js';
 import { Authority } from '../../../io/transport/certificates.js';
 import { stock as protoStock } from '../protobuf/shop.js';
-import { bare, clientOf, drain, failureOf, kinds } from './client-scene.js';
+import { serveRawHttp2, clientOf, drain, failureOf, kinds } from './client-scene.js';
 import { dial, frame, send, serve } from './scene.js';
 
 const services = [
@@ -110,7 +110,9 @@ describe('mutual TLS', async () => {
 });
 
 it('a method from a .proto file is called by its .proto name, and accepts an undefined input', async () => {
-  const { client, heads } = await bare((stream) => stream.respond({ 'grpc-status': '5' }, { endStream: true }));
+  const { client, heads } = await serveRawHttp2((stream) =>
+    stream.respond({ 'grpc-status': '5' }, { endStream: true }),
+  );
   await failureOf(client.service(protoStock).reserve(undefined as never));
   expect(heads).toMatchObject([{ ':path': '/shop.Stock/Reserve', 'content-type': 'application/grpc' }]);
 });

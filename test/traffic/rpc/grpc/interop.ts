@@ -51,14 +51,15 @@ export const [INITIAL, TRAILING] = ['x-grpc-test-echo-initial', 'x-grpc-test-ech
 
 export const ofSize = (size = 0): Message => ({ payload: { body: new Uint8Array(size) } });
 
-function echo({ responseStatus: wish }: Message, context: CallContext): void {
+function echo({ responseStatus: requestedStatus }: Message, context: CallContext): void {
   const [{ headers, trailers }, { [INITIAL]: initial, [TRAILING]: trailing }] = [
     answerMetadata(context),
     context.metadata,
   ];
   if (initial !== undefined) headers[INITIAL] = initial;
   if (trailing !== undefined) trailers[TRAILING] = trailing;
-  if (wish !== undefined) throw new RequestError(STATUSES[wish.code]![1], wish.message, { outcome: 'unknown' });
+  if (requestedStatus !== undefined)
+    throw new RequestError(STATUSES[requestedStatus.code]![1], requestedStatus.message, { outcome: 'unknown' });
 }
 
 function answersTo(request: Message, context: CallContext): Message[] {

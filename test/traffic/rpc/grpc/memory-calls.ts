@@ -33,7 +33,7 @@ class MemoryStream extends Duplex {
   /** Sends a request padded to `bytes` that asks for a response of `answerBytes`. */
   send(answerBytes: number, bytes = 0): this {
     const whole = request(answerBytes, bytes);
-    for (const piece of [whole.subarray(0, -1), whole.subarray(-1)]) this.push(piece);
+    for (const chunk of [whole.subarray(0, -1), whole.subarray(-1)]) this.push(chunk);
     return this;
   }
 
@@ -69,8 +69,8 @@ class MemoryStream extends Duplex {
 
   override _read(): void {}
 
-  override _write(piece: Buffer, _: unknown, done: () => void): void {
-    this.writtenBytes += piece.length;
+  override _write(chunk: Buffer, _: unknown, done: () => void): void {
+    this.writtenBytes += chunk.length;
     if (this.#reads) done();
     else this.readPiece = done;
   }

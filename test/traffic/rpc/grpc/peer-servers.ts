@@ -45,7 +45,8 @@ export async function grpcJsServer(
     if (headers.get(INITIAL).length > 0) call.sendMetadata(headers);
     return trailers;
   };
-  const errorOf = ({ responseStatus: wish }: Message) => wish && { code: wish.code, details: wish.message };
+  const errorOf = ({ responseStatus: requestedStatus }: Message) =>
+    requestedStatus && { code: requestedStatus.code, details: requestedStatus.message };
   const definitions = fromJSON(interopRoot.toJSON(), { defaults: true });
   const handlers = {
     EmptyCall: (_: unknown, answer: grpcJs.sendUnaryData<Message>) => answer(null, {}),
@@ -109,11 +110,11 @@ function describeService(): DescService {
 export async function connectNodeServer(): Promise<PeerServer> {
   const open = new Set<unknown>();
   const watch = ({ signal }: HandlerContext) => (open.add(signal), (signal.onabort = () => open.delete(signal)));
-  const echo = ({ responseStatus: wish }: Message, context: HandlerContext): void => {
+  const echo = ({ responseStatus: requestedStatus }: Message, context: HandlerContext): void => {
     const [initial, trailing] = [INITIAL, TRAILING].map((name) => context.requestHeader.get(name));
     if (initial) context.responseHeader.set(INITIAL, initial);
     if (trailing) context.responseTrailer.set(TRAILING, trailing);
-    if (wish) throw new ConnectError(wish.message, wish.code);
+    if (requestedStatus) throw new ConnectError(requestedStatus.message, requestedStatus.code);
   };
   const handlers = {
     emptyCall: () => ({}),

@@ -51,8 +51,8 @@ export async function answerOf(stream: ClientHttp2Stream) {
   stream
     .on('response', (fields) => (headers = fields))
     .on('trailers', (fields: IncomingHttpHeaders) => (trailers = fields));
-  stream.on('data', (piece: Buffer) =>
-    reader.push(piece, (found) => (messages.push(Buffer.from(found.bytes)), flags.push(found.flags))),
+  stream.on('data', (chunk: Buffer) =>
+    reader.push(chunk, (found) => (messages.push(Buffer.from(found.bytes)), flags.push(found.flags))),
   );
   await new Promise((resolve) => stream.on('close', resolve));
   const status = parseStatus(trailers ?? headers ?? {});

@@ -4,7 +4,7 @@ import { defineService, implement, method, RequestError, rpcServer, type } from 
 import { httpClient, httpHandler, type HttpHandlerOptions } from '../../../../src/entries/rpc/http.js';
 import { VirtualClock } from '../../../../src/entries/testing.js';
 import { Scene } from '../scene.js';
-import { clientOf, serve } from './ways.js';
+import { clientOf, serve } from './transports.js';
 
 const any = type<unknown>();
 const bank = defineService('bank', {
@@ -18,8 +18,9 @@ const JSON_TYPE = { 'content-type': 'application/json' };
 const LINES_TYPE = { 'content-type': 'application/x-ndjson' };
 const clock = new VirtualClock();
 const answering = (answer: () => Response) => httpClient({ fetch: async () => answer(), clock }).service(bank);
-const cut = (): ReadableStream => new ReadableStream({ pull: (body) => body.error(new TypeError('terminated')) });
-const ours = (code: string): string => JSON.stringify({ code, message: 'no', outcome: 'failed' });
+const failingBody = (): ReadableStream =>
+  new ReadableStream({ pull: (body) => body.error(new TypeError('terminated')) });
+const errorBody = (code: string): string => JSON.stringify({ code, message: 'no', outcome: 'failed' });
 
 describe('a response from a gateway', () => {
   const bodies: readonly (() => BodyInit)[] = [
@@ -28,8 +29,8 @@ describe('a response from a gateway', () => {
     () => '{"code":"draining","mess',
     () => '{"code":"GATEWAY","message":"no"}',
     () => '{"code":14,"message":"no","outcome":"failed"}',
-    () => ours('upstream'),
-    cut,
+    () => errorBody('upstream'),
+    failingBody,
   ];
 
   it.each([
@@ -52,16 +53,16 @@ describe('a response from a gateway', () => {
     [422, 'sold-out', 'failed'],
     [504, 'timeout', 'unknown'],
   ])("is distinguished from an older RPC server's error with status %d", async (status, code, outcome) => {
-    const client = answering(() => new Response(ours(code), { status, headers: JSON_TYPE }));
+    const client = answering(() => new Response(errorBody(code), { status, headers: JSON_TYPE }));
     await expect(client.pay(1)).rejects.toMatchObject({ code, outcome });
   });
 
   it('has the outcome `unknown` if its status is 200 and its body is invalid', async () => {
-    for (const body of [() => '', () => '{"a', cut]) {
+    for (const body of [() => '', () => '{"a', failingBody]) {
       const call = answering(() => new Response(body(), { headers: JSON_TYPE })).pay(1);
       await expect(call).rejects.toMatchObject({ outcome: 'unknown' });
     }
-    for (const body of [() => '', () => '{"a', () => '{"a":1}\n', () => '{"error":"no"}\n', cut]) {
+    for (const body of [() => '', () => '{"a', () => '{"a":1}\n', () => '{"error":"no"}\n', failingBody]) {
       const items = answering(() => new Response(body(), { headers: LINES_TYPE })).list();
       await expect(items.next()).rejects.toMatchObject({ outcome: 'unknown' });
     }
@@ -79,7 +80,7 @@ describe('a response from a gateway', () => {
 
   it.each([
     ['a login page', '/login', 200, '{}', { code: 'not-rpc', outcome: 'unknown' }],
-    ['a refusal', '/v2/bank/pay', 405, ours('method-not-allowed'), { outcome: 'unknown' }],
+    ['a refusal', '/v2/bank/pay', 405, errorBody('method-not-allowed'), { outcome: 'unknown' }],
     ["the method's new URL", '/v2/bank/pay', 200, '{"left":1}', { left: 1 }],
   ])('may be a redirect to %s', async (_, location, status, body, expected) => {
     const url = await serve(({ url: path }, response) => {

@@ -32,7 +32,11 @@ const VALUES: readonly unknown[] = [
  * Returns the values that the codec accepts without a warning. Checks that each round-trips unchanged, and that every
  * error names the path.
  */
-function taken(codec: ReturnType<typeof codecOf>, values: readonly unknown[], wrap: (value: unknown) => unknown) {
+function acceptedValues(
+  codec: ReturnType<typeof codecOf>,
+  values: readonly unknown[],
+  wrap: (value: unknown) => unknown,
+) {
   const warnings = catchWarnings();
   return values.filter((value) => {
     forgetWarnings();
@@ -52,10 +56,12 @@ function taken(codec: ReturnType<typeof codecOf>, values: readonly unknown[], wr
 
 describe('value fidelity', () => {
   it.each([...COMMON_CODECS])('%s round-trips each value, warns, or refuses it with its path', (_, codec) => {
-    expect(taken(codec, VALUES, (field) => ({ field }))).toEqual(expect.arrayContaining([19.99, 2 ** 64, '\ud83d']));
-    taken(codec, [...VALUES, undefined, null, () => 1], (item) => ({ field: [{ a: [item] }] }));
+    expect(acceptedValues(codec, VALUES, (field) => ({ field }))).toEqual(
+      expect.arrayContaining([19.99, 2 ** 64, '\ud83d']),
+    );
+    acceptedValues(codec, [...VALUES, undefined, null, () => 1], (item) => ({ field: [{ a: [item] }] }));
     const keys = VALUES.filter((value) => typeof value === 'string');
-    taken(codec, keys, (key) => ({ field: { [key as string]: 1 } }));
+    acceptedValues(codec, keys, (key) => ({ field: { [key as string]: 1 } }));
     expect(() => codec.encode({ a: [1, { b: 1n }] })).toThrow('a[1].b is a bigint');
   });
 
@@ -69,25 +75,27 @@ describe('value fidelity', () => {
         }[name];
     const values = VALUES.filter((value) => !converted?.some((other) => isDeepStrictEqual(other, value)));
     const all = [...values, null];
-    const single = taken(codecOf(`${name} field = 1;`), name === 'Inner' ? values : all, (field) => ({ field }));
+    const single = acceptedValues(codecOf(`${name} field = 1;`), name === 'Inner' ? values : all, (field) => ({
+      field,
+    }));
     expect(single).not.toEqual([]);
-    expect(taken(codecOf(`optional ${name} field = 1;`), values, (field) => ({ field }))).toEqual(single);
-    expect(taken(codecOf(`repeated ${name} field = 1;`), all, (item) => ({ field: [item] }))).toEqual(single);
-    expect(taken(codecOf(`map<string, ${name}> field = 1;`), all, (a) => ({ field: { a } }))).toEqual(single);
+    expect(acceptedValues(codecOf(`optional ${name} field = 1;`), values, (field) => ({ field }))).toEqual(single);
+    expect(acceptedValues(codecOf(`repeated ${name} field = 1;`), all, (item) => ({ field: [item] }))).toEqual(single);
+    expect(acceptedValues(codecOf(`map<string, ${name}> field = 1;`), all, (a) => ({ field: { a } }))).toEqual(single);
   });
 
   it.each(KEYS)('a Protobuf map with %s keys round-trips each key, warns, or refuses it with its path', (name) => {
     const wide = [63n, 64n].flatMap((bits) => [2n ** bits - 1n, 2n ** bits, -(2n ** bits)]);
     const keys = [...VALUES.filter((value) => typeof value !== 'symbol'), ...wide, '01', '-0', '12345678'].map(String);
     expect(
-      taken(codecOf(`map<${name}, bool> field = 1;`), keys, (key) => ({ field: { [key as string]: true } })),
+      acceptedValues(codecOf(`map<${name}, bool> field = 1;`), keys, (key) => ({ field: { [key as string]: true } })),
     ).not.toEqual([]);
   });
 
   it.each(['repeated int32', 'map<string, int32>'])(
     'a Protobuf %s field round-trips each collection, warns, or refuses it with its path',
     (kind) => {
-      taken(codecOf(`${kind} field = 1;`), [...VALUES, null], (field) => ({ field }));
+      acceptedValues(codecOf(`${kind} field = 1;`), [...VALUES, null], (field) => ({ field }));
     },
   );
 
@@ -119,7 +127,7 @@ describe('Protobuf', () => {
     ['sfixed64', Number.MIN_SAFE_INTEGER, Number.MAX_SAFE_INTEGER],
     ['uint64', 0, Number.MAX_SAFE_INTEGER],
   ])('accepts the whole range of %s', (name, min, max) => {
-    expect(taken(codecOf(`${name} field = 1;`), [min - 1, min, max, max + 1], field)).toEqual([min, max]);
+    expect(acceptedValues(codecOf(`${name} field = 1;`), [min - 1, min, max, max + 1], field)).toEqual([min, max]);
   });
 
   it.each(INTEGERS.filter((name) => name.endsWith('64')))(
@@ -155,7 +163,7 @@ describe('Protobuf', () => {
     ['int64', [`${2n ** 63n}`]],
     ['bytes', ['hello', 'AQI', 'a b=', [256], [0.5], [-1]]],
   ])('does not silently accept invalid alternative forms of %s', (name, values) => {
-    expect(taken(codecOf(`${name} field = 1;`), values, field)).toEqual([]);
+    expect(acceptedValues(codecOf(`${name} field = 1;`), values, field)).toEqual([]);
   });
 
   describe('message fields', () => {
@@ -220,6 +228,6 @@ describe('Protobuf', () => {
 
   it("enforces proto2's required fields and closed enums", () => {
     const codec = codecOf('required Role field = 1;', 'proto2');
-    expect(taken(codec, [undefined, null, 7, 'GUEST'], field)).toEqual(['GUEST']);
+    expect(acceptedValues(codec, [undefined, null, 7, 'GUEST'], field)).toEqual(['GUEST']);
   });
 });

@@ -1,9 +1,9 @@
 import { ScalarType } from '@bufbuild/protobuf';
 import protobuf from 'protobufjs';
 import { describe, expect, it } from 'vitest';
-import { described, root } from './shop.js';
+import { serviceRegistryOf, root } from './shop.js';
 
-const registry = described(root, 'shop.Stock');
+const registry = serviceRegistryOf(root, 'shop.Stock');
 const fieldOf = (type: string, name: string) => registry.getMessage(type)!.fields.find((field) => field.name === name)!;
 const [EXPLICIT, IMPLICIT, REQUIRED] = [1, 2, 3];
 
@@ -71,7 +71,7 @@ describe('the descriptors of a service', () => {
     const texts = ['package a; message Low {}', 'package b; message Mid { a.Low low = 1; }'];
     texts.push('package a; message Top { b.Mid mid = 1; }', 'service S { rpc Get(a.Top) returns (a.Low); }');
     for (const text of texts) protobuf.parse(`syntax = "proto3"; ${text}`, mutual);
-    const imports = [...described(mutual, 'S').files].map(({ name, proto }) => [name, proto.dependency]);
+    const imports = [...serviceRegistryOf(mutual, 'S').files].map(({ name, proto }) => [name, proto.dependency]);
     expect(Object.fromEntries(imports)).toEqual({
       'no-package': ['a/Top.proto', 'a/Low.proto'],
       'a/Top': ['b/Mid.proto'],
@@ -81,13 +81,13 @@ describe('the descriptors of a service', () => {
   });
 
   it('are the same for a root that was restored from JSON', () => {
-    const again = described(protobuf.Root.fromJSON(root.toJSON()), 'shop.Stock');
+    const again = serviceRegistryOf(protobuf.Root.fromJSON(root.toJSON()), 'shop.Stock');
     expect([...again.files].map(({ proto }) => proto)).toEqual([...registry.files].map(({ proto }) => proto));
   });
 });
 
 it('two services each have only their own methods', () => {
-  const { methods } = described(root, 'shop.Stock', 'shop.Unserved').getService('shop.Unserved')!;
+  const { methods } = serviceRegistryOf(root, 'shop.Stock', 'shop.Unserved').getService('shop.Unserved')!;
   expect(methods.map(({ name }) => name)).toEqual(['Tell']);
 });
 
@@ -95,7 +95,7 @@ it('descriptors for edition 2023 keep packing, open enums, 64-bit defaults and e
   const parsed = protobuf.parse(`edition = "2023"; enum E { A = 0; } message Extra {}
     message M { repeated int32 a = 1; E b = 2; int64 c = 3 [default = -7]; extensions 9 to 10; }
     extend M { Extra extra = 10; } service S { rpc Get(M) returns (M); }`);
-  const own = described(parsed.root, 'S');
+  const own = serviceRegistryOf(parsed.root, 'S');
   const { fields, proto } = own.getMessage('M')!;
   expect(fields).toMatchObject([{ packed: true }, { enum: { open: true } }, { proto: { defaultValue: '-7' } }]);
   expect(proto.extensionRange).toMatchObject([{ start: 9, end: 11 }]);

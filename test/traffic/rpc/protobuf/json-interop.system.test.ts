@@ -4,9 +4,9 @@ import { z } from 'zod';
 import { seededRandom } from '../../../../src/base/core/random.js';
 import { budget, seedsFor } from '../../../support/budget.js';
 import { RandomJson } from './random-json.js';
-import { described, root, stock } from './shop.js';
+import { serviceRegistryOf, root, stock } from './shop.js';
 
-const registry = described(root, 'shop.Stock');
+const registry = serviceRegistryOf(root, 'shop.Stock');
 const Everything = registry.getMessage('shop.Everything')!;
 const { input: binary, json: { input: json } = { input: binary } } = stock.codec!.of('', 'echoAll')!;
 

@@ -70,7 +70,7 @@ export function registryOf(files: readonly Uint8Array[]): FileRegistry {
 }
 
 /** Builds a registry from the descriptors of these services. */
-export function described(from: protobuf.Root, ...services: string[]): FileRegistry {
+export function serviceRegistryOf(from: protobuf.Root, ...services: string[]): FileRegistry {
   const methods = services.flatMap((name) => from.lookupService(name).methodsArray);
   return registryOf(describeFiles(methods as never, []).map((file) => fileDescriptorCodec.encode(file)));
 }

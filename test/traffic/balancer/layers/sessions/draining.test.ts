@@ -43,7 +43,7 @@ const strategies: readonly [string, Balancer<string>][] = [
 ];
 
 /** The distinct nodes picked for 200 concurrent requests. */
-function picked(balancer: Balancer<string>): string[] {
+function pickedNodes(balancer: Balancer<string>): string[] {
   const leases = Array.from({ length: 200 }, (_, i) => balancer.pick(`10.0.${i}.1`));
   for (const { done } of leases) done();
   return [...new Set(leases.map(({ node }) => node))].sort();
@@ -51,16 +51,16 @@ function picked(balancer: Balancer<string>): string[] {
 
 describe('draining a node with weight 0', () => {
   it.each(strategies)('%s stops picking the node, but still allows `pickNode`', (_name, balancer) => {
-    expect(picked(balancer)).toEqual(NODES);
+    expect(pickedNodes(balancer)).toEqual(NODES);
     balancer.add('b', 0);
-    expect(picked(balancer)).toEqual(['a', 'c']);
+    expect(pickedNodes(balancer)).toEqual(['a', 'c']);
     const { node, done } = balancer.pickNode('b')!;
     expect(node).toBe('b');
-    expect(picked(balancer)).toEqual(['a', 'c']); // while b has a request in flight
+    expect(pickedNodes(balancer)).toEqual(['a', 'c']); // while b has a request in flight
     done();
-    expect(picked(balancer)).toEqual(['a', 'c']);
+    expect(pickedNodes(balancer)).toEqual(['a', 'c']);
     balancer.add('b', 1);
-    expect(picked(balancer)).toEqual(NODES);
+    expect(pickedNodes(balancer)).toEqual(NODES);
   });
 
   it('`pickNode` returns undefined for a draining node that is also down', () => {

@@ -1,0 +1,111 @@
+import { EventEmitter } from 'node:events';
+import { expect, it, vi } from 'vitest';
+import { PendingStreams, PendingStream } from '../../../src/io/transport/tcp/pending-stream.js';
+import { handleUpgrades } from '../../../src/io/transport/websocket/node/shared-server.js';
+
+const socketOf = (ends = {}) =>
+  Object.assign(new EventEmitter(), { remoteAddress: 'a', remotePort: 1, localAddress: 'b', ...ends });
+
+function createPendingStream() {
+  const socket = socketOf();
+  const stream = new PendingStream(socket as never);
+  const closed = vi.fn();
+  stream.begin({ connected() {}, data() {}, closed });
+  const carrier = {
+    remote: 'a',
+    host: 'a',
+    certificate: null,
+    begin: vi.fn(),
+    write: vi.fn(),
+    end: vi.fn(),
+    destroy: vi.fn(),
+  };
+  return { socket, stream, closed, carrier };
+}
+
+it('identifies sockets by both addresses and the remote port, and returns each stream once', () => {
+  const arrivals = new PendingStreams();
+  const sockets = [{}, { remoteAddress: 'c' }, { remotePort: 2 }, { localAddress: 'c' }].map(socketOf) as never[];
+  const streams: unknown[] = sockets.map((socket) => arrivals.add(socket));
+  expect([...sockets, ...sockets].map((socket) => streams.indexOf(arrivals.take(socket)))).toEqual([
+    0, 1, 2, 3, -1, -1, -1, -1,
+  ]);
+});
+
+it.each([0, 1])(
+  'removes a closed socket, but not a newer socket with the same address (socket %i closes)',
+  (closing) => {
+    const arrivals = new PendingStreams();
+    const sockets = [socketOf(), socketOf()];
+    const [, last] = sockets.map((socket) => arrivals.add(socket as never));
+    sockets[closing]!.emit('close');
+    expect(arrivals.take(socketOf() as never)).toBe(closing === 0 ? last : null);
+  },
+);
+
+it('destroys an upgraded stream that is attached after its socket failed', () => {
+  const { socket, stream, closed, carrier } = createPendingStream();
+  socket.emit('error', new Error('reset'));
+  socket.emit('close');
+  stream.upgrade(carrier);
+  expect([closed, carrier.destroy, carrier.begin].map(({ mock }) => mock.calls.length)).toEqual([1, 1, 0]);
+});
+
+it('delegates closing to the upgraded stream once it is attached', () => {
+  const { socket, stream, closed, carrier } = createPendingStream();
+  stream.upgrade(carrier);
+  stream.end();
+  socket.emit('close');
+  expect([closed, carrier.destroy, carrier.end].map(({ mock }) => mock.calls.length)).toEqual([0, 0, 1]);
+});
+
+it('serves each path of a shared server until it is unregistered, then restores the server', () => {
+  const shouldUpgradeCallback = () => true;
+  const server = Object.assign(new EventEmitter(), { shouldUpgradeCallback });
+  const taken: string[] = [];
+  const take = (path: string) => handleUpgrades(server as never, path, () => taken.push(path));
+  const leave = take('/a');
+  const others = ['/b', '/c'].map(take);
+  leave();
+  others.push(take('/a'));
+  leave();
+  for (const url of ['/c?x', '/a', '/b']) server.emit('upgrade', { url, headers: { upgrade: 'WebSocket' } });
+  for (const stop of others) stop();
+  expect([taken.join(''), server.listenerCount('upgrade'), server.shouldUpgradeCallback]).toEqual([
+    '/c/a/b',
+    0,
+    shouldUpgradeCallback,
+  ]);
+});
+
+it.each(['end', 'destroy'] as const)(
+  '%s() destroys the raw socket before the upgrade, and is delegated afterwards',
+  (method) => {
+    const calls = [false, true].map((hasArrived) => {
+      const { socket, stream, carrier } = createPendingStream();
+      const { destroy } = Object.assign(socket, { destroy: vi.fn() });
+      if (hasArrived) stream.upgrade(carrier);
+      stream[method]();
+      return { socket: destroy.mock.calls.length, carrier: carrier[method].mock.calls.length };
+    });
+    expect(calls).toEqual([
+      { socket: 1, carrier: 0 },
+      { socket: 0, carrier: 1 },
+    ]);
+  },
+);
+
+it.each([
+  { upgrade: 'websocket', isAllowed: true, hasOthers: false, upgrades: true },
+  { upgrade: 'websocket', isAllowed: false, hasOthers: false, upgrades: false },
+  { upgrade: 'h2c', isAllowed: true, hasOthers: false, upgrades: false },
+  { upgrade: 'h2c', isAllowed: true, hasOthers: true, upgrades: true },
+])(
+  'a shared server upgrades only if its owner allows it and a listener can handle it: %j',
+  ({ upgrade, isAllowed, hasOthers, upgrades }) => {
+    const server = Object.assign(new EventEmitter(), { shouldUpgradeCallback: (_request: object) => isAllowed });
+    if (hasOthers) server.on('upgrade', () => {});
+    handleUpgrades(server as never, '/', () => {});
+    expect(server.shouldUpgradeCallback({ headers: { upgrade } })).toBe(upgrades);
+  },
+);

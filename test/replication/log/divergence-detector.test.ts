@@ -1,0 +1,109 @@
+import { expect, it, vi } from 'vitest';
+import { initialState } from '../../../src/entries/raft.js';
+import { DivergenceDetector } from '../../../src/replication/log/divergence-detector.js';
+import { divergenceChecksOf } from '../../../src/replication/consensus/leader-log/node/divergence-checks.js';
+import { replaySnapshot } from '../../../src/replication/consensus/leader-log/state.js';
+import { configurationOf } from '../../../src/replication/consensus/leader-log/configuration.js';
+import { Server } from '../raft/script.js';
+
+it('reports `journal-reverted` only from a reply to a later heartbeat in the same term', () => {
+  const state = initialState({ id: 'a', seed: 1, incarnation: 1 });
+  replaySnapshot(state, { index: 9, term: 2, configuration: configurationOf([]) });
+  Object.assign(state, { role: 'leader', round: 5 });
+  const ignore = (): void => {};
+  const evidence = divergenceChecksOf(state);
+  const witness = new DivergenceDetector({ evidence, state, isMember: () => true, reverted: ignore, diverged: ignore });
+  const reply = { type: 'appendEntriesReply', term: 2 } as const;
+  const refusal = { ...reply, success: false, prevLogIndex: 9, conflictTerm: 0, conflictIndex: 9 } as const;
+  witness.received('c', { ...reply, success: true, matchIndex: 8, round: 0 }); // may come from a former member
+  witness.received('c', { ...refusal, round: 6, conflictIndex: 1 });
+  witness.received('b', { ...reply, success: true, matchIndex: 9, round: 0 });
+  witness.received('b', { ...refusal, round: 0 });
+  witness.received('b', { ...refusal, round: 5 });
+  witness.received('b', { ...refusal, round: 6, term: 1 });
+  witness.received('b', { ...refusal, round: 6, prevLogIndex: 10, conflictIndex: 10 });
+  expect(witness.problems).toEqual([]);
+  witness.received('b', { ...refusal, round: 6 });
+  expect(witness.problems).toMatchObject([{ member: 'b', reason: 'journal-reverted' }]);
+});
+
+it("reports divergence if the leader's read index is below the follower's earlier commit index", () => {
+  let committed = 0;
+  const diverged: unknown[] = [];
+  const witness = new DivergenceDetector<object>({
+    evidence: {
+      reign: () => 0,
+      committed: () => committed,
+      confirms: () => 0,
+      lacks: () => false,
+      contradicts: () => 0,
+    },
+    state: { leader: 'b', round: 0 },
+    isMember: () => true,
+    reverted() {},
+    diverged: (...found) => diverged.push(found),
+  });
+  for (const ask of [1, 2, 3]) {
+    committed = 10 * ask;
+    witness.sent({ type: 'readIndex', incarnation: 7, ask });
+    committed += 5;
+    const reply = { type: 'readIndexReply', incarnation: 7, ask, index: 0 };
+    witness.received('c', reply);
+    witness.received('b', { ...reply, incarnation: 6 });
+    witness.received('b', { ...reply, ask: ask - 1 });
+    witness.received('b', { ...reply, index: Math.min(10 * ask, 29) });
+  }
+  expect(diverged).toEqual([['b', 30]]);
+});
+
+it.each([
+  [1, [1, 2, 2, 3], 0],
+  [1, [1, 2, 3, 3], 3],
+  [1, [1, 1], 2],
+  [3, [3], 3],
+  [4, [3, 3], 0],
+])(
+  'an append from index %i with terms %j conflicts with committed entry %i (0 for none)',
+  (prevLogIndex, terms, index) => {
+    const { state } = new Server('a', { log: [1, 2, 2, 2], committed: 3 });
+    const entries = terms.slice(1).map((term) => ({ term }));
+    const message = { type: 'appendEntries', prevLogIndex, prevLogTerm: terms[0], entries };
+    const contradicted = (term: number) => divergenceChecksOf(state).contradicts({ ...message, term } as never, 'b');
+    expect([contradicted(3), contradicted(1)]).toEqual([index, 0]); // a former leader proves nothing
+  },
+);
+
+function leaderDetector() {
+  const reverted = vi.fn();
+  const diverged = vi.fn();
+  const witness = new DivergenceDetector<{ confirms?: number; lacks?: boolean; contradicts?: number }>({
+    evidence: {
+      reign: () => 1,
+      committed: () => 0,
+      confirms: ({ confirms = 0 }) => confirms,
+      lacks: ({ lacks = false }) => lacks,
+      contradicts: ({ contradicts = 0 }) => contradicts,
+    },
+    state: { leader: 'a', round: 0 },
+    isMember: (id) => id !== 'x',
+    reverted,
+    diverged,
+  });
+  return { witness, reverted, diverged };
+}
+
+it('reports divergence when a message contradicts a committed entry', () => {
+  const { witness, diverged } = leaderDetector();
+  witness.received('b', { contradicts: 1 });
+  expect(diverged.mock.calls).toEqual([['b', 1]]);
+});
+
+it('reports each reverted member once, and forgets removed members', () => {
+  const { witness, reverted } = leaderDetector();
+  for (const message of [{ confirms: 3 }, { lacks: true }, { lacks: true }])
+    for (const id of 'bcx') witness.received(id, message);
+  witness.keep(['c']);
+  witness.received('b', { lacks: true });
+  expect(reverted.mock.calls).toMatchObject([[{ member: 'b' }], [{ member: 'c' }]]);
+  expect(witness.problems).toMatchObject([{ member: 'c' }]);
+});

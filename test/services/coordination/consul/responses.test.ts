@@ -1,0 +1,87 @@
+import { describe, expect, it } from 'vitest';
+import { connectConsul, type ConsulOptions } from '../../../../src/entries/coordination/consul.js';
+
+/** Returns the error from `connectConsul` when the server responds with `status` and `body`. */
+async function connectError(status: number, body: string, options: ConsulOptions = {}): Promise<unknown> {
+  const fetch = async (): Promise<Response> => new Response(body, { status });
+  return connectConsul({ fetch, ...options }).catch((error: unknown) => error);
+}
+
+describe('a Consul error response', () => {
+  it.each([
+    ['no token', 403, 'Permission denied', 'unauthorized', 'failed'],
+    ['a proxy that requires a login', 401, 'Unauthorized', 'unauthorized', 'failed'],
+    ['a redirect', 302, 'Found', 'wrong-server', 'failed'],
+    ['a refused method', 405, 'Not Allowed', 'wrong-server', 'failed'],
+    ['no leader', 500, 'No cluster leader', 'unavailable', 'unknown'],
+    ['a large value', 413, 'Value exceeds 524288 byte limit', 'too-large', 'failed'],
+    ['a rate limit', 429, 'RPC rate limit exceeded', 'unavailable', 'failed'],
+    ['too many connections', 429, 'Your IP is issuing too many concurrent connections', 'unavailable', 'failed'],
+    ['an agent without servers', 500, 'No known Consul servers', 'unavailable', 'failed'],
+    ['a forwarded permission error', 500, 'rpc error making call: Permission denied', 'unauthorized', 'failed'],
+    ['an unrecognized status', 408, 'Request Timeout', 'unavailable', 'unknown'],
+    ['plain HTTP on a TLS port', 400, 'Client sent an HTTP request to an HTTPS server.', 'wrong-server', 'failed'],
+    ['a refused key', 400, 'invalid key name', 'not-supported', 'failed'],
+    ['an HTML page from a non-Consul server', 200, '<html></html>', 'wrong-server', 'failed'],
+    ['a response without an index header', 200, '[]', 'wrong-server', 'failed'],
+    ['a 404 from a non-Consul server', 404, 'not found', 'wrong-server', 'failed'],
+  ])("maps to a code and an outcome, and keeps the server's message: %s", async (_, status, body, code, outcome) => {
+    expect(await connectError(status, body)).toMatchObject({
+      code,
+      outcome,
+      message: expect.stringContaining(body) as string,
+    });
+  });
+});
+
+it.each([
+  ['endpoints', { endpoints: [] }],
+  ['token', { token: 5 }],
+  ['token', { token: 'two\nlines' }],
+  ['prefix', { prefix: 5 }],
+  ['prefix', { prefix: 'a/../', encodePrefix: false }],
+  ['encodePrefix', { encodePrefix: 'no' }],
+  ['callTimeoutMs', { callTimeoutMs: 0 }],
+  ['minTtlMs', { minTtlMs: 0 }],
+  ['fetch', { fetch: 'fetch' }],
+])('`connectConsul` rejects an invalid %s option', async (option, options) => {
+  expect(await connectError(200, '', options as ConsulOptions)).toMatchObject({ code: 'invalid-option', option });
+});
+
+it('`list` fails instead of returning no keys when the token loses read permission', async () => {
+  let mayRead = true;
+  // Consul rejects single-key reads, but filters listings silently.
+  const fetch = async (url: string): Promise<Response> =>
+    mayRead || /&(recurse|keys)/.test(url)
+      ? new Response('', { status: 404, headers: { 'x-consul-index': '1' } })
+      : new Response('Permission denied', { status: 403 });
+  await using store = await connectConsul({ fetch });
+  expect((await store.list('a/')).entries).toEqual([]);
+  mayRead = false;
+  await expect(store.list('a/')).rejects.toMatchObject({ code: 'unauthorized' });
+  await expect(store.list('a/', { limit: 1 })).rejects.toMatchObject({ code: 'unauthorized' });
+});
+
+it('reports one error when Consul marks listings as filtered by ACLs', async () => {
+  const headers = new Headers({ 'x-consul-index': '1' });
+  const errors: unknown[] = [];
+  const fetch = async (): Promise<Response> => new Response('', { status: 404, headers });
+  await using store = await connectConsul({ fetch, onError: (error) => void errors.push(error) });
+  await store.list('a/');
+  expect(errors).toEqual([]);
+  headers.set('X-Consul-Results-Filtered-By-ACLs', 'true');
+  for (const prefix of ['a/', 'b/', 'c/']) await store.list(prefix);
+  expect(errors).toMatchObject([{ code: 'unauthorized' }]);
+});
+
+it('reports one error for each restore that rolls revisions back', async () => {
+  const revisions = [7, 9, 4, 5, 6, 2];
+  const errors: string[] = [];
+  const fetch = async (url: string): Promise<Response> =>
+    url.endsWith('txn')
+      ? Response.json({ Results: [{ KV: { ModifyIndex: revisions.shift() } }] })
+      : new Response('', { status: 404, headers: { 'x-consul-index': '1' } });
+  await using store = await connectConsul({ fetch, onError: (error) => void errors.push(String(error)) });
+  while (revisions.length > 0) await store.put('a', '');
+  expect(errors).toEqual([expect.stringContaining('revision 9 to 4'), expect.stringContaining('revision 6 to 2')]);
+});

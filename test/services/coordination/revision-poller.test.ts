@@ -1,0 +1,115 @@
+import { describe, expect, it } from 'vitest';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import { RevisionPoller } from '../../../src/services/coordination/revision-poller.js';
+
+describe('RevisionPoller', () => {
+  const start = (readRevision: () => Promise<bigint>) => {
+    const clock = new VirtualClock();
+    const poller = new RevisionPoller({ clock, pollMs: 100, readRevision });
+    const events: string[] = [];
+    const wait = (prefix: string, since = 1n, signal = new AbortController().signal): void => {
+      const record = (how: string) => () => void events.push(`${prefix} ${how}`);
+      poller.changed(prefix, since, signal).then(record('changed'), record('failed'));
+    };
+    return { clock, lookout: poller, told: events, wait };
+  };
+
+  it('shares one poll among all waiters, and stops polling when there are none', async () => {
+    let polls = 0;
+    const { clock, told: events, wait } = start(async () => BigInt(++polls));
+    wait('a');
+    wait('b');
+    await clock.run(100);
+    expect(events).toEqual([]);
+    await clock.run(100);
+    expect(events).toEqual(['a changed', 'b changed']);
+    await clock.run(1000);
+    expect(polls).toBe(2);
+  });
+
+  it('immediately wakes only the waiters that a hint affects', async () => {
+    const { clock, lookout: poller, told: events, wait } = start(async () => 1n);
+    wait('a');
+    wait('b');
+    wait('a', 2n);
+    poller.hint('2 a/1');
+    await clock.run(0);
+    expect(events).toEqual(['a changed']);
+  });
+
+  it('remembers a hint for waiters that arrive later', async () => {
+    const { clock, lookout: poller, told: events, wait } = start(async () => 2n);
+    poller.hint('2 a/1');
+    wait('a');
+    await clock.run(0);
+    expect(events).toEqual(['a changed']);
+  });
+
+  it('discards hints for revisions that the engine has not reached, e.g. from another database', async () => {
+    const { clock, lookout: poller, told: events, wait } = start(async () => 1n);
+    poller.hint('7 a/1');
+    wait('a');
+    await clock.run(1000);
+    expect(events).toEqual([]);
+  });
+
+  it('does not wake an exact-key waiter for a longer key', async () => {
+    const { clock, lookout: poller } = start(async () => 2n);
+    let isNotified = false;
+    poller.hint('2 ab');
+    void poller.changed('a', 1n, new AbortController().signal, true).then(() => (isNotified = true));
+    await clock.run(0);
+    expect(isNotified).toBe(false);
+  });
+
+  it('rejects the waiter when a poll fails, and recovers on the next poll', async () => {
+    let polls = 0;
+    const {
+      clock,
+      told: events,
+      wait,
+    } = start(async () => {
+      if (polls++ === 0) throw new Error('no answer');
+      return 2n;
+    });
+    wait('a');
+    await clock.run(100);
+    wait('a');
+    await clock.run(100);
+    expect(events).toEqual(['a failed', 'a changed']);
+  });
+
+  it('ignores messages that are not hints', async () => {
+    const { clock, lookout: poller, told: events, wait } = start(async () => 1n);
+    wait('');
+    for (const message of ['', '2', 'x2 a']) poller.hint(message);
+    await clock.run(0);
+    expect(events).toEqual([]);
+  });
+
+  it('keeps a hint that arrives while it checks older ones', async () => {
+    const { clock, lookout: poller, told: events, wait } = start(async () => 1n);
+    poller.hint('7 a');
+    wait('a');
+    poller.hint('2 a');
+    await clock.run(0);
+    expect(events).toEqual(['a changed']);
+  });
+
+  it('rejects all waiters when a poll fails', async () => {
+    const { clock, told: events, wait } = start(() => Promise.reject(new Error('no answer')));
+    for (const prefix of 'abc') wait(prefix);
+    await clock.run(100);
+    expect(events).toEqual(['a failed', 'b failed', 'c failed']);
+  });
+
+  it('resolves a waiter when its signal aborts', async () => {
+    const { clock, told: events, wait } = start(async () => 1n);
+    const controller = new AbortController();
+    wait('a', 1n, controller.signal);
+    controller.abort();
+    wait('b', 1n, controller.signal);
+    await clock.run(0);
+    expect(events).toEqual(['b changed', 'a changed']);
+  });
+});

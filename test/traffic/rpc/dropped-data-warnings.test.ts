@@ -1,0 +1,51 @@
+import { beforeEach, expect, it } from 'vitest';
+import { forgetWarnings } from '../../../src/base/core/report.js';
+import { answerMetadata, implement, RequestError, type CallContext } from '../../../src/entries/rpc.js';
+import { withMetadata } from '../../../src/traffic/rpc/header-metadata.js';
+import { propagateMetadata } from '../../../src/traffic/rpc/metadata.js';
+import { catchWarnings } from '../../support/warnings.js';
+import { echo, messages, scene, streamOf } from './connect/scene.js';
+import { dial, send, serve } from './grpc/scene.js';
+
+beforeEach(forgetWarnings);
+
+const warningAbout = (text: string) => [{ message: expect.stringContaining(text) }];
+
+function* down(_: unknown, context: CallContext) {
+  answerMetadata(context).headers['early'] = '1';
+  yield 1;
+  answerMetadata(context).headers['late'] = '2';
+  yield 2;
+}
+
+it('Connect warns of a header that is set after the first item', async () => {
+  const warnings = catchWarnings();
+  await streamOf(scene({ down }).stream('echo/down', messages(0)));
+  await expect.poll(() => warnings).toMatchObject(warningAbout('metadata late'));
+});
+
+it('gRPC warns of a header that is set after the first item', async () => {
+  const warnings = catchWarnings();
+  const { grpc } = await serve({ services: [implement({ ...echo, methods: { down: echo.methods.down } }, { down })] });
+  await send(await dial(grpc.address), 'echo/down', messages(0));
+  expect(warnings).toMatchObject(warningAbout('metadata late'));
+});
+
+it('warns about a metadata name that gRPC reserves', () => {
+  const warnings = catchWarnings();
+  withMetadata({}, { host: 'a', 'grpc-trace-bin': 'AQ==', 'grpc-cost': '1', 'grpc-more': '2' });
+  expect(warnings).toMatchObject(warningAbout('grpc-cost'));
+});
+
+it('warns about global metadata that cannot be propagated', () => {
+  const warnings = catchWarnings();
+  propagateMetadata({ local: 'é', 'global-plain': 'e', 'global-tenant': 'é' }, {});
+  expect(warnings).toMatchObject(warningAbout('global-tenant'));
+});
+
+it('warns about error details that cannot be sent over HTTP', async () => {
+  const warnings = catchWarnings();
+  const error = new RequestError('sold-out', 'none is left', { details: { left: 0n } });
+  await scene({ none: () => Promise.reject(error) }).send('echo/none', null, {});
+  expect(warnings).toMatchObject(warningAbout('sold-out was sent without its details'));
+});
