@@ -320,7 +320,7 @@ class CachedTime {
 class Load<Key, Value> implements LoadContext {
   readonly key: Key;
   readonly previous: Value | undefined;
-  readonly startedAt: number;
+  readonly began: number;
   readonly result = deferred<Value | undefined>();
   /** The number of callers waiting for the result. */
   waiters = 0;
@@ -332,7 +332,7 @@ class Load<Key, Value> implements LoadContext {
   constructor(key: Key, previous: Value | undefined, startedAt: number) {
     this.key = key;
     this.previous = previous;
-    this.startedAt = startedAt;
+    this.began = startedAt;
   }
 
   /** Created lazily, because many loaders never use it. */
@@ -438,14 +438,14 @@ class SharedLoads<Key, Value> {
     this.started++;
     this.#current.set(key, load);
     this.#inFlight.add(load);
-    this.#deadlines.add(load, load.startedAt + timeoutMs);
+    this.#deadlines.add(load, load.began + timeoutMs);
     void this.#run(load);
     return load;
   }
 
   async #run(load: Load<Key, Value>): Promise<void> {
     const { load: loader, store, clock } = this.#options;
-    const { key, startedAt } = load;
+    const { key, began: startedAt } = load;
     try {
       const value = await loader(key, load, load.previous);
       if (!this.#inFlight.has(load)) return;

@@ -19,7 +19,7 @@ it('lists and closes the checkpoint of each group, even if closing fails', async
   const store = emptyStore();
   const release = vi.fn(() => Promise.reject(new Error('no')));
   store.group('without');
-  for (const sequence of [1, 2, 3]) store.group(`g${sequence}`).checkpoint = { facts: { sequence }, release } as never;
+  for (const sequence of [1, 2, 3]) store.group(`g${sequence}`).checkpoint = { footer: { sequence }, release } as never;
   expect(store.currentMetadata().checkpoints).toEqual({ g1: 1, g2: 2, g3: 3 });
   await store.closeFiles();
   expect(release).toHaveBeenCalledTimes(3);

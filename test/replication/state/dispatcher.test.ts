@@ -11,7 +11,7 @@ async function afterSlowCommand() {
   const dispatcher = new Dispatcher({
     clock,
     peers,
-    machine: { contents: { chain: {}, store: { agenda: {}, canRedo: true }, speculation: { drop() {} } } },
+    machine: { contents: { chain: {}, store: { scheduler: {}, canRedo: true }, speculation: { drop() {} } } },
     versions: { migrating: [], serving: [...'abcd'], migrationTarget: () => null },
     kind: { shouldSwitchBack: () => false },
   } as never);

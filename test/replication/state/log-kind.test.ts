@@ -10,7 +10,7 @@ it.each([
 ])(
   'data at version %i with undeclared collections %j can revert to replicating calls: %s',
   (version, foreign, goesBack) => {
-    const machine = { contents: { store: { agenda: {}, foreign } } };
+    const machine = { contents: { store: { scheduler: {}, foreign } } };
     expect(new LogKind(machine as never, { others: [] } as never, true).shouldSwitchBack(version)).toBe(goesBack);
   },
 );

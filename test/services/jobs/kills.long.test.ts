@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import type { JobInfo, Queue } from '../../../src/entries/jobs.js';
 import { bundledForTests } from '../../e2e/process/bundle.js';
-import { installedEngines as enginesHere, FAULTS, startReplicas } from '../../e2e/process/replicas.js';
+import { installedEngines, FAULTS, startReplicas } from '../../e2e/process/replicas.js';
 import { openReplica, SLOT_MS } from './kill-setup.js';
 
 const program = bundledForTests(['test/services/jobs/kill-process.ts']);
@@ -34,9 +34,9 @@ function anomaliesOf(lines: readonly string[], done: readonly JobInfo[]): string
   return found;
 }
 
-const installedEngines = enginesHere('embedded', 'postgres', 'mariadb', 'redis');
+const engines = installedEngines('embedded', 'postgres', 'mariadb', 'redis');
 
-describe.each(installedEngines)(`after ${FAULTS} kills and freezes on %s`, (name) => {
+describe.each(engines)(`after ${FAULTS} kills and freezes on %s`, (name) => {
   it(
     "no job is lost or reordered, no stale worker's result is kept, and every schedule slot ran",
     { timeout: FAULTS * 25_000 },

@@ -106,7 +106,7 @@ export class Processes {
     const running = { child, status: {} };
     let printed = '';
     child.stderr!.on('data', (text: Buffer) => (printed = (printed + text.toString()).slice(-2000)));
-    child.on('message', (news: ProcessStatus) => (running.news = { ...running.news, ...news }));
+    child.on('message', (update: ProcessStatus) => (running.status = { ...running.status, ...update }));
     child.once('close', (code, signal) => {
       if (!child.killed) this.crashes.push(`crash: ${run} ended with ${code ?? signal}\n${printed}`);
     });
