@@ -48,6 +48,9 @@ it('deduplicates an outbox message that is relayed twice', async () => {
 });
 
 it('keeps per-key order while batching many keys into one request', async () => {
+  // The relay yields after 10 ms of starting sends, which would split the batches on a busy machine.
+  const now = vi.spyOn(performance, 'now').mockReturnValue(performance.now());
+  onTestFinished(() => now.mockRestore());
   const append = vi.spyOn(streams.engine, 'append');
   await add(...Array.from({ length: 300 }, (_, n) => ({ key: `${n % 100}`, body: n })));
   const records = await relayAll();
