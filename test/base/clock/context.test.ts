@@ -130,7 +130,7 @@ it('encodeContext rejects ranges that addDots could not have produced', () => {
     expect(() => encodeContext({ vector: {}, beyond: { a } })).toThrow('beyond.a');
 });
 
-it('a count of 0 is not encoded', () => {
+it('encodeContext omits version vector entries that are 0', () => {
   expect(decodeContext(encodeContext({ vector: { a: 0, b: 2 }, beyond: {} })).vector).toEqual({ b: 2 });
 });
 

@@ -50,8 +50,8 @@ const INVALID_CALLS: [string, string, (journal: UntypedJournal) => Promise<unkno
   ['a checkpoint without options', 'keepFrom', (journal) => journal.checkpoint('g', source('x'))],
   ['a checkpoint that carries nothing', 'carry', (journal) => journal.checkpoint('g', source('x'), { keepFrom: 1 })],
   ['a checkpoint of no chunks', 'chunks', (journal) => journal.checkpoint('g', undefined, KEEP)],
-  ['a checkpoint of texts', 'a chunk', (journal) => journal.checkpoint('g', ['x'], KEEP)],
-  ['a piece of no group', 'group', (journal) => journal.readCheckpoint(undefined, 0, 1)],
+  ['a checkpoint of strings', 'a chunk', (journal) => journal.checkpoint('g', ['x'], KEEP)],
+  ['a checkpoint chunk without a group', 'group', (journal) => journal.readCheckpoint(undefined, 0, 1)],
 ];
 
 describe.each(journals)('%s', (_, open) => {

@@ -45,7 +45,7 @@ it.each([
     expect(failureOfResult(response, 'b', 1)?.problem.reason).toBe(reason);
 });
 
-it('finds a 413 in the error of an HTTP client', () => {
+it('classifies an HTTP client error with status 413 as too large', () => {
   const errors = [{ response: { status: 413 } }, { response: { status: 500 } }, null];
   expect(errors.map((error) => failureOfError(error).isTooLarge)).toEqual([true, false, false]);
 });

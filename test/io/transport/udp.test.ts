@@ -80,9 +80,9 @@ describe('incoming datagram validation', () => {
     ['for another cluster', 'cluster', () => datagram({ cluster: 'other' })],
     ['for another node', 'receiver', () => datagram({ to: 'b' })],
     ['for the id of this node', 'own-id', () => datagram({ from: 'a' })],
-    ['for a channel that nobody made', 'unknown-channel', () => datagram({ channel: 'unknown' })],
-    ['for a channel that nobody listens to', 'no-listener', () => datagram({ channel: 'silent' })],
-    ['for a tag that nobody can check', 'unauthenticated', () => signed(SECRET)],
+    ['for an unknown channel', 'unknown-channel', () => datagram({ channel: 'unknown' })],
+    ['for a channel without a listener', 'no-listener', () => datagram({ channel: 'silent' })],
+    ['for an authentication tag that cannot be verified', 'unauthenticated', () => signed(SECRET)],
     ['for one byte too many', 'too-large', () => datagram({}, new Uint8Array(1201 - 13))],
   ];
   const withSecret: readonly [string, string, () => Buffer][] = [

@@ -112,7 +112,7 @@ describe('refused message ports', () => {
     ['for a packet that ends within a message', 'malformed', packet(codec.encode('text')).subarray(0, -1)],
     ['for a message that no codec made', 'malformed', packet(Uint8Array.of(0xc1))],
     ['for a message of one byte too many', 'malformed', packet(codec.encode(new Uint8Array(1022)))],
-    ['for taking out what is not under way', 'malformed', acknowledgement(2)],
+    ['for acknowledging packets that are not in flight', 'malformed', acknowledgement(2)],
     ['for being refused by the other side', 'refused-by-peer', packetOf(PacketKind.refused, Buffer.from('cluster'))],
   ];
 

@@ -326,10 +326,10 @@ describe('taking snapshots', () => {
     'at once': () => {
       throw diskFull;
     },
-    'before its first piece': function* () {
+    'before its first chunk': function* () {
       throw diskFull;
     },
-    'while its pieces are taken': function* () {
+    'while its chunks are being read': function* () {
       yield Uint8Array.of(1);
       throw diskFull;
     },

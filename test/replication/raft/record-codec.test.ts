@@ -80,7 +80,7 @@ describe('Raft record codec', () => {
     ['whose identity is too long', 0, bytesOf(4, 0, codec.encode(['x'.repeat(65), true, true]))],
     ['whose admission is no boolean', 0, bytesOf(4, 0, codec.encode(['id', 1, true]))],
     ['of an identity at a log index', 1, bytesOf(4, 0, codec.encode(['id', true, true]))],
-    ['of an introduction of nobody', 0, bytesOf(5, 0, codec.encode(['a b', 'id']))],
+    ['of an introduction without a member', 0, bytesOf(5, 0, codec.encode(['a b', 'id']))],
     ['of an introduction without identity', 0, bytesOf(5, 0, codec.encode(['a']))],
     ['whose configuration is missing', 1, bytesOf(3, 1)],
     ['whose configuration is none', 1, bytesOf(3, 1, codec.encode({ voters: 1 }))],

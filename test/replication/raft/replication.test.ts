@@ -403,7 +403,7 @@ describe('entries that are no longer in memory', () => {
     expect(taken.sent('appendEntries', 'b')).toEqual([]);
   });
 
-  it('are sent when the journal read completes, and the rest are read next', () => {
+  it('are sent when a partial journal read completes, and a second read fetches the remainder', () => {
     const server = leaderWithEvictedLog();
     const [question] = reject(server, 'b', ask).outputsOf('readLog');
     const found = [1, 2, 3].map((index) => server.journal.get(index)!);
@@ -442,7 +442,7 @@ describe('entries that are no longer in memory', () => {
 
   const stale: readonly [string, (server: Server) => void, number[]][] = [
     ['that the follower does not need next', () => {}, [4, 5]],
-    ['that nobody asked for', (server) => void server.command({ type: 'logRead', reader: 'b', entries: [] }), []],
+    ['that were not requested', (server) => void server.command({ type: 'logRead', reader: 'b', entries: [] }), []],
     ['of a term that the log does not have there', () => {}, [-1]],
   ];
 

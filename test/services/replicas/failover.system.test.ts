@@ -96,7 +96,7 @@ describe('after a failover', () => {
     await expect(read({ session }, await open())).rejects.toMatchObject({ code: 'no-primary' });
   });
 
-  it('the router still tells lost writes from surviving writes after a second failover', async () => {
+  it('the router still distinguishes lost writes from surviving writes after a second failover', async () => {
     const { b, c, kept, lost, read, polled } = await afterLossyFailover();
     c.catchUp(b);
     await polled();

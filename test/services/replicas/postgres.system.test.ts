@@ -205,7 +205,7 @@ describe.each(['postgres' as const].filter(isInstalled))('a router on replicas o
     expect(statusOf(router, 'b').problem).toContain('a former primary that still takes writes');
   });
 
-  it('after the new primary crashes, only a privileged user can tell surviving tokens from lost', async () => {
+  it('after the new primary crashes, only a privileged user can distinguish surviving from lost tokens', async () => {
     await cluster.set.c.server.restart();
     const outcomesFor = async (user: 'app' | 'postgres'): Promise<unknown[]> => {
       const router = await cluster.open({ servers: cluster.databases('c', user) });

@@ -68,7 +68,7 @@ describe('a proxied request', () => {
     expect(headers).not.toHaveProperty('expect');
   });
 
-  it('loses hop-by-hop headers, including those named in Connection', async () => {
+  it('has its hop-by-hop headers removed, including any named in Connection', async () => {
     const bench = await ProxyFixture.inFrontOf(echo);
     const own = { te: 'gzip', 'keep-alive': 'timeout=9', 'proxy-authorization': 'secret', 'proxy-connection': 'x' };
     const { headers } = parseEcho(

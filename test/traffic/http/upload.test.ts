@@ -42,7 +42,7 @@ describe('a body that a parser has read', () => {
     return [Buffer.from(restoreBody(left as IncomingMessage, headers)).toString(), Object.fromEntries(headers)];
   }
 
-  it('loses its Content-Encoding if the parser decompressed it', () => {
+  it('is sent without Content-Encoding if the parser decompressed it', () => {
     expect(restore({ body: Buffer.from('abc') }, { 'content-encoding': 'gzip', 'content-length': '23' })).toEqual([
       'abc',
       { 'content-length': '3' },

@@ -75,11 +75,11 @@ describe('tracestate', () => {
     expect(kept({ traceparent: 'ff', tracestate: 'a=1' })).toEqual([undefined, undefined]);
   });
 
-  it('loses spaces and empty members', () => {
+  it('is propagated without whitespace and empty members', () => {
     expect(kept({ traceparent, tracestate: 'a=1 ,,\tb=2' })).toEqual(['a=1,b=2', 'a=1,b=2']);
   });
 
-  it('loses its last members above 4096 characters', () => {
+  it('is truncated to the members that fit in 4096 characters', () => {
     const value = 'v'.repeat(237);
     expect(members(17, value)).toHaveLength(4096);
     expect(kept({ traceparent, tracestate: members(18, value) })).toEqual([members(17, value), members(17, value)]);

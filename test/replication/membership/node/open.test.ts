@@ -14,7 +14,7 @@ it("joins its seed and receives the seed's metadata", async () => {
   expect(b.member('a')).toMatchObject({ state: 'alive', metadata: { zone: 'x' } });
 });
 
-it('rotates its secret', async () => {
+it('a cluster can rotate its shared secret', async () => {
   const member = await open('a', { secret: 'sixteen or more random bytes' });
   const { id } = await member.rotateKey('sixteen or more other bytes');
   expect(member.transport.keyring?.status()).toMatchObject([{ id }]);

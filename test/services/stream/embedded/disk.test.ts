@@ -12,7 +12,7 @@ it('reads the synced index as 0 when the sync marker is missing or corrupt', asy
   expect(await disk.readSyncedIndex()).toBe(0);
 });
 
-it('lists only segment files, because listed files may be deleted', async () => {
+it('Disk.list returns only segment files, so that cleanup cannot delete other files', async () => {
   const disk = new Disk(memorySegmentFiles());
   for (const name of ['journal', '1-0-0.records', 'synced.records']) await disk.truncate(name, 5);
   expect([...(await disk.list())]).toEqual([['1-0-0.records', 5]]);

@@ -58,7 +58,7 @@ describe('Redis rate limit store', () => {
     },
   );
 
-  it('checks permissions for split scripts only once', async () => {
+  it('checks permissions only once when each charge needs two scripts', async () => {
     const { scripts, charge } = setUp({ batchSize: 1 }, Array<number>(12).fill(0));
     for (const key of ['a', 'b', 'c']) await charge(key);
     expect(scripts).toHaveLength(2 + 3 * 2);
