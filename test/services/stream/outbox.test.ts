@@ -48,7 +48,7 @@ it('deduplicates an outbox message that is relayed twice', async () => {
 });
 
 it('keeps per-key order while batching many keys into one request', async () => {
-  // The relay yields after 10 ms of starting sends, which would split the batches on a busy machine.
+  // Freeze the clock: the batches get smaller as time passes, so their number would depend on machine load.
   const now = vi.spyOn(performance, 'now').mockReturnValue(performance.now());
   onTestFinished(() => now.mockRestore());
   const append = vi.spyOn(streams.engine, 'append');
