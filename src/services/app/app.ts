@@ -100,7 +100,7 @@ export interface AppEngine<State extends AnyState = AnyState> extends Pick<
   /** Why a client cannot reach members, with remedies. */
   readonly connectionProblems?: () => readonly string[];
   readonly state?: App<State>['state'] | undefined;
-  /** Missing on Redis. */
+  /** The store of sagas. Absent on Redis. */
   readonly transactions?: TransactionStore;
   /** Closes all parts, then their shared resources. */
   close(): Promise<void>;

@@ -13,6 +13,7 @@ import { waitForEngine } from './ready.js';
 
 /** With the default backoff, this many attempts outlast a one-hour outage. */
 const JOB_ATTEMPTS = 25;
+/** The number of attempts with which a stream record outlasts a one-hour outage. */
 const RECORD_ATTEMPTS = 150;
 
 /** How many limiters an app caches. An evicted limiter keeps working. */

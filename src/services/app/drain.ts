@@ -14,6 +14,7 @@ interface DrainTargets {
   readonly jobs: Jobs;
   readonly streams: Streams;
   readonly sagas?: Coordinator | undefined;
+  /** The functions that are running under a lock. */
   readonly holders?: Holders;
 }
 
@@ -25,13 +26,16 @@ export function drainApp({ store, jobs, streams, sagas, holders }: DrainTargets)
   const owners = [store, jobs.engine, streams.engine, sagas];
   const drain = async (): Promise<void> => {
     await drainTogether(workOf(owners));
-    await holders?.drain(clock, deadline); // last, since handlers and steps take locks
+    await holders?.drain(clock, deadline); // Lock holders drain after handlers and saga steps, which may take locks.
     await closeSagas(clock, sagas);
   };
   return closeAfterDrain(null, drain, workOf(owners));
 }
 
-/** If the engine is unavailable, only closing it ends the coordinator's last request, so this waits briefly. */
+/**
+ * Closes the saga coordinator, and waits only briefly: if the engine is unavailable, the coordinator's last request
+ * ends only when the engine closes.
+ */
 export async function closeSagas(clock: Clock, sagas: Coordinator | undefined): Promise<void> {
   if (sagas !== undefined) await waitAtMost({ clock, timeoutMs: CLOSE_MS }, sagas.close());
 }

@@ -16,7 +16,7 @@ import { closeAfterDrain, CLOSE_MS } from '../../base/waiting/work.js';
 import { AdaptiveTimeout } from '../../io/client/adaptive-timeout.js';
 import { UnconfirmedError, throttleReports } from '../../io/client/errors.js';
 
-/** What a {@link Link} needs of an engine. */
+/** The part of an engine that a {@link Link} uses. `caps.wakes` is true if the engine sends change notifications. */
 interface LinkedEngine {
   readonly name: string;
   readonly caps: { readonly wakes: boolean };
@@ -65,7 +65,10 @@ export interface Part {
 /** For the engines of a closing app: the time after which pending writes are awaited only while the engine answers. */
 export const flushDeadlines = /* @__PURE__ */ new WeakMap<object, number>();
 
-/** An engine, with the state that its users in one process share: retries, timeouts, ids and closing. */
+/**
+ * A process's client of a job or stream engine. It provides the retries, timeouts, ids and shutdown that all users of
+ * the engine share.
+ */
 export class Link<Engine extends LinkedEngine> {
   readonly engine: Engine;
   readonly clock: Clock;

@@ -1,6 +1,6 @@
 import { QuorateError } from '../../base/core/errors.js';
 
-/** How many counts run concurrently. Kept low, because workers and consumers need connections too. */
+/** How many count queries run concurrently. Kept low, because workers and consumers need connections too. */
 const CONCURRENCY = 4;
 
 /** How many names an error lists. */

@@ -50,7 +50,8 @@ export async function openWithPool<Engine extends { createTables(): Promise<void
 }
 
 /**
- * Opens a pool of `max` connections, of which engines may hold `share`. Each LISTEN channel uses one extra connection.
+ * Opens a pool of `max` connections. Engines may hold at most `share` of them at once. Each LISTEN channel uses one
+ * extra connection.
  */
 export function openConnections(
   open: (size: number) => PostgresClient,

@@ -5,15 +5,20 @@ import { failureOf } from './values.js';
 
 /** The result of an attempt. The error is wrapped because a handler may throw `undefined`. */
 export interface AttemptResult {
+  /** The job's next state. If its `isUncounted` is set, the attempt does not count towards `maxAttempts`. */
   readonly ending: Ending;
   readonly error?: { readonly thrown: unknown };
 }
 
+/** Returns the job to its queue, without using up an attempt. */
 export const REQUEUED: AttemptResult = { ending: { type: 'retry', delayMs: 0, isUncounted: true } };
 export const CANCELLED: AttemptResult = { ending: { type: 'dead', outcome: CANCELLED_OUTCOME } };
 export const CANCELLED_UNSTARTED: AttemptResult = { ending: { ...CANCELLED.ending, isUncounted: true } };
 
-/** The work is done, so a result that cannot be stored must not make it run again. */
+/**
+ * Builds the result of a successful attempt. If the return value cannot be stored, the job is still marked as done, so
+ * that it does not run again.
+ */
 export function succeeded(result: unknown): AttemptResult {
   try {
     const outcome = result === undefined ? '{}' : encode('the result', { result }, MAX_TEXT_BYTES);

@@ -17,7 +17,7 @@ export function dueAtOf(job: Omit<UpsertedJob, 'ifWaiting'>, now: number, addedA
 /** How long a started job is postponed when a lowered `keyConcurrency` leaves it no slot, in milliseconds. */
 export const KEY_FULL_DELAY_MS = 500;
 
-/** How `Meta.hasOwnId` appears in a job's `meta`. */
+/** The JSON fragment in a job's `meta` which shows that the user chose the job's id. */
 export const OWN_ID = '"hasOwnId":true';
 
 /** Whether a job has ever run or has an id from the user, so that `upsert` must not take it for a duplicate. */

@@ -474,10 +474,13 @@ export interface JobEngine {
   close(): Promise<void>;
 }
 
-/** The limits of {@link JobEngine}. */
+/** The maximum number of jobs in one engine call. */
 export const MAX_BATCH = 1000;
+/** The maximum size of one payload, such as an input or a result. */
 export const MAX_TEXT_BYTES = 1024 ** 2;
+/** The maximum total size of the payloads in one call. */
 export const MAX_CALL_BYTES = 4 * MAX_TEXT_BYTES;
+/** The size beyond which an engine adds no more jobs to a response. */
 export const MAX_RESPONSE_BYTES = 2 * MAX_TEXT_BYTES;
 
 /** The outcome of a job that is dead because it was cancelled. */

@@ -3,7 +3,9 @@ import { CANCELLED_OUTCOME, MAX_BATCH, type JobEngine } from './engine.js';
 /** The maximum number of pages that one `count` call reads. The next call continues from there. */
 const MAX_PAGES = 10;
 
-/** In a database, a job may become visible after others that finished later. */
+/**
+ * How far each scan overlaps the previous one. In a database, a job may become visible after jobs that finished later.
+ */
 const OVERLAP_MS = 5000;
 
 /**

@@ -75,6 +75,9 @@ export function asDebounce(job: NewJob): NewJob {
   return { ...job, meta: JSON.stringify({ ...(decode(job.meta) as Meta | undefined), debounceMs: job.delayMs }) };
 }
 
+/**
+ * Finds the job that has been postponed longest: by a debounce, by `RetryLaterError`, or by a delayed job of its key.
+ */
 async function mostStarved(
   engine: JobEngine,
   queue: string,

@@ -40,13 +40,17 @@ interface PendingClaim {
   readonly resolve: (claimed: Claimed | null) => void;
 }
 
-/** The engine's response, the time the request was sent, and the reason to report for runs that lost their job. */
+/** The engine's response, with the time at which the request was sent. */
 interface SettleResult extends Exchanged {
   readonly sentAt: number;
+  /** The reason to report for runs that lost their job. */
   readonly whyNot: string;
 }
 
-/** Keeps the leases of one worker, and writes the progress and results of its runs in batches. */
+/**
+ * Renews the leases of one worker's runs (attempts at jobs), and writes their progress and results in batches. An
+ * exchange is one request that carries both these writes and a claim for new jobs.
+ */
 export class Leases {
   readonly #settings: Settings;
   /** The runs that may still own their job, by job id. */

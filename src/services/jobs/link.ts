@@ -9,6 +9,9 @@ export type JobsOptions = LinkOptions;
 
 /** A job engine, with the state that all its queues share. */
 export class Link extends EngineLink<JobEngine> {
-  /** Whether a worker runs the last attempt of a job that may crash the process. */
+  /**
+   * Whether a worker is running a suspect job: the last attempt of a job that may have crashed earlier workers. Only
+   * one such job runs at a time.
+   */
   runsSuspect = false;
 }

@@ -9,8 +9,9 @@ interface Listing {
   readonly signal: AbortSignal | undefined;
 }
 
-/** The first character of a {@link pageOfKey} cursor says whether the listing uses the key index or a scan. */
+/** The prefix of a {@link pageOfKey} cursor that continues in the key index. */
 const BY_INDEX = 'i';
+/** The prefix of a {@link pageOfKey} cursor that continues a scan of all jobs. */
 const BY_SCAN = 's';
 
 export function pageOf(listing: Listing, after: string | null, limit: number): Promise<JobPage<StoredJob>> {

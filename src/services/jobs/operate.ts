@@ -133,7 +133,10 @@ export async function retryDead(queue: Queue, options?: CallOptions): Promise<nu
   return queue.retry(ids.reverse(), options);
 }
 
-/** A handler may also fail with the code `cancelled`, so the message counts too. */
+/**
+ * Whether the job was cancelled. The message is compared too, because a handler may also fail with the code
+ * `cancelled`.
+ */
 function wasCancelled({ error }: JobInfo): boolean {
   const { code, message } = outcomeOf({ outcome: CANCELLED_OUTCOME }).error!;
   return error?.message === message && error.code === code;

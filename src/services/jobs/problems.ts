@@ -4,10 +4,13 @@ import { healthOf, ifSupported, type QueueHealth } from './health.js';
 import { scheduleInfoOf, type ScheduleInfo } from './schedules/record.js';
 import { readPage } from './schedules/stored.js';
 
-/** Waits up to these times are normal. */
+/** How long due jobs may wait without a worker before this is reported. */
 const MAX_UNATTENDED_MS = 30_000;
+/** How long a job may wait behind another job of its key. */
 const MAX_BLOCKED_MS = 60_000;
+/** How long a job may be due before the queue counts as backlogged. */
 const MAX_DUE_MS = 600_000;
+/** How long a job may keep being postponed. */
 const MAX_STARVED_MS = 1_800_000;
 
 const STARVED_BY = {

@@ -21,7 +21,7 @@ const MAX_WAITERS = 10_000;
 /** How many jobs are read at once. Each may have megabytes, and renewals share the connections. */
 const MAX_READS = 16;
 
-/** Each poll asks for the jobs of all callers, so polls are 10 ms apart for each full hundred callers. */
+/** The minimum gap between polls: 10 ms per 100 waiters, because each poll reads the jobs of all waiters. */
 const pollGapMs = (waiters: number): number => 10 * Math.floor(waiters / 100);
 
 /** A waiting caller. Its result is kept separately, or a poll would retain all results in memory until it ends. */

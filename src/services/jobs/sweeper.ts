@@ -5,8 +5,9 @@ import { MAX_BATCH } from './engine.js';
 import type { Link } from './link.js';
 import { MAX_COUNT, type QueueRules } from './rules.js';
 
-/** The sweep intervals for a busy and for an idle queue. */
+/** The sweep interval while jobs are finishing. */
 const BUSY_MS = 1000;
+/** The sweep interval of an idle queue. */
 const IDLE_MS = 60_000;
 
 /**
@@ -84,7 +85,7 @@ export class Sweeper {
     await sweepAll(link, this.#rules, 'done', this.#signal);
     if (link.clock.now() < this.#deadDueAt) return;
     const count = await sweepAll(link, this.#rules, 'dead', this.#signal);
-    // Without a limit on their count, a busy queue has no more dead jobs to remove than an idle one.
+    // If only their age is limited, dead jobs need sweeping only at the idle interval, however busy the queue is.
     if (maxCount === MAX_COUNT) this.#deadDueAt = link.clock.now() + Math.min(IDLE_MS, maxAgeMs);
     if (count <= 0) return;
     const message = `${count} dead jobs were removed, since they exceeded the age or count in keep.dead; handle dead jobs sooner, or raise keep.dead`;

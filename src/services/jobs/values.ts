@@ -44,7 +44,10 @@ export interface Outcome {
   readonly error?: JobError | undefined;
   /** How many attempts in a row have lost their lease. Stored only under `QueueRules.maxCrashes`. */
   readonly crashes?: number | undefined;
-  /** When the job was due again after the first `RetryLaterError` in a row; `null` until the second. */
+  /**
+   * For a job that keeps throwing `RetryLaterError`: the time to which the first of those errors postponed it. It is
+   * `null` until the second error.
+   */
   readonly putOffUntil?: number | null;
 }
 

@@ -36,7 +36,7 @@ export class RemoteLease {
   readonly settings: LeaseSettings;
   readonly #client: KubernetesClient;
   readonly #revisions: RollbackDetector;
-  /** The last record that was read, and when it was first read, by the local clock. */
+  /** The Lease's last fingerprint (`record`), and when it was first seen, by the local clock. */
   #seen = { record: '', at: 0 };
   readonly #verbsThatWorked = new Set<Verb>();
   readonly #retryableErrors = new WeakSet();

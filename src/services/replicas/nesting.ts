@@ -1,7 +1,10 @@
 import { createAsyncStorage } from '../../base/core/system.js';
 import type { Fallback } from './routing.js';
 
-/** Tracks which fallback read the current call is nested in. Finds none on platforms without `AsyncLocalStorage`. */
+/**
+ * Tracks the fallback read (a read sent to the primary because no replica could serve it) in which the current call is
+ * nested. Finds none on platforms without `AsyncLocalStorage`.
+ */
 export class Nesting {
   readonly #storage = createAsyncStorage<Fallback>();
   #running = 0;

@@ -20,7 +20,10 @@ export interface Server {
 /** A server that has answered at some time. */
 export type KnownServer = Server & { readonly sample: Sample };
 
-/** A poll that timed out may only have waited for a connection of a busy pool. */
+/**
+ * Whether the server's last poll timed out. The server may still be healthy, since the poll may have waited for a
+ * connection from a busy pool.
+ */
 export const isSlow = ({ failure }: Server): boolean => isQuorateError(failure, 'timeout');
 
 /**

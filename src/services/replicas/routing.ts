@@ -9,6 +9,7 @@ import type { Follower, Topology } from './topology.js';
 /** The requirements that a call places on its server. */
 export interface RouteRequest {
   readonly startedAt: number;
+  /** The session's history: its replication log positions (`marks`), and the times of its reads and writes. */
   readonly seen: SessionHistory;
   /** How old the data of a replica may be when the call starts; `undefined` if it needs the primary. */
   readonly maxAgeMs: number | undefined;

@@ -19,6 +19,7 @@ interface Access {
 export interface SessionHistory {
   /** The token from which these entries were parsed. */
   readonly token: SessionToken;
+  /** The replication log positions that the session has seen. */
   readonly marks: readonly LogMark[];
   /** A read may see more than the last poll of its server did, so only its time bounds what it saw. */
   readonly reads: readonly Access[];

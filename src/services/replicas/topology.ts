@@ -32,8 +32,8 @@ export interface ServerProblem {
 const hasAnswered = (server: Server): server is KnownServer => server.sample !== undefined;
 
 /**
- * The cluster as seen by the polls: which server is the primary, and how far each replica lags. It has no clock, and
- * does no I/O.
+ * The cluster as seen by the polls: which server is the primary, and how far each replica lags. A mark is a position in
+ * a replication log. The class has no clock, and does no I/O.
  */
 export class Topology {
   readonly servers: ReadonlyMap<string, Server>;

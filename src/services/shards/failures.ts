@@ -1,8 +1,9 @@
 import type { Clock } from '../../base/core/clock.js';
 import { exponentialMs } from '../../base/waiting/index.js';
 
-/** A shard is declined after this many failures in a row, if they span this many milliseconds. */
+/** A process declines a shard, and so leaves it to others, after this many consecutive failures. */
 const MIN_FAILURES = 3;
+/** The failures must also span at least this long. */
 const MIN_FAILING_MS = 5000;
 
 /** Failures further apart than this do not count as consecutive. */
@@ -16,6 +17,7 @@ interface Streak {
   readonly firstAt: number;
   /** `firstAt` by the wall clock, for other processes. */
   readonly since: number;
+  /** How long the shard is declined once the streak is long enough. */
   readonly pauseMs: number;
   count: number;
   lastAt: number;

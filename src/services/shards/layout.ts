@@ -19,7 +19,9 @@ export interface ShardMember {
  */
 export interface ShardMemberRecord extends ShardMember {
   readonly term: string;
-  /** Present only in a member's key. Release 0.2.0 does not write it. */
+  /**
+   * The member's preferences for shard assignment. Present only in a member's key, and not written by release 0.2.0.
+   */
   readonly prefers?: Preferences | undefined;
 }
 

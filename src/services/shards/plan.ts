@@ -4,7 +4,7 @@ export interface Preferences {
   readonly declines: Readonly<Record<number, number>>;
   /** Whether the member takes no shards while all shards have an owner, during `joinDelayMs`. */
   readonly waits: boolean;
-  /** As in {@link plan}. */
+  /** Whether the larger shares are assigned by member name alone. See {@link plan}. */
   readonly spreads: boolean;
 }
 
@@ -42,8 +42,9 @@ export function plan(owners: Owners, members: readonly string[], spreads = false
 }
 
 /**
- * As {@link plan}, with the preferences of the members. These apply only if all members have published preferences:
- * release 0.2.0 does not support them, and members with different plans would leave shards without an owner.
+ * As {@link plan}, with the preferences of the members. `term` identifies a member's session. The preferences apply
+ * only if all members have published preferences: release 0.2.0 does not support them, and members with different plans
+ * would leave shards without an owner.
  */
 export function planPreferred(
   owners: Owners,

@@ -115,7 +115,12 @@ export function openShards(store: CoordinationStore, options: ShardsOptions): Pr
   return joinShards(store, options, false);
 }
 
-/** As {@link openShards}. @param spreads - as in `Preferences` */
+/**
+ * Like {@link openShards}.
+ *
+ * @param spreads - whether to assign the larger shares by member name, which spreads many small shard sets over the
+ *   processes
+ */
 export async function joinShards(store: CoordinationStore, options: ShardsOptions, spreads: boolean): Promise<Shards> {
   if (typeof (store as Partial<CoordinationStore> | undefined)?.openSession !== 'function')
     throw new InvalidOptionError('store', store, 'a CoordinationStore');
@@ -333,7 +338,7 @@ export class Shards implements AsyncDisposable {
     for (const feed of this.#feeds) feed.end();
   }
 
-  /** Runs as a member for the lifetime of one session. */
+  /** Runs one term: this process's membership for the lifetime of one store session. */
   async #serve(ttlMs: number): Promise<void> {
     const { store, report } = this.#settings;
     const { signal } = this.#closing;

@@ -11,13 +11,13 @@ import { ShardOwnership, type OwnershipOptions } from './ownership.js';
 import { prefixOf, requireLayout, type Layout, type ShardView, type ShardMemberRecord } from './layout.js';
 import { planPreferred } from './plan.js';
 
-/** The settings shared by all terms of a member. */
+/** The settings shared by all terms of a member. A term is its membership during one store session. */
 export interface TermSettings extends Omit<OwnershipOptions, 'failed'>, Layout {
   readonly store: CoordinationStore;
   readonly view: ShardView;
   /** When `joinDelayMs` ends, by the clock. */
   readonly waitsUntil?: number;
-  /** As in `Preferences`. */
+  /** Whether the larger shares of shards are assigned by member name alone. */
   readonly spreads?: boolean;
   /** Called when the view or the owned shards may have changed. */
   readonly changed: () => void;

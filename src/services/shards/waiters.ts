@@ -16,7 +16,12 @@ export class Waiters {
     this.#what = what;
   }
 
-  /** Waits until `look` returns a value. Resolves with `undefined` on timeout. @throws OverloadedError; ClosedError */
+  /**
+   * Waits until the callback `look` returns a value. It runs now, and after each change of owners. Resolves with
+   * `undefined` on timeout.
+   *
+   * @throws OverloadedError; ClosedError
+   */
   async until<Found>(look: () => Found | undefined, limit: Omit<WaitLimit, 'clock'>): Promise<Found | undefined> {
     if (this.isClosed) throw new ClosedError(this.#what);
     const immediate = look();

@@ -82,15 +82,19 @@ export function shortKey(key: Value): string {
 }
 
 /**
- * The header with the exact key and headers of a record, where its fields cannot hold them. It is a JSON array: the
- * escaped key or `null`, and then a pair for each header. Readers never see it.
+ * The name of the header that preserves a record's original key and headers when the ordinary fields cannot hold them.
+ * Its value is a JSON array: the escaped key or `null`, and then a pair for each header. Readers never see it.
  */
 export const EXACT = 'quorate-exact';
 
 /** The name of a header, and its escaped values. */
 export type ExactHeader = readonly [name: string, escaped: string];
 
-/** Adds {@link EXACT}, if the record needs it. @param key - `null` if the field `key` is exact */
+/**
+ * Adds {@link ORIGINALS_HEADER}, if the record needs it.
+ *
+ * @param key - the original key; `null` if the field `key` already holds it unchanged
+ */
 export function withExact(headers: Headers, key: Value | null, exact: readonly ExactHeader[]): Headers {
   if (key === null && exact.length === 0) return headers;
   return { ...headers, [EXACT]: JSON.stringify([key === null ? null : escapeValues([key]), ...exact]) };
@@ -101,7 +105,7 @@ export function withoutExact(headers: Headers): Headers {
   return Object.fromEntries(Object.entries(headers).filter(([name]) => name !== EXACT));
 }
 
-/** The exact key and headers of a record, escaped. */
+/** The original key and headers of a record, escaped. */
 export function exactOf({ key, headers }: Pick<NewRecord, 'key' | 'headers'>): Pick<NewRecord, 'key' | 'headers'> {
   const [exactKey, ...exact] = JSON.parse(headers[EXACT] ?? '[null]') as [string | null, ...ExactHeader[]];
   const plain = Object.entries(withoutExact(headers)).map(([name, text]) => [name, escapeValues([text])] as const);

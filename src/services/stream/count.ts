@@ -1,6 +1,9 @@
 import type { StreamEngine, StreamInfo } from './engine.js';
 
-/** About how many records lie between two offsets. */
+/**
+ * Estimates the number of records between two offsets. It excludes gaps, and divides by the engine's stride: the number
+ * of offsets per record.
+ */
 export function countBetween(
   engine: StreamEngine,
   stream: StreamInfo,

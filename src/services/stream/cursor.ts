@@ -93,6 +93,7 @@ export class Cursor {
     });
   }
 
+  /** Reads one page, with retries. `log.noticing` drops the cached stream if the read finds that it was deleted. */
   async #read(partition: number, from: number, signal: AbortSignal, gate: ReadGate): Promise<RecordPage> {
     const { link } = this.#log;
     const { clock, random } = link;

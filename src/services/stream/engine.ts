@@ -302,7 +302,10 @@ export interface Assignment {
   readonly token: bigint;
   /** The offset at which the group continues; `null` if it has no position yet. */
   readonly offset: number | null;
-  /** The `isCopy` argument of the last commit; `false` before the first. */
+  /**
+   * Whether the last committed offset is only a copy of a position in the consumer's own database; `false` before the
+   * first commit.
+   */
   readonly isCopy: boolean;
   /**
    * The `passed` argument of the last commit. It identifies a record after `offset` that was already handled. All
@@ -425,7 +428,7 @@ export interface GroupEngine {
   remove(stream: StreamInfo, group: string, options?: CallOptions): Promise<void>;
 }
 
-/** The limits of {@link StreamEngine}. */
+/** The maximum number of streams in an engine. */
 export const MAX_STREAMS = 1000;
 export const MAX_NAME_LENGTH = 249;
 export const MAX_PARTITIONS = 256;

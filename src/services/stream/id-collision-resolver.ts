@@ -124,7 +124,7 @@ export class IdCollisionResolver {
   }
 
   #mayCollide({ expected, records, mayBePassed }: Append): boolean {
-    // Only aggregates set `mayBePassed`, and they generate unique ids.
+    // Only aggregates set `mayBePassed` (later appends may overtake this append), and they generate unique ids.
     return expected !== null && mayBePassed !== true && records.some((record) => USER_ID_MARKER in record);
   }
 

@@ -2,10 +2,9 @@ import { unlessAborted, withAnySignal } from '../../base/waiting/index.js';
 import { MAX_RECORDS, type RecordPage, type StreamInfo } from './engine.js';
 import type { Log } from './log.js';
 
-/**
- * The maximum number of prefetched pages: per partition of a reader, and across all of a stream's readers in a process.
- */
+/** The maximum number of prefetched pages per partition of a reader. */
 const DEPTH = 2;
+/** The maximum number of prefetched pages across all of a stream's readers in a process. */
 const MAX_PAGES = 16;
 
 /** Reads pages for one reader, and prefetches the next pages while the reader is catching up. */

@@ -64,7 +64,7 @@ export interface StreamRecord<Data = unknown> {
   readonly position: Position;
 }
 
-/** Engines accept 16 KiB more than this, for the headers of traces and dead letters. */
+/** The maximum size of a record. Engines accept 16 KiB more, for the headers of traces and dead letters. */
 const MAX_RECORD_BYTES = 512 * 1024;
 const [MAX_HEADERS, MAX_HEADER_BYTES] = [32, 8192];
 

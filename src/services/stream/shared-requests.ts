@@ -20,7 +20,7 @@ interface Flight {
  * response could predate the call. Such callers share the next request.
  */
 export class SharedRequests {
-  /** The newest request for each `question`. */
+  /** The newest request for each `question`: the key that identifies identical requests. */
   readonly #flights = new Map<string, Flight>();
 
   /** @throws the request's error; the signal's abort reason */

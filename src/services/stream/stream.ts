@@ -114,7 +114,12 @@ export class Stream<Input = unknown, Data = Input> {
     return this.write(records, options, false);
   }
 
-  /** Implements `append`. For `mayBePassed`, which requires `expected`, see `Append`. @internal */
+  /**
+   * Implements `append`. `mayBePassed` lets later appends overtake this append while it is blocked, and requires
+   * `expected`.
+   *
+   * @internal
+   */
   async write(
     given: RecordDraft<Input> | readonly RecordDraft<Input>[],
     options: (AppendOptions & { readonly query?: DriverQuery }) | undefined,

@@ -23,7 +23,10 @@ import { fitsReserve } from '../../engine-client/reserve.js';
 const collections = {
   /** When the bucket of each key is full again, in microseconds. */
   fullAt: /* @__PURE__ */ map<string, number>(),
-  /** The keys ordered by `fullAt`. Charges delete old keys, because TTL expiry would make an idle member write. */
+  /**
+   * The keys ordered by `fullAt`. The `charge` command deletes old keys, because expiry by TTL would make an idle
+   * member write to its log.
+   */
   byTime: /* @__PURE__ */ orderedMap<[fullAt: number, key: string], true>(),
   bytes: /* @__PURE__ */ counter(),
   /** The bytes of each limiter. A leader of version 0.3 does not update them. */
@@ -48,7 +51,10 @@ const MAX_KEY_LENGTH = 255;
 /** The maximum number of charges per command. A command also deletes up to twice as many full buckets. */
 const BATCH_SIZE = 250;
 
-/** Defines the state. A command that would exceed `maxBytes` is refused, so the limiter follows `whenAway`. */
+/**
+ * Defines the replicated state of rate limits. A command that would exceed `maxBytes` is refused, and the limiter then
+ * applies `whenAway`, its policy for an unavailable store.
+ */
 export function limitsState(maxBytes: number): LimitsState {
   const remedy = 'use fewer keys or shorter windows, or raise maxBytes';
   const usage = (state: QueryState<typeof collections>): Usage => ({
@@ -96,7 +102,10 @@ function liveBytes({ bytes, byTime, context }: QueryState<typeof collections>): 
   }
 }
 
-/** Returns the debt before the charge. */
+/**
+ * Charges a key's token bucket, and returns its previous debt: the time until the bucket is full again, in
+ * microseconds.
+ */
 function chargeKey(state: Buckets, charge: Charge, capacity: number, now: number): number {
   const { key } = charge;
   const debt = Math.max((state.fullAt.get(key) ?? now) - now, 0);

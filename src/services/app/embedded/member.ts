@@ -46,6 +46,7 @@ export interface AppMember<State extends AnyState = AnyState> extends EmbeddedPa
 }
 
 type Node = Replica['node'];
+/** A replica that shares the Raft node of the main (host) replica, with the store that it serves. */
 type Guest = ServedStore<ReplicaNode>;
 type Options<State extends AnyState> = Omit<AppReplicaOptions<State>, 'transport' | 'journal' | 'members'>;
 
@@ -72,7 +73,7 @@ export function openAppReplica<State extends AnyState>(options: AppReplicaOption
   );
 }
 
-/** As {@link openAppReplica}, on a replica that a function opens. */
+/** Like {@link openAppReplica}, but `openHost` opens the main replica. */
 export async function openAppMemberBy<State extends AnyState>(
   options: Options<State>,
   openHost: OpenHost<State>,

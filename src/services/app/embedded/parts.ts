@@ -47,7 +47,12 @@ export interface EmbeddedParts<State extends AnyState = AnyState> {
   readonly close: () => Promise<void>;
 }
 
-/** The parts that `appState` holds, on its replica or its client. @throws InvalidOptionError */
+/**
+ * Creates the parts that live in `appState`, on a replica or a client. The host's `roomBytes` is the largest payload
+ * that fits in one message.
+ *
+ * @throws InvalidOptionError
+ */
 export function partsOfState<State extends AnyState>(
   host: { readonly state: Calls<State> },
   options: LinkOptions,

@@ -1,7 +1,7 @@
 /*
- * A compacted saga stays in `rows` and `ended`, and `sagaBytes` counts it like any other. So a leader of version 0.3
- * still finds its id and deletes it on time. That leader does not update the other collections here, so they may
- * have stale entries, and may lack some.
+ * The collections that track the size of sagas. A compacted saga stays in `rows` and `ended`, and counts towards
+ * `sagaBytes`, so a version 0.3 leader still finds it and deletes it on time. Such a leader does not update the other
+ * collections here, so their entries may be stale or missing.
  */
 import { QuorateError } from '../../../base/core/errors.js';
 import type { Usage } from '../../../replication/state/capacity.js';
@@ -36,7 +36,7 @@ type Sagas = CommandState<Collections>;
  */
 const [STEPS, PAYLOADS] = [0, 1];
 
-/** A checksum would save nothing on an input up to this length. */
+/** Inputs up to this length are kept, because replacing them with a checksum would save no space. */
 const SHORT_INPUT = 48;
 
 /**

@@ -99,6 +99,7 @@ export async function findSchema(database: Database, query: Query, naming: Table
 }
 
 interface SchemaScan {
+  /** The app's main schema, which holds its job tables. */
   readonly home: Schema;
   readonly schemaOf: (part: AppPartName) => Schema;
   /** `undefined` if the app has no store yet. */

@@ -56,7 +56,8 @@ export interface DatabaseAppOptions
 }
 
 /**
- * Written out, since importing the keys of a member would load Raft on every engine. The compiler finds a missing one.
+ * The option names of `openApp`. They are written out, because importing a member's option names would load Raft on
+ * every engine. The compiler reports a missing name.
  */
 export const APP_KEYS = `state sagas coordinator poolSize maxBytes maxKeys segmentBytes onWarning revertTo
   timeoutMs pollMs cluster keepAliveMs tls codec codecs maxFrameBytes maxQueuedBytes maxConnections

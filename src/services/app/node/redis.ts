@@ -37,7 +37,7 @@ export async function openRedis(location: ServerLocation, options: AppOptions): 
   }
 }
 
-/** Limiters with a name all run the same script, so one client serves them. */
+/** Creates the app's rate limiter factory. All named limiters run the same script, so they share one client. */
 function limitsOn(Redis: RedisClient, settings: ScriptSettings): Pick<AppEngine, 'rateLimiter' | 'close'> {
   const keyPrefix = `${settings.prefix}limit:`;
   let client: ScriptClient | undefined;

@@ -19,11 +19,12 @@ const FIRST_READ = 'SELECT count(*) FROM sqlite_master';
 /** SQLite blocks the event loop while it waits for a lock. So an app waits briefly, and retries the transaction. */
 const SHARED_SQLITE = `PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; ${FIRST_READ}; PRAGMA busy_timeout = 20`;
 
-/** How often, and how long, a call checks whether the user's transaction has ended. */
+/** How often a call checks whether the user's transaction has ended. */
 const POLL_MS = 5;
+/** How long a call waits for the user's transaction to end. */
 const MAX_WAIT_MS = 5000;
 
-/** Bundlers do not follow this import. A native addon works only from `node_modules`. */
+/** Imports a driver by a computed name, so that bundlers skip it: a native addon works only from `node_modules`. */
 async function load<Module>(name: string): Promise<Module> {
   try {
     return (await import(name)) as Module;

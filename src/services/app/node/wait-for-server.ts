@@ -8,7 +8,10 @@ import type { AppOptions } from './options.js';
 
 const BACKOFF = { backoffMs: 100, maxBackoffMs: 1000 };
 
-/** A running app retries these, but at startup they mean a wrong URL. Several have no error code. */
+/**
+ * Matches errors that a running app would retry, but that mean a wrong URL at startup. It matches messages, because
+ * several of the errors have no code.
+ */
 const MISCONFIGURED =
   /certificate\b|not support (SSL|secure)|insecure transport|Invalid URL|SASL:|channel.binding|no such database/i;
 

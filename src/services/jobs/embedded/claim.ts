@@ -58,7 +58,10 @@ export function claimJobs(write: Write, scope: ClaimScope, claim: Claim): { jobs
   return claimed;
 }
 
-/** Applies a lowered `keyConcurrency` to the jobs that started under a higher one. It lasts for one claim or query. */
+/**
+ * Enforces `keyConcurrency` after it was lowered, when a key may have more started jobs than the new limit. An instance
+ * is used for one claim or query.
+ */
 class KeySlots {
   readonly #state: Readable;
   readonly #scope: ClaimScope;

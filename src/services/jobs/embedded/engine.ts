@@ -14,7 +14,10 @@ import { fromWireJob, type SweepRule } from './read.js';
 import type { Topic } from './rows.js';
 import type { ClaimResult, JobsState } from './state.js';
 
-/** How an engine reaches its state: as a member, as a client, or in memory. */
+/**
+ * How an engine reaches its state: as a member, as a client, or in memory. Its `news` query changes whenever a watched
+ * topic of a queue changes.
+ */
 export interface JobsAccess extends WithPayloadLimit {
   /** Whether queries are answered locally, without a message, as on a member. */
   readonly readsLocally?: boolean;
@@ -48,6 +51,7 @@ export class EmbeddedEngine implements Seam.JobEngine {
     roundTrips: true,
     maxDelay: true,
   };
+  /** The largest payload that fits in one message, in bytes. */
   readonly roomBytes: number | undefined;
   readonly #maxResponseBytes: number | undefined;
   readonly #access: JobsAccess;
@@ -350,7 +354,8 @@ function throwAsUnknown(error: unknown): never {
 }
 
 /**
- * Only `keepsDead: false` permits the eviction of cancelled jobs, since a worker of version 0.3 never sends the field.
+ * Defaults `keepsDead` to `false`, which permits the eviction of cancelled jobs. The value must be explicit, because a
+ * version 0.3 worker never sends the field.
  */
 function withKeepsDead(claim: Seam.Claim): Seam.Claim {
   return { keepsDead: false, ...claim };

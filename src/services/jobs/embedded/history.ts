@@ -2,8 +2,8 @@ import { CANCELLED_OUTCOME, MAX_BATCH } from '../engine.js';
 import { indexKey, rowAt, prefixRange, type History, type Readable, type Row, type QueueStats } from './rows.js';
 
 /**
- * A copy of a queue's `History` counters. They are reset if a version 0.3 leader, which does not update them, has
- * changed the finished jobs.
+ * Returns a copy of the counters that track the size of a queue's finished jobs. A version 0.3 leader does not update
+ * them, so if it has changed those jobs, the counters restart, and the existing jobs become "uncounted".
  */
 export function historyOf({ sequence }: Readable, { history, done, dead, finished }: Readonly<QueueStats>): History {
   const jobs = done + dead;
@@ -16,7 +16,10 @@ export function isCancelled({ outcome }: Readable, number: number): boolean {
   return outcome.get(number) === CANCELLED_OUTCOME;
 }
 
-/** Finds a queue's oldest cancelled job. It moves `failedUntil` past failed jobs, so that each is read only once. */
+/**
+ * Finds a queue's oldest cancelled job. The dead list also holds failed jobs, so the cursor `failedUntil` advances past
+ * them, and each is read only once.
+ */
 export function oldestCancelled(state: Readable, queue: string, tally: QueueStats): Row | undefined {
   if (tally.dead === 0) return undefined;
   const list = indexKey(queue, 'dead');

@@ -85,6 +85,7 @@ function* scanWaiting(state: Readable, queue: string, after: Cursor): Scan {
   yield* scanQueuedByKey(state, prefixRange(queue));
 }
 
+/** Scans `state.lines`, the index of the jobs that are queued under each key, in FIFO order. */
 function* scanQueuedByKey(state: Readable, range: ReturnType<typeof prefixRange>): Scan {
   for (const number of state.lines.values(range)) {
     const { order, key } = rowAt(state, number);

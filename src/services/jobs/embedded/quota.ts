@@ -20,7 +20,8 @@ import { ENTRY_BYTES, jobBytes, type Write } from './write.js';
 const SMALL_OUTCOME = 1024;
 
 /**
- * Finding the oldest done job reads all queues. To spread that cost, at least one job is removed per this many queues.
+ * Finding the oldest job requires reading every queue. To amortize that cost, each eviction removes at least
+ * `queues.length / QUEUES_PER_REMOVAL` jobs.
  */
 const QUEUES_PER_REMOVAL = 16;
 
@@ -57,8 +58,8 @@ function evictableBytes(state: Readable, queue: string, stats: Readonly<QueueSta
 }
 
 /**
- * Estimates by sampling the bytes of the done or cancelled jobs among the first `count` in a list. `last` is the
- * highest `order` among them.
+ * Estimates the size of the done or cancelled jobs among the first `count` jobs of a list, from a sample. `maxOrder` is
+ * the highest `order` among those jobs.
  */
 function uncountedBytes(state: Readable, list: string, count: number, last: number): number {
   if (count === 0) return 0;
@@ -101,7 +102,8 @@ export function enforceQuota(write: Write, maxBytes: number): void {
 }
 
 /**
- * Done jobs are evicted first, until they are a quarter of the history: otherwise their results would vanish at once.
+ * Chooses the list to evict from first. Done jobs go first, unless they make up less than a quarter of the done and
+ * cancelled bytes: otherwise new results would be evicted immediately.
  */
 function evictionOrder(state: Readable): ('done' | 'dead')[] {
   let surplus = 0;

@@ -94,7 +94,10 @@ export function countsOf(state: Readable, queue: string): JobCounts {
   return { waiting, running, done, dead, delayed, oldestMs, isPaused };
 }
 
-/** See `JobStalls.blocked`. */
+/**
+ * Finds the key whose next job has waited longest behind a started job. `state.lines` holds each key's queued jobs. See
+ * `JobStalls.blocked`.
+ */
 export function longestBlocked(state: Readable, queue: string): JobStalls['blocked'] {
   let blocked: JobStalls['blocked'] = null;
   let earliest = state.context.time + 1;

@@ -72,9 +72,10 @@ export interface QueueStats extends Record<JobState, number>, Partial<Record<Top
   windowMs?: number | undefined;
   /** The retention of the last claim. */
   keepDone?: Claim['keepDone'];
+  /** Whether the worker of the last claim has set `keep.dead`. */
   keepsDead?: Claim['keepsDead'];
   history?: History;
-  /** The position in `finished` up to which all dead jobs failed, and none was cancelled. */
+  /** A cursor in `finished`: the dead jobs up to it have been checked, and none of them was cancelled. */
   failedUntil?: string;
 }
 
@@ -131,8 +132,10 @@ export interface Row {
   claim: string | null;
   attempts: number;
   token: number;
+  /** Whether the lease of the previous attempt expired. */
   wasLost: boolean;
   readonly children: number;
+  /** The number of unfinished children. */
   openChildren: number;
   readonly parent: readonly [parent: number, index: number] | null;
 }

@@ -37,7 +37,7 @@ function setDueAt(write: Write, queue: string, name: string, dueAt: number | und
   if (dueAt < (previous ?? Infinity)) write.wake(queue, 'due');
 }
 
-/** Reads the schedule named `only`, or all of the queue's schedules if that is `null`. */
+/** Reads the schedule named `onlyName`, or all of the queue's schedules if that is `null`. */
 export function schedulesOf({ schedules, context }: Readable, queue: string, only: string | null): Schedules {
   const range = only === null ? prefixRange(queue) : { from: indexKey(queue, only), to: indexKey(queue, `${only}\0`) };
   const found = Array.from(schedules.entries(range), ([key, text]) => ({ name: key.slice(queue.length + 1), text }));

@@ -105,7 +105,7 @@ export function jobsState({ maxBytes = MAX_BYTES, ledForMs = () => Infinity }: S
         claimAndCommit(new Write(state), scopeOf(state, queue, claim.limits), claim, MAX_RESULT_BYTES),
       exchange(state, queue: string, settlements: readonly Settlement[], claim: Claim | null) {
         if (claim === null) return { answers: withWrite(settle)(state, queue, settlements), claimed: null };
-        const write = new Write(state); // shared, so that slots which the claim refills wake no other worker
+        const write = new Write(state); // One writer settles and claims, so a slot that is freed and refilled at once wakes no other worker.
         const answers = settle(write, queue, settlements);
         const bytes = answers.reduce((sum, answer) => sum + (typeof answer === 'string' ? 1 + answer.length : 1), 0);
         const claimed = claimAndCommit(write, scopeOf(state, queue, claim.limits), claim, MAX_RESULT_BYTES - bytes);

@@ -24,7 +24,10 @@ import {
 /** The approximate memory overhead of a job, a schedule or a token bucket, excluding its strings. */
 export const ENTRY_BYTES = 300;
 
-/** Applies the changes of one command, and keeps rows, indexes and counts consistent. */
+/**
+ * Applies the changes of one command, and keeps rows, indexes and counts consistent. `state.lines` is the FIFO index of
+ * each key's unstarted jobs, and `state.forgotten` counts deleted queues.
+ */
 export class Write {
   readonly state: Writable;
   readonly now: number;

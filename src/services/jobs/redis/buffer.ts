@@ -1,6 +1,8 @@
 /**
  * Lua: buffered access to Redis. A command costs far more than an argument, so reads are prefetched and writes are
- * batched. Writes to a sorted set are flushed before it is read, and all others when the script ends.
+ * batched. Writes to a sorted set are flushed before it is read, and all others when the script ends. In the script,
+ * `known` is the read cache, `changes` holds the pending writes (`false` deletes), and `TURNS` is the scheduling index
+ * that claims scan.
  */
 export const BUFFER = String.raw`
 local RECORDS, TEXTS, VALUES, STATES, TURNS = unpack(KEYS)

@@ -3,6 +3,10 @@ import { KEY_FULL_DELAY_MS } from '../engine-parts.js';
 /**
  * Lua, appended to `LAYOUT`: the job lifecycle. It enqueues, starts and finishes jobs, and applies the key and rate
  * limits.
+ *
+ * A key's "line" is its FIFO queue of unstarted jobs, and a "turn" is an entry in the scheduling index. A job is
+ * "crowded" while its key is at `keyConcurrency`. `claim.room` is the queue's free concurrency, and `news` holds the
+ * notifications to publish.
  */
 export const FLOW = String.raw`
 local function next_order()

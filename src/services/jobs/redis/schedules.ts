@@ -1,4 +1,7 @@
-/** Lua, appended to `OPERATIONS`: the schedule methods of `JobEngine`. */
+/**
+ * Lua, appended to `OPERATIONS`: the schedule methods of `JobEngine`. `text()` and `number()` read the next argument. A
+ * "turn" is an entry in `TURNS`, the sorted set that indexes due times.
+ */
 export const SCHEDULES = String.raw`
 local function schedule_field(queue, name) return within(queue, 'schedule' .. name) end
 

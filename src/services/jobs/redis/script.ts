@@ -4,7 +4,10 @@ import { FLOW } from './flow.js';
 import { LAYOUT } from './layout.js';
 import { SCHEDULES } from './schedules.js';
 
-/** Lua: the calls of `JobEngine`. Each takes its arguments in the order in which `RedisJobEngine` sends them. */
+/**
+ * Lua: the calls of `JobEngine`. Each takes its arguments in the order in which `RedisJobEngine` sends them. "Room"
+ * means free capacity, a key's "line" is its queue of unstarted jobs, and a "turn" is an entry in the scheduling index.
+ */
 const OPERATIONS = String.raw`
 local ARGV, taken = ARGV, 1
 

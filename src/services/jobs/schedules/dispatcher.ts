@@ -25,7 +25,7 @@ const MAX_REPORTED = 2000;
 
 /**
  * Runs in each worker. It adds the jobs of schedules with `runBy: 'workers'`, and reports any other schedule that no
- * process is running.
+ * process is running. A slot is a time at which a schedule is due.
  */
 export class ScheduleDispatcher {
   readonly #link: Link;

@@ -28,10 +28,12 @@ export interface Schedule extends AsyncDisposable {
   close(): Promise<void>;
 }
 
-/**
- * The schedule limits per queue. Schedules with `runBy: 'definers'` are polled individually, so their limit is lower.
- */
+/** The maximum number of schedules per queue. */
 const MAX_SCHEDULES = 100_000;
+/**
+ * The limit for schedules with `runBy: 'definers'`. It is lower, because the processes that defined them poll each one
+ * separately.
+ */
 const MAX_POLLED = 1000;
 
 /** The state that all `Queue` objects with the same name share. */
@@ -39,6 +41,7 @@ interface SharedSchedules {
   readonly loops: Map<string, { readonly loop: ScheduleLoop; handles: number }>;
   /** The checksum of the definition that this process last gave for each name. */
   readonly defined: Map<string, number>;
+  /** The quota for new schedules, by `runBy`. */
   readonly rooms: Readonly<Record<'definers' | 'workers', ScheduleQuota>>;
 }
 

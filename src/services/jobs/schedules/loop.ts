@@ -50,8 +50,8 @@ export const MAX_POLL_MS = 15_000;
 export const STANDBY_DELAY = { backoffMs: 250, maxBackoffMs: 250 };
 
 /**
- * Starts a run for each due slot of a stored schedule, competing with the loops of other replicas. Keeps the process
- * alive until it is closed.
+ * Starts a run for each due slot (scheduled time) of a stored schedule, competing with the loops of other replicas.
+ * Keeps the process alive until it is closed.
  */
 export class ScheduleLoop {
   readonly #running: Promise<void>;

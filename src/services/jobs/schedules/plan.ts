@@ -1,4 +1,7 @@
-/** The state transitions of a stored schedule, as pure functions shared by queues and coordination stores. */
+/**
+ * The state transitions of a stored schedule, as pure functions shared by queues and coordination stores. A slot is a
+ * time at which the schedule is due.
+ */
 import { crc32 } from '../../../base/core/crc32.js';
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { tryOrUndefined } from '../../../base/core/callback-results.js';

@@ -19,16 +19,24 @@ export interface ScheduleRecord {
   readonly definition: Definition;
   /** When the expression or interval last changed. It produces no slots before this time. */
   readonly since: number;
+  /** The next slot, which is a time at which the schedule is due. */
   readonly next: number | null;
+  /** The last slot that got a run. */
   readonly last: number | null;
   readonly missed: number;
   readonly skipped: number;
   readonly open: readonly OpenRuns[];
   /** Checksums of former definitions, and when each was replaced. */
   readonly replaced: readonly (readonly [checksum: number, at: number])[];
-  /** The checksum of the last replacement that was stored by a version which takes part in a `Contest`. */
+  /**
+   * The checksum of the last replacement definition, if the quorate version that stored it responds to `contestedAt`.
+   * See `DefinitionContest`.
+   */
   readonly defended?: number;
-  /** When a definer with another definition asked whether any process still has this one. */
+  /**
+   * When a process with a different definition challenged the stored one. Any process that still uses the stored
+   * definition clears this field.
+   */
   readonly contestedAt?: number | undefined;
 }
 

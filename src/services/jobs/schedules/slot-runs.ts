@@ -76,8 +76,8 @@ export async function putRecord(
 }
 
 /**
- * Runs the open slots of a schedule in a store. All replicas queue for a slot's lock, and the holder runs the slot if
- * it is still open.
+ * Runs the open slots of a schedule in a store: the scheduled times whose run has not finished. All replicas queue for
+ * a slot's lock, and the holder runs the slot if it is still open.
  */
 export class SlotRuns {
   readonly #store: CoordinationStore;

@@ -1,6 +1,6 @@
 import { exponentialMs } from '../../../base/waiting/index.js';
 
-/** Keeps a loop from spinning while the engine's clock is stalled just before a slot. */
+/** Keeps a polling loop from spinning while the engine's clock is stalled just before a schedule is due. */
 export class StalledClockGuard {
   #last: number | undefined;
   #repeats = 0;

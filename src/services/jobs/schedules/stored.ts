@@ -1,4 +1,7 @@
-/** How schedules are kept in a job engine. */
+/**
+ * Reads and writes the schedules in a job engine. A slot is a time at which a schedule is due, and an open run is a
+ * slot's unfinished job.
+ */
 import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { byteLength } from '../../../base/core/utf8.js';
 import { createDraft } from '../draft.js';
@@ -12,7 +15,7 @@ import { MAX_REPLACED } from './plan.js';
 import { scheduleInfoOf, type OpenRuns, type ScheduleInfo, type ScheduleRecord } from './record.js';
 import { isoOf } from './timing.js';
 
-/** The limit of `JobEngine.schedules`. */
+/** The largest schedule record that a job engine accepts. */
 const MAX_RECORD_BYTES = 2048;
 
 /**

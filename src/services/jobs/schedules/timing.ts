@@ -7,7 +7,9 @@ import { dateAt } from '../../../base/core/system.js';
 /** When a schedule is due. */
 export type Trigger = { readonly cron: string; readonly zone: string } | { readonly everyMs: number };
 
-/** The slots of a schedule, in milliseconds since the Unix epoch. It reads no clock. */
+/**
+ * Computes a schedule's slots: the times at which it is due, in milliseconds since the Unix epoch. It reads no clock.
+ */
 export interface Timing {
   /** The first slot after `time`; `null` if there is none. */
   after(time: number): number | null;

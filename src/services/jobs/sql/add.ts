@@ -1,3 +1,8 @@
+/**
+ * Inserts jobs. In the schema (`tables.ts`), `path` is `queue/id`, `line` is `queue/key`, and `standing` is a job's
+ * position within its key. `tier` (a rank) and `moment` (a timestamp) order the jobs in a stage. The table `notes`
+ * holds wake-up rows, which make the next claim check a key.
+ */
 import { faultOf } from '../../../io/sql/errors.js';
 import { dueAtOf } from '../engine-parts.js';
 import { queueFull, type NewJob } from '../engine.js';

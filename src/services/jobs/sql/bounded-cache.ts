@@ -1,6 +1,6 @@
 import { evictOldest } from '../../../base/collections/evict.js';
 
-/** The maximum `concurrency` of one worker. */
+/** Equals the maximum `concurrency` of a worker, so that the cache can hold an entry for each running job. */
 const MAX_ENTRIES = 10_000;
 
 /** A bounded cache that evicts the least recently written entry. */

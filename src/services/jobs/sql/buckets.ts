@@ -11,7 +11,10 @@ const SLACK_MS = 0.001;
  */
 const nameOf = (owner: string, { windowMs }: JobRate): string => `${windowMs}:${owner}`;
 
-/** The token buckets of a queue and its keys, cached during one claim. The claim must hold the queue lock. */
+/**
+ * The token buckets of a queue and its keys, cached during one claim. They are stored in the table `rates`, with each
+ * bucket's name in the column `line`. The claim must hold the queue lock.
+ */
 export class Buckets {
   readonly #session: Session;
   readonly #queue: string;

@@ -1,4 +1,10 @@
-/** Changes of existing jobs. Each function runs in a transaction, except `renew`. */
+/**
+ * Changes existing jobs. Each function runs in a transaction, except `renew`.
+ *
+ * In the schema (`tables.ts`), `line` is a job's `queue/key`, `standing` is its position within that key, and `moment`
+ * is the timestamp that orders its stage. A child is identified by its parent's `family` and its index, `place`. The
+ * table `notes` holds wake-up rows.
+ */
 import type { Columns } from '../../../io/sql/session.js';
 import { joinSql, numberOrNull, raw, sql, textOrNull } from '../../../io/sql/template.js';
 import { CANCEL_MARKS } from '../engine-parts.js';

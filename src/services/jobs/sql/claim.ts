@@ -1,3 +1,7 @@
+/**
+ * Claims jobs in a transaction. In the schema (`tables.ts`), `line` is a job's `queue/key`, and `standing` is its
+ * position within that key. `tier` (a rank) and `moment` (a timestamp) order the jobs in a stage.
+ */
 import { KEY_FULL_DELAY_MS } from '../engine-parts.js';
 import { MAX_RESPONSE_BYTES, MAX_BATCH, type Claim, type JobLimits } from '../engine.js';
 import { Buckets } from './buckets.js';
@@ -53,6 +57,7 @@ function isOverThrottled(session: Session, limits: JobLimits): Sql {
 interface QueueSummary {
   readonly now: number;
   readonly isPaused: boolean;
+  /** Whether wake-up rows (the table `notes`) or held jobs are waiting to be processed. */
   readonly hasNotes: boolean;
   readonly hasReady: boolean;
   readonly dueAt: number;

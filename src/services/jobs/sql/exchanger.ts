@@ -26,7 +26,10 @@ interface Call {
   readonly signal: AbortSignal | undefined;
 }
 
-/** Serves the settlements and claims of workers: by one statement where it can, and otherwise by a transaction. */
+/**
+ * Runs a worker's exchange: stores its job results (settlements), and claims new jobs. It uses a single statement where
+ * possible, and otherwise a transaction. `served` is the claim's result, or a string that names the fallback it needs.
+ */
 export class Exchanger {
   readonly #access: TableAccess<Session>;
   readonly #change: RunChange;

@@ -6,7 +6,10 @@ import { READY } from './tables.js';
 /** While no old snapshot is known, the database is probed once per this many claims. */
 const CLAIMS_PER_PROBE = 100;
 
-/** How long a floor stays in use. A job that it hides starts at most this much later. */
+/**
+ * How long a floor (a lower bound on the ready times that a claim scans) stays in use. A job below the floor starts at
+ * most this much later.
+ */
 export const FLOOR_MS = 250;
 
 /** How far the floor is below the oldest ready job, for adds that have not committed yet. */

@@ -1,4 +1,7 @@
-/** Removes finished jobs, and the rows that adds, claims and settlements leave behind. */
+/**
+ * Removes finished jobs, and the rows that adds, claims and settlements leave behind. For a finished job, the column
+ * `moment` is its finish time in microseconds.
+ */
 import type { Locking } from '../../../io/sql/session.js';
 import { raw, sql, type Sql } from '../../../io/sql/template.js';
 import { OWN_ID } from '../engine-parts.js';

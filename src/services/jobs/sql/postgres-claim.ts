@@ -1,4 +1,10 @@
-/** A claim without limits, in one statement of PostgreSQL. Rare cases are left to the transaction of `claim.ts`. */
+/**
+ * Runs a claim without limits as a single PostgreSQL statement. Rare cases fall back to the transaction in `claim.ts`.
+ *
+ * In the schema (`tables.ts`), `line` is a job's `queue/key`, `standing` is its position within that key, and `moment`
+ * is the timestamp that orders its stage. The table `notes` holds wake-up rows, which name keys whose next job may be
+ * unblocked.
+ */
 import type { Row } from '../../../io/sql/query.js';
 import { NOTHING, type Locking } from '../../../io/sql/session.js';
 import { raw, sql, textOf, type Sql } from '../../../io/sql/template.js';
@@ -123,7 +129,10 @@ function readyJobs(session: Session, { queue, floor, claim }: ClaimRequest, colu
   return session.first(claim.maxJobs <= FEW_JOBS ? FEW_JOBS : MAX_BATCH, ready, locking, opaqueParam(claim.maxJobs));
 }
 
-/** The CTEs `noted` and `seen`, which decide whether this statement can serve the claim. */
+/**
+ * The CTEs that decide whether this statement can serve the claim: `noted` reads the wake-up rows, and `seen` holds the
+ * decision.
+ */
 function precheckCtes(session: Session, { queue, settlements, withKeys, floor }: ClaimRequest): Sql {
   const firstIn = (stage: number, condition?: Sql): Sql =>
     floor === undefined ? session.firstTime(queue, stage, condition) : raw('NULL::bigint');
@@ -140,7 +149,8 @@ function precheckCtes(session: Session, { queue, settlements, withKeys, floor }:
 }
 
 /**
- * The CTEs up to `freed`, which computes the new position of each woken key's next job, as `processWakeups` does.
+ * The CTEs that do the work of `processWakeups`: `turn` locks the queue, `heard` deletes the wake-up rows, `fronts`
+ * finds each key's next job, and `freed` computes that job's new position.
  *
  * A statement takes its snapshot before it gets the queue lock. If another transaction has consumed some of the wake-up
  * rows in between, this statement processes none.

@@ -1,6 +1,7 @@
 /**
  * Single-statement fast paths for the most frequent operations on PostgreSQL. Rare cases use the transactions that all
- * dialects share.
+ * dialects share. The column `line` is a job's `queue/key`, `moment` is the timestamp that orders its stage, and the
+ * table `notes` holds wake-up rows; see `tables.ts`.
  */
 import { prepared } from '../../../io/sql/prepared.js';
 import type { Row } from '../../../io/sql/query.js';

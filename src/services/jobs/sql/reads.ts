@@ -1,3 +1,8 @@
+/**
+ * The read-only queries of the SQL job engine. In the schema (`tables.ts`), `line` is a job's `queue/key`, `standing`
+ * is its position within that key, and `moment` is the timestamp that orders its stage. A child is identified by its
+ * parent's `family` and its index, `place`.
+ */
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import type { EngineResult } from '../engine-parts.js';
 import {

@@ -8,12 +8,16 @@ import { RUNNING, stateOf } from './tables.js';
 /** A job's row without its string payloads. `tables.ts` explains the columns. */
 export interface Entry {
   readonly seq: number;
+  /** The job's queue and id, as `queue/id`. */
   readonly path: string;
   /** The job's queue and key, until the job has finished. */
   readonly line: string | null;
   readonly stage: number;
+  /** The job's rank within its stage, such as its negated priority. */
   readonly tier: number;
+  /** The timestamp that orders jobs of the same stage and tier, such as a due time or a lease expiry. */
   readonly moment: number;
+  /** The job's position within its key: `LATER`, `NEXT` or `STARTED`. */
   readonly standing: number;
   readonly priority: number;
   readonly runAt: number | null;

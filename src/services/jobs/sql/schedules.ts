@@ -6,7 +6,10 @@ import type { ScheduleChange, StoredSchedule } from '../engine.js';
 import type { Session } from './session.js';
 import { qualify } from './tables.js';
 
-/** The due times of a queue's schedules are in the table `rates` under this name, which no queue can have. */
+/**
+ * The pseudo-queue under which the table `rates` stores the due times of a queue's schedules. In those rows, `line`
+ * holds the schedule's name, and `full_at` its due time.
+ */
 const indexOf = (queue: string): string => qualify('', queue);
 
 const scheduleOf = (row: Row): StoredSchedule => ({ name: textOf(row['name']), text: textOf(row['body']) });

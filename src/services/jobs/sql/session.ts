@@ -27,8 +27,8 @@ export class Session extends SqlSession<Table> {
   }
 
   /**
-   * A query for the jobs of one key. Write a condition on `standing` as a range: with `=`, PostgreSQL might scan the
-   * whole table by `seq`.
+   * A query for the jobs of one key (the column `line`). Write a condition on `standing`, a job's position within its
+   * key, as a range: with `=`, PostgreSQL might scan the whole table by `seq`.
    */
   selectByKey(columns: Sql, key: Sql | string, condition: Sql, order: 'ASC' | 'DESC' = 'ASC'): Sql {
     return sql`SELECT ${columns} FROM ${this.table('jobs', 'by_line')}

@@ -25,7 +25,10 @@ import { WakeNotifier } from '../../../io/sql/wake-notifier.js';
 /** How long `add` and `close` wait for work in the background. */
 const BACKGROUND_MS = 1000;
 
-/** An add with this many keys processes its own wake-up rows, to spare the claims that work. */
+/**
+ * An add with at least this many keys processes its wake-up rows (the table `notes`) itself, so that they do not slow
+ * down the next claims.
+ */
 const MANY_KEYS = 100;
 
 /** Ignores the failure of an opportunistic compaction. Sweeps compact too, and report their failures. */
@@ -80,7 +83,7 @@ export class SqlEngine implements Seam.JobEngine {
       const added = await this.access[isOneStatement ? 'autocommit' : 'transaction'](signal, (session) =>
         this.#adding(jobs)(session).catch((error: unknown) => {
           if (!givesWay || !isLockTimeout(error)) throw error;
-          // No `cause`, or it would be retried.
+          // The error has no `cause`, because a lock timeout as its cause would trigger a retry.
           throw new QuorateError('conflict', 'an open transaction is adding a job with the same id');
         }),
       );

@@ -1,9 +1,10 @@
 /**
  * Fencing tokens of jobs. They follow the server's clock, so that they keep growing across a restore.
  *
- * Each start of a keyed job inserts a wake-up row, and the token comes from that row's serial number. So it needs no
- * lock, and no row that outlives the key. The token of any other job is at least the number of seconds since
- * {@link EPOCH_MS}. That fits the column `token`, from which workers of older versions continue to count.
+ * Each start of a keyed job (its column `line` is set) inserts a wake-up row into the table `notes`, and the token
+ * comes from that row's serial number. So it needs no lock, and no row that outlives the key. The token of any other
+ * job is at least the number of seconds since {@link EPOCH_MS}. That fits the column `token`, from which workers of
+ * older versions continue to count.
  */
 import type { Row } from '../../../io/sql/query.js';
 import { NOTHING } from '../../../io/sql/session.js';
@@ -24,7 +25,7 @@ const EPOCH_MS = 1_767_225_600_000;
 /** An expression for the time at which clock-based tokens overtake a job's token. */
 const PASSED_AT = raw(`(token + ${EPOCH_MS / 1000 + 1}.0) * 1000`);
 
-/** The name of the row that a deleted job leaves in `rates` until `PASSED_AT`, since its id may be added again. */
+/** The name of the row that a deleted job leaves in `rates` until `OVERTAKEN_AT`, since its id may be added again. */
 const tombstoneOf = ({ dialect }: Session): Sql =>
   raw(dialect === 'mysql' ? "CONCAT('token:', path)" : "'token:' || path");
 
@@ -72,7 +73,7 @@ export async function allocateSerials(
 export async function advanceSerials(session: Session, floor: number): Promise<void> {
   if (session.dialect === 'postgres') {
     const name = sql`pg_get_serial_sequence('${session.table('notes')}', 'seq') name`;
-    // Or a concurrent lower value could win.
+    // Without this lock, a concurrent call could overwrite the sequence with a lower value.
     await session.run`SELECT pg_advisory_xact_lock(hashtext(name))::text FROM ${name}`;
     await session.run`SELECT setval(name, ${floor}) FROM ${name} WHERE nextval(name) < ${floor}`;
     return;

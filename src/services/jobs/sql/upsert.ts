@@ -45,7 +45,10 @@ export async function upsert(
   return { ids, additions: [...additions.values()] };
 }
 
-/** Locks the last unstarted job of each key, and returns the ones that an upsert may keep or replace. */
+/**
+ * Locks the last unstarted job of each key, and returns the ones that an upsert may keep or replace. A job's `line` is
+ * its `queue/key`, `standing` is its position within that key, and `family` is set if it has children.
+ */
 async function lockReplaceable(session: Session, keys: readonly string[]): Promise<Map<string, Replaceable>> {
   const queued = await queryPerKey(session, keys, 1, (line) =>
     session.selectByKey(ENTRY, line, sql`standing <= ${LATER}`, 'DESC'),

@@ -1,6 +1,6 @@
 /**
- * Wake-up rows, stored in the table `notes`, mark keys and parents whose jobs may be unblocked. `tables.ts` explains
- * the columns.
+ * Wake-up rows, stored in the table `notes`, mark keys and parents whose jobs may be unblocked. The column `line` is a
+ * job's `queue/key`, and `standing` is its position within that key; see `tables.ts`.
  *
  * Every transaction that adds, starts, finishes or removes a job with a key or a parent also inserts a wake-up row.
  * These rows are read under the queue lock, before the jobs that they refer to, and only the rows that were read are

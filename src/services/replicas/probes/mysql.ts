@@ -65,7 +65,10 @@ async function probeMariadb(query: Query): Promise<Observation> {
   return { isWritable, writer: id, position: highestOf(marks, ({ log }) => log), history, serverTimeMs: Number(time) };
 }
 
-/** Reads a list such as `0-1-850,0-2-950`. */
+/**
+ * Parses a MariaDB GTID list, such as `0-1-850,0-2-950`. Each GTID becomes a `LogMark`, whose `log` is the domain,
+ * `writer` the server id, and `index` the sequence number.
+ */
 function parseGtids(text: string): LogMark[] {
   const gtids = text.matchAll(/(\d+)-(\d+)-(\d+)/g);
   return Array.from(gtids, ([, log, writer, index]) => ({ log: log!, writer: writer!, index: Number(index) }));

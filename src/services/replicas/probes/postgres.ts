@@ -64,7 +64,8 @@ function parseLsn(text: string): number {
 }
 
 /**
- * On an empty page, the insert position is after the header, which no standby reaches until the next record is written.
+ * Returns the LSN at which the last WAL record ends. On an empty page, the insert position is after the header, which
+ * no standby reaches until the next record is written.
  */
 function endOfLastRecord({ inserted, page, segment }: Answer): number {
   const lsn = parseLsn(inserted);
@@ -73,8 +74,9 @@ function endOfLastRecord({ inserted, page, segment }: Answer): number {
 }
 
 /**
- * WAL that no commit follows, such as that of an open transaction, can stay in the memory of a quiet primary for many
- * seconds. All standbys would seem to lag. An empty transaction with an id makes the server send it.
+ * Creates a function that forces a flush of lingering WAL. WAL that no commit follows, such as that of an open
+ * transaction, can stay in the memory of a quiet primary for many seconds. All standbys would seem to lag. An empty
+ * transaction with an id makes the server send it.
  */
 function flusher(): (query: Query, inserted: number, flushed: number, timeMs: number) => Promise<void> {
   let awaited = { index: 0, dueMs: Infinity };

@@ -8,7 +8,7 @@ import type { Disk } from './disk.js';
 import { SEGMENT_NAME } from './partition.js';
 import type { StreamsState } from './state.js';
 
-/** Small enough not to delay heartbeats. */
+/** The maximum size of a file chunk. It is small enough not to delay heartbeats. */
 const CHUNK_BYTES = 256 * 1024;
 
 /**

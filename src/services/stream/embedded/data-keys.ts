@@ -58,7 +58,11 @@ export class DataKeys {
     return this.#platform().newKey();
   }
 
-  /** A repeated request keeps the first key, which may have encrypted records. @throws as {@link generate} */
+  /**
+   * Adds a key, unless its label already has one: the existing key may have encrypted records.
+   *
+   * @throws as {@link generate}
+   */
   add(label: string, key: Uint8Array): void {
     if (!this.has(label)) this.#addKeys([[label, key]]);
   }

@@ -41,8 +41,9 @@ export class DiskGuard {
   readonly #deps: DiskGuardDeps;
   /** By member: the value of `#admitted` at which its disk reaches the reserve. */
   #ceilings = new Map<NodeId, number>();
-  /** Running totals of disk space: `#admitted` for all admitted appends, and `#completed` for the finished ones. */
+  /** The running total of the disk space of all admitted appends. */
   #admitted = 0;
+  /** The running total of the disk space of the appends that have finished. */
   #completed = 0;
   #measuredAt = -Infinity;
   #measuring: Promise<void> | undefined;
@@ -106,7 +107,10 @@ export class DiskGuard {
     return (this.#measuring ??= this.#measureAll().finally(() => (this.#measuring = undefined)));
   }
 
-  /** A member that is down does not block appends. A connected but slow member keeps its last measurement. */
+  /**
+   * Measures the disks of all reachable members. A member that is down does not block appends. A connected but slow
+   * member keeps its last measurement.
+   */
   async #measureAll(): Promise<void> {
     const { id, clock, measure } = this.#deps;
     const [peers, completed] = [this.peers!, this.#completed];

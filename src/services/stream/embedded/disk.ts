@@ -183,7 +183,7 @@ export class Disk {
       if (tail === undefined) continue;
       this.#tails.delete(name);
       this.#bufferedBytes -= tail.length;
-      // Later calls throw it.
+      // The error is stored in `#failure`, and later calls throw it.
       this.write(name, tail.position, tail.frame.bytes.subarray(0, tail.length)).catch(() => {});
     }
   }

@@ -57,6 +57,7 @@ export class EmbeddedEngine implements Seam.StreamEngine {
     bytes: true,
   };
   readonly groups: Seam.GroupEngine;
+  /** The largest payload that fits in one message, in bytes. */
   readonly roomBytes: number | undefined;
   readonly #access: StreamsAccess;
   readonly #retries: typeof BACK_OFF & { clock: Clock; random: () => number; news: () => AbortSignal };

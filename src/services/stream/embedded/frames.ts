@@ -10,7 +10,7 @@ import { recordBytes, type NewRecord, type StoredRecord } from '../engine.js';
  *
  * head: checksum, bytes of the body, `recordBytes` (u32 each); offset, time (f64 each). In a versioned stream three
  * more f64: the version,
- *       the position of the key's previous record, and that of its last earlier record whose version is a multiple of `LEAP`.
+ *       the position of the key's previous record, and that of its last earlier record whose version is a multiple of `SKIP_INTERVAL`.
  * body: checksum (u32), kind (u8), and in UTF-8, divided by NUL: id, key, data, and the name and the value of each
  * header.
  *       An encrypted body: checksum, the kind `ENCRYPTED`, and the ciphertext of a whole body. So it is checked without a key.
@@ -100,6 +100,7 @@ export function encryptedBody(ciphertext: Uint8Array): Uint8Array {
 export interface KeyLinks {
   readonly version: number;
   readonly previous: number;
+  /** The skip pointer: the position of the key's last earlier record whose version is a multiple of `SKIP_INTERVAL`. */
   readonly leap: number;
 }
 
@@ -121,6 +122,7 @@ export class Frame {
     return this.at + this.headBytes + this.#view.getUint32(this.at + BODY_BYTES, true);
   }
 
+  /** The record's size as counted towards retention limits (`recordBytes`). */
   get counted(): number {
     return this.#view.getUint32(this.at + COUNTED, true);
   }

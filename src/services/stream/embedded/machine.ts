@@ -97,7 +97,7 @@ export class StreamsMachine<Answer> implements StateMachine<Answer> {
       this.repairs.add(found);
       return this.repairs.round(); // a single round, since other members may be reconciling too
     });
-    this.#reconciling.catch(() => {}); // the next command fails with it
+    this.#reconciling.catch(() => {}); // the next command throws this error
   }
 
   async #reconcile(

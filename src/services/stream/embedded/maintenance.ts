@@ -79,7 +79,7 @@ function warnOfPlaintext(reporting: StreamMaintenanceDeps['reporting'], streams:
   return true;
 }
 
-/** Trimmed records count until their file is dropped. */
+/** Whether a stream has unencrypted records on disk. Trimmed records count until their file is dropped. */
 function hasPlainRecords({ partitions, plainEnds }: StoredStream): boolean {
   return partitions.some((partition, number) => plainEnds[number]! > (partition.segments[0]?.from ?? Infinity));
 }

@@ -9,7 +9,7 @@ import { KeyIndex, NO_POSITION } from './tables.js';
 /** The read size for walking backwards through a key's records. */
 const BLOCK_BYTES = 32 * 1024;
 
-/** The location of a record, or of the end of a partition. */
+/** An entry of the sparse index: the location of a record, or of the end of a partition. */
 export interface Mark {
   readonly offset: number;
   /** The total size of all earlier frames in bytes, including trimmed frames. */

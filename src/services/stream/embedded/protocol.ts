@@ -26,7 +26,10 @@ export type Change =
   | ({ readonly $stream: 'erase'; readonly key: string } & PartitionRef)
   | ({ readonly $stream: 'delete' } & StreamRef);
 
-/** A request from an engine to the leader. */
+/**
+ * A request from an engine to the leader. In a read, `roomBytes` is the largest response payload that the caller's
+ * transport accepts.
+ */
 export type StreamsRequest =
   | Change
   /** A member asks for a new data key. `madeFor` is the key's label; see `DataKey`. */

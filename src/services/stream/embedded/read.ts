@@ -43,7 +43,12 @@ export function createDecrypt(cipher: Cipher, stream: StoredStream, number: numb
   };
 }
 
-/** @throws `trimmed`; QuorateError with code `journal-corrupt` */
+/**
+ * Reads a page of frames, starting at the offset `from`. A frame's `counted` is its record's size as counted towards
+ * the page limit.
+ *
+ * @throws `trimmed`; QuorateError with code `journal-corrupt`
+ */
 export async function readPage(
   info: StreamInfo,
   partition: Partition,
@@ -84,7 +89,11 @@ export async function readPage(
   return { frames: frames.length === 1 ? frames[0]! : joinBytes(frames), next, end };
 }
 
-/** @throws `keyErased`; QuorateError with code `journal-corrupt` */
+/**
+ * Reads a key's records after the version `after`, by following back pointers and skip pointers (`leap`).
+ *
+ * @throws `keyErased`; QuorateError with code `journal-corrupt`
+ */
 export async function readKey(
   info: StreamInfo,
   partition: Partition,

@@ -15,8 +15,9 @@ const GRACE_ROUNDS = 6;
 /** The maximum backoff between repair rounds, and the delay before each scan, in milliseconds. */
 export const REPAIR_INTERVAL_MS = 20_000;
 
-/** The scan reads about 1 MB a second, in at most 100 calls. */
+/** Limits the background scan to about 1 MB per second. */
 const SCAN_BYTES_PER_MS = 1000;
+/** The minimum delay before each read of the scan. */
 const SCAN_CALL_MS = 10;
 
 /** The maximum number of damaged files listed in a status. */

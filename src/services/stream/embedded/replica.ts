@@ -120,7 +120,10 @@ export function openStreamsClient(options: StreamsClientOptions): ClientStreams 
   return createClientStreams(client, clusterCallsOf(client), options);
 }
 
-/** Creates `ClientStreams` on top of a state client. */
+/**
+ * Creates `ClientStreams` on top of a state client. The client's `news` returns a signal that aborts when the leader
+ * changes, and `roomBytes` is the largest payload of one message.
+ */
 export function createClientStreams<Cluster>(
   client: StateClient<typeof storeState>,
   cluster: Cluster,

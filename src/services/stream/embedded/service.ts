@@ -56,7 +56,10 @@ const SMALL_SNAPSHOT_BYTES = 256 * 1024;
 /** With `maxAgeMs`, a segment is rolled over after this fraction of that age, but no sooner than `RECLAIM_MS`. */
 const SEGMENT_AGE_RATIO = 1 / 8;
 
-/** Serves the stream requests that members and clients send to this member. */
+/**
+ * Serves the stream requests that members and clients send to this member. A request's `roomBytes` limits the size of
+ * its response, and the command `cut` trims partitions.
+ */
 export class StreamsService {
   readonly #deps: StreamsServiceDeps;
   readonly #listeners = new Set<() => void>();
@@ -316,7 +319,7 @@ export class StreamsService {
 
   /** Removes the files that the new snapshot does not need. */
   snapshotStored(): void {
-    this.#deps.machine.snapshotStored().catch(() => {}); // the next command fails with it
+    this.#deps.machine.snapshotStored().catch(() => {}); // the next command throws this error
     this.#cancelReclaim?.();
     this.#cancelReclaim = undefined;
     this.#reclaimSoon();

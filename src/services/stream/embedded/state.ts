@@ -41,6 +41,7 @@ export interface SavedState {
 /** A pending overwrite of an erased key's records. */
 export interface Erasure {
   readonly partition: Partition;
+  /** The position of the key's newest record. */
   readonly last: number;
 }
 

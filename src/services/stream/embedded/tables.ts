@@ -128,7 +128,7 @@ export class RecentRecordIds {
     while (time - (this.#generations[0]?.last ?? time) > DEDUPE_WINDOW_MS) this.#generations.shift();
   }
 
-  /** Rows never change, so they need no copy. */
+  /** Returns the generations for a snapshot. Rows never change, so they are not copied. */
   save(): (readonly [GenerationSpan, Uint32Array])[] {
     return this.#generations.map(({ first, last, table }) => [[first, last], table.rows]);
   }
@@ -137,8 +137,9 @@ export class RecentRecordIds {
 /** A key of a versioned stream. Its position fields refer to frames in the key's partition. */
 export interface KeyIndexEntry {
   readonly version: number;
+  /** The position of the key's newest record. */
   readonly last: number;
-  /** The position of the key's last record whose version is a multiple of `LEAP`. */
+  /** The skip pointer: the position of the key's last record whose version is a multiple of `SKIP_INTERVAL`. */
   readonly leap: number;
   /** The size of the key's records, measured by `recordBytes`. */
   readonly bytes: number;

@@ -34,7 +34,10 @@ interface Reducer<State, Event> {
   readonly evolve: (state: State, event: Event) => State;
 }
 
-/** Computes the states of keys from snapshots and events. */
+/**
+ * Computes the states of keys from snapshots and events. In a key's `History`, `last` identifies its last record, and
+ * `stored` is the version last sent to the snapshot store.
+ */
 export class Histories<State, Event> {
   readonly #log: Log;
   readonly #schema: StandardSchema | undefined;

@@ -177,7 +177,7 @@ export class MemoryProjection<State> implements AsyncDisposable {
       signal.throwIfAborted();
       const offsets = await log.link.call(signal, (signal) => log.offsetsOf(opened.info, target, signal));
       const isBehind = ([partition, offset]: [number, number]): boolean => this.#offsets.get(partition)! < offset;
-      // Sooner than the next poll.
+      // Wake the reader now, instead of waiting for its next poll.
       for (const [partition] of [...offsets].filter(isBehind)) opened.tail.appended(partition);
       while ([...offsets].some(isBehind)) await unlessAborted(this.#pageApplied.promise, signal);
       return this.state;

@@ -78,6 +78,7 @@ export class Projection<Written = unknown, Event = Written> {
   readonly name: string;
   readonly #stream: Stream<Written, Event>;
   readonly #log: Log;
+  /** The stored status changes ("marks") of each version: ready, behind, started or dropped. */
   readonly #versions: ProjectionVersions;
   readonly #table: PositionTable | undefined;
 

@@ -1,8 +1,9 @@
 import { dateAt } from '../../../base/core/system.js';
 import { kindOf } from './state-text.js';
 
-/** The approximate memory size of an object, and of each value in it. */
+/** The approximate memory overhead of an object. */
 const OBJECT_BYTES = 16;
+/** The approximate memory overhead of each value in an object. */
 const VALUE_BYTES = 8;
 
 /**

@@ -6,6 +6,7 @@ import type { FailureVerdict } from './record-processor.js';
 import { lengthOf } from './read-limiter.js';
 import type { PartitionRun } from './partition-run.js';
 
+/** How many retries of a record keep its slot in a single-slot projection. See `#keepsSlot`. */
 const RETRIES_IN_ORDER = 3;
 
 /**
@@ -31,7 +32,8 @@ interface WindowEntry {
 
 /**
  * Handles each record at least once, in order per key and concurrently across keys. The committed position is that of
- * the oldest unfinished record.
+ * the oldest unfinished record. Later records that have finished are committed as `passed`: the highest finished
+ * offset, and the offsets below it that are still `open`.
  */
 export async function handleByKey(run: PartitionRun): Promise<void> {
   const { assignment, source } = run;
@@ -184,7 +186,7 @@ class KeyScheduler {
   async #attempt(record: StoredRecord, attempt: number, onStuck: () => void): Promise<boolean | FailureVerdict> {
     const run = this.#run;
     const { assignment, processor, signal } = run;
-    // A draining run still finishes records below `#highestBegun`, so that the next owner repeats nothing.
+    // Early in a drain (`closesGaps`), records below `#highestBegun` still run, so that the next owner repeats nothing.
     if (signal.aborted || (run.releasing.aborted && (record.offset > this.#highestBegun || !run.closesGaps)))
       return false;
     assignment.requireValid();

@@ -292,7 +292,8 @@ export class Consumer implements AsyncDisposable {
 
 /**
  * Returns the start offsets for `from: 'end'`, which applies only to a new group. In an existing group, a partition
- * without a position was added later, and is read from its start.
+ * without a position was added later, and is read from its start. An entry of `copies` is defined only if that
+ * partition's offset came from a commit.
  */
 async function startsAtEnd(log: Log, info: StreamInfo, group: string, signal: AbortSignal): Promise<Offsets> {
   const bounds = await log.bounds(info, signal);

@@ -23,9 +23,9 @@ const MAX_SUSPECTS = 16;
 const attemptQueues = new WeakMap<StreamLink, Promise<unknown>>();
 
 /**
- * Detects a poison record, which crashes the process that handles it. A run that starts on a backlog records itself as
- * crashed until it has survived. After repeated crashes, attempts run one at a time, and each is recorded before it
- * starts.
+ * Detects a poison record, which crashes the process that handles it. A run is one owner's work on a partition. A run
+ * that starts on a backlog records itself as crashed until it has survived. After repeated crashes, attempts run one at
+ * a time, and each is recorded before it starts.
  */
 export class CrashDetector {
   readonly #link: StreamLink;
@@ -90,8 +90,8 @@ export class CrashDetector {
   }
 
   /**
-   * Runs an attempt in isolation. A strike is committed first and removed afterwards, so it remains only if the process
-   * dies.
+   * Runs an attempt in isolation. A strike (a crash counted against the record) is committed first and removed
+   * afterwards, so it remains only if the process dies.
    */
   async watch<Result>(offset: number, releasing: AbortSignal, attempt: () => Promise<Result>): Promise<Result> {
     const link = this.#link;

@@ -12,8 +12,9 @@ export type OffsetRange = readonly [number, number];
 export interface CommitMetadata {
   /** With a database: the database's position at the last commit. A seek does not change it. */
   at?: number | undefined;
-  /** With a database: the id of the last seek that was applied, and the ranges that seeks have skipped. */
+  /** With a database: the id of the last seek that was applied. */
   seek?: string | undefined;
+  /** With a database: the offset ranges that seeks have skipped. */
   skips?: readonly OffsetRange[] | undefined;
   /** Without a database: the record before the position, and the id of the last seek at that time. */
   last?: (Fingerprint & { readonly seek?: string | undefined }) | undefined;
@@ -35,6 +36,7 @@ export class OffsetCommitter {
   readonly #assignment: Assignment;
   readonly #isCopy: boolean;
   readonly #commits = new KeyedMutex<null>('commits of a partition');
+  /** The records after the committed offset that have already finished, out of order. */
   #passed: Assignment['passed'];
   #storedJson: string | undefined;
 

@@ -54,7 +54,10 @@ export function positionSchemaOf(dialect: SqlDialect, table: string): readonly s
   });
 }
 
-/** The positions of groups in the database that their handlers write to. */
+/**
+ * Stores the positions of consumer groups in the database that their handlers write to. The column `place` holds the
+ * offset, `seek` the id of the last applied seek, and `death` the failure of a record that is being dead-lettered.
+ */
 export class PositionTable {
   readonly database: Database;
   /** Coalesces the reads of concurrent waiters. */
@@ -244,7 +247,10 @@ function parseLast(text: string): Fingerprint | undefined {
   return print === undefined ? undefined : { offset: Number(offset), print: Number(print) };
 }
 
-/** The initial offset of a new row, before {@link resume} adjusts it. It skips no unhandled record. */
+/**
+ * The initial offset of a new row, before {@link resume} adjusts it. It skips no unhandled record. If `isCopy` is set,
+ * the engine's offset only mirrors a database position, and so may be ahead of this database.
+ */
 async function startOf(
   position: EnginePosition,
   metadata: CommitMetadata,

@@ -1,3 +1,7 @@
+/**
+ * Reads the progress of consumer groups. `copies[partition]` is `true` if the engine's offset only mirrors a position
+ * in the consumer's database, and `undefined` if the offset is not from a commit.
+ */
 import type { Cancel } from '../../../base/core/clock.js';
 import type { StoredGroup, StreamInfo } from '../engine.js';
 import type { Log, StreamLink } from '../log.js';

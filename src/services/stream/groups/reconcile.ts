@@ -1,4 +1,7 @@
-/** Keeps a group's database and its engine in agreement after either was restored (decision 35). */
+/**
+ * Keeps a group's database and its engine in agreement after either was restored (decision 35). The database has the
+ * authoritative positions. The engine has copies of them, which are marked with `isCopy`.
+ */
 import { QuorateError } from '../../../base/core/errors.js';
 import { warn } from '../../../base/core/report.js';
 import { pauseInBackground, waitAtMost } from '../../../base/waiting/index.js';

@@ -119,7 +119,8 @@ export class RecordProcessor {
     const isNewer = causesOf(error).some((cause) => isQuorateError(cause, 'unknown-format'));
     const limit = isCrash ? rules.maxCrashes : rules.maxAttempts;
     const verdict = decideRetry(error, attempt, { ...rules, maxAttempts: isNewer ? Infinity : limit }, link.random);
-    // A projection has no attempt limit, and counts attempts only to let other keys overtake.
+    // `putOffMs` is the delay from a `RetryLaterError`. A projection counts that attempt too: it has no attempt limit,
+    // and counts only to let other keys overtake.
     if (rules.mayGiveUp && !rules.countsDelays && verdict.putOffMs !== undefined)
       return { backoffMs: verdict.putOffMs, isUncounted: true };
     const isDead = rules.mayGiveUp && verdict.isDead;

@@ -10,13 +10,16 @@ import { decodeDeadLetter, type OriginalRecord } from './dead-letters.js';
 import { findDeadRange } from './group.js';
 import { rowName, type PositionTable } from './position-table.js';
 
-/** The width of the column `name`. The longest names lose their offset, which the fingerprint includes. */
+/**
+ * The width of the column `name`. Truncation may cut the offset off a long name, which is safe because the record's
+ * checksum covers the offset.
+ */
 const NAME_WIDTH = 128;
 
 /**
  * Deduplicates records that can reach a database twice after a restore or a seek: from the stream, and from a dead
- * letter. Each such record gets a row in the position table. The first transaction that applies the record sets that
- * row's `seek` column.
+ * letter. Each such record gets a row in the position table, with its offset in the column `place`. The first
+ * transaction that applies the record sets that row's `seek` column.
  */
 export class DeadLetterReplayGuard {
   readonly #table: PositionTable;

@@ -2,11 +2,15 @@ import type { Assignment } from '../engine.js';
 import type { CommitMetadata, OffsetRange } from './offset-committer.js';
 
 /**
- * How many skipped ranges a partition remembers. A restored database receives the records of older ranges after all.
+ * How many skipped ranges a partition remembers. If the database is restored, the records in older ranges are delivered
+ * instead of skipped.
  */
 const MAX_SKIPS = 16;
 
-/** A partition's position according to the engine. */
+/**
+ * A partition's position according to the engine. `isCopy` is true if the offset only mirrors a position in the
+ * consumer's database.
+ */
 export type EnginePosition = Pick<Assignment, 'offset' | 'isCopy' | 'seek'>;
 
 /** The offset at which a database resumes, and the ranges that it skips from there. */
@@ -42,7 +46,7 @@ export function resume(
     skips.push([at < seek.offset ? Math.max(offset, at) : offset, seek.offset]);
     offset = Math.min(offset, seek.offset);
   }
-  // Consumers without a database have got this far.
+  // An offset that is not a copy was reached by consumers without a database, so the row resumes no earlier than that.
   if (!position.isCopy) offset = Math.max(offset, position.offset ?? 0);
   for (const range of skips) if (isInRange(range, offset)) offset = range[1];
   return { offset, skips: skips.filter(([from, to]) => from < to).slice(-MAX_SKIPS) };

@@ -151,7 +151,9 @@ export function createPositionTable(options: GroupOptions & LogOptions, engine?:
   return hasDatabase ? new PositionTable(options.database!, table, options, qualifier) : undefined;
 }
 
-/** The default attempts are meant to outlast an outage, but each crash takes the whole process down. */
+/**
+ * The default crash limit. It is lower than the default attempt limit, because each crash takes the whole process down.
+ */
 const MAX_CRASHES = 5;
 
 /** A consumer's validated options, with defaults applied. */

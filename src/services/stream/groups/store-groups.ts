@@ -27,6 +27,10 @@ interface GroupControl {
   readonly starts?: Readonly<Record<number, number>> | undefined;
 }
 
+/**
+ * The values of a commit. `isCopy` says that the offset mirrors a position in the consumer's database, `passed`
+ * describes later records that finished out of order, and `note` is metadata for the next owner.
+ */
 type Committed = Pick<Assignment, 'offset' | 'isCopy' | 'passed' | 'note'>;
 
 /** The position record that a partition's owner writes. */
@@ -99,7 +103,10 @@ export function storeGroups(store: CoordinationStore): GroupEngine {
       isDone = text === entry?.text || (await unlessRefused('conflict', store.put(key, text, conditions))) !== null;
     }
   };
-  /** A process's first group keeps its partitions where they run. Further groups are spread over the processes. */
+  /**
+   * The first group joined through this engine is assigned with as few partition moves as possible. Later groups set
+   * `spreads`, so that they do not all stay on the same process.
+   */
   let firstGroup: string | undefined;
   return {
     async join(stream, group, member, options) {

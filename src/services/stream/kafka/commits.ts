@@ -1,13 +1,18 @@
 import type { Assignment, StreamInfo } from '../engine.js';
 import { entryOf, type Topics } from './topics.js';
 
-/** A broker accepts 4,096 characters of metadata by default, and `note` may use 2,000 of them. */
+/**
+ * The maximum length of the serialized `starts`. A broker accepts 4,096 characters of commit metadata by default, and
+ * the field `note` may use 2,000 of them.
+ */
 const MAX_STARTS_LENGTH = 1500;
 
 /** A group's commit for a partition. All fields except `offset` are stored in the commit's metadata. */
 export interface KafkaCommit {
   readonly offset: number | null;
+  /** Whether the offset only mirrors a position that is stored in the consumer's own database. */
   readonly isCopy?: boolean;
+  /** Opaque metadata for the partition's next owner. */
   readonly note?: string | undefined;
   /**
    * The start offsets of all partitions of a new group with `from: 'end'`. They are stored because the partitions make
@@ -26,7 +31,7 @@ export function toMetadata({ token, seek, isCopy, note, owner, member, starts }:
   return JSON.stringify({ quorate: 1, token, seek, isCopy, note, owner, member, starts: fits ? starts : undefined });
 }
 
-/** Other programs and Kafka's tools write other metadata, or none. */
+/** Parses a commit's metadata. Returns defaults for metadata from other programs or Kafka's tools. */
 function fromMetadata(metadata: string | null): Omit<KafkaCommit, 'offset'> {
   return metadata?.startsWith('{"quorate":1,') === true
     ? (JSON.parse(metadata) as KafkaCommit)

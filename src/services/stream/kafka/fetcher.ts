@@ -5,10 +5,11 @@ import type { Broker, FetchedPartition } from './cluster.js';
 import { findKafkaError } from './errors.js';
 
 /**
- * How long a broker holds a fetch that finds nothing, in milliseconds. A new read has to wait for that fetch, so the
- * time is short after each read, and doubles while nothing happens.
+ * The initial time for which a broker holds a fetch that finds nothing. It is short, because a new read must wait for
+ * the pending fetch.
  */
 const MIN_WAIT_MS = 10;
+/** The wait doubles while the fetcher is idle, up to this limit. */
 const MAX_WAIT_MS = 500;
 
 const READ_COMMITTED = 1;

@@ -78,7 +78,8 @@ export class KafkaGroups implements GroupEngine {
       ...localMembers.map(({ member }) => member.id),
       ...others.map((id) => commits.find(({ member }) => member === id)?.owner ?? id),
     ];
-    // The commits of other programs have neither `isCopy` nor `seek`.
+    // `isCopy` marks an offset that mirrors a position in the consumer's database. Commits by other programs have
+    // neither `isCopy` nor `seek`.
     const copies = commits.map(
       ({ offset, isCopy, seek }) => isCopy ?? (offset !== null && seek === null ? false : undefined),
     );

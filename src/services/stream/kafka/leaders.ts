@@ -9,8 +9,9 @@ import { disconnectAfter } from './connection.js';
 import { fromKafka, ignoreKafkaError } from './errors.js';
 import { Fetcher } from './fetcher.js';
 
-/** The special timestamps that request a partition's start and end offsets from Kafka. */
+/** The special timestamp that requests a partition's start offset from Kafka. */
 export const EARLIEST = -2;
+/** The special timestamp that requests a partition's end offset. */
 export const LATEST = -1;
 
 /**

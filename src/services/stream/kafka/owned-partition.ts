@@ -28,7 +28,11 @@ export interface PartitionOwner {
   commit(partition: number, state: KafkaCommit): Promise<void>;
 }
 
-/** A partition while it is assigned to this member. A new run starts after each rebalance, pause, seek and failure. */
+/**
+ * A partition while it is assigned to this member. The member's `run` callback restarts after each rebalance, pause,
+ * seek and failure. Each commit also stores `isCopy` (the offset mirrors a position in the consumer's database) and
+ * `note` (metadata for the next owner).
+ */
 export class OwnedPartition {
   readonly #owner: PartitionOwner;
   readonly #partition: number;

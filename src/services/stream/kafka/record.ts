@@ -33,7 +33,7 @@ export function mayDelete(record: NewRecord): boolean {
   return Bytes.JSON_NULL in record && record.key !== null;
 }
 
-/** Whether a record has the stand-in for a binary or long key, but not that key's bytes. */
+/** Whether a record has the substitute for a binary or long key, but not that key's original bytes. */
 export function lacksExactKey({ key, headers }: NewRecord): boolean {
   return !(Bytes.EXACT in headers) && STAND_IN.test(key ?? '');
 }
@@ -58,7 +58,10 @@ function keyAndHeaders(record: NewRecord): { readonly key: Bytes.Value | null; r
   return { key: key && toKafkaValue(Bytes.unescapeValue(key)), headers: Object.fromEntries(lists) };
 }
 
-/** kafkajs would write a plain `Uint8Array` as a list of numbers. Wherever it runs, there is a `Buffer`. */
+/**
+ * Converts bytes to a `Buffer`, because kafkajs would write a plain `Uint8Array` as a list of numbers. Every platform
+ * that runs kafkajs has `Buffer`.
+ */
 function toKafkaValue(value: Bytes.Value | null): Bytes.Value | null {
   if (value === null || typeof value === 'string') return value;
   // eslint-disable-next-line no-restricted-globals -- a Buffer needs no clock, randomness or I/O

@@ -235,7 +235,7 @@ export class Topics {
     return partitions;
   }
 
-  /** A new stream keeps all records, as on the other engines. */
+  /** Creates a topic with unlimited retention, so that a new stream keeps all records, as on the other engines. */
   async #create({ name, partitions }: StreamDefinition, signal: AbortSignal | undefined): Promise<void> {
     const topic = { topic: name, numPartitions: partitions, configEntries: [{ name: 'retention.ms', value: '-1' }] };
     const creating = this.#callController((admin) => admin.createTopics({ topics: [topic] }), signal);

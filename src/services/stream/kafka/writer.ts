@@ -73,7 +73,10 @@ export class Writer {
     return this.#producer.close();
   }
 
-  /** Some appends may get no result: kafkajs omits a partition that moves to a broker which has already responded. */
+  /**
+   * Sends one request, and adds its results to `answers`. Some appends may get no result: kafkajs omits a partition
+   * that moves to a broker which has already responded.
+   */
   #send(
     topic: string,
     appends: readonly Append[],

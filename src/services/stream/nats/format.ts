@@ -88,7 +88,7 @@ export function onlyAfter({ headers }: MessageDraft): Header {
   return ['Nats-Expected-Last-Msg-Id', headers[0]![1]];
 }
 
-/** Where the next message of a key goes. */
+/** The position of a key's next message: directly after the key's last message. Only one message may take it. */
 export interface Slot {
   readonly subject: string;
   /** The sequence of the key's last message; 0 if there is none. */
@@ -98,8 +98,8 @@ export interface Slot {
 
 /**
  * Returns headers that let only one message take a slot. With replicas, NATS before 2.9.21 may accept several
- * concurrent messages that expect the same sequence. It never accepts two with the same id, so with replicas the
- * message id identifies the slot.
+ * concurrent messages that expect the same sequence. It never accepts two with the same id, so in a replicated stream
+ * the message id is derived from the slot, and the record's id goes into a separate header.
  */
 function slotHeaders({ subject, previous, isReplicated }: Slot, id: string | null): Header[] {
   const headers: Header[] = [];

@@ -113,7 +113,7 @@ export async function eraseKey(partition: Partition, key: string, signal: Signal
     await partition
       .run(signal, 'unknown', ({ manager }) => manager.streams.deleteMessage(partition.name, sequence, true))
       .catch(async (error: unknown) => {
-        // Otherwise another process deleted it first.
+        // If the message is gone, another process deleted it first, and the error is ignored.
         if ((await partition.get(signal, { seq: sequence })) !== null) throw error;
       });
     from = sequence + 1;

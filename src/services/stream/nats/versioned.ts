@@ -23,13 +23,16 @@ interface KeyBatch {
   readonly key: string;
   readonly records: NewRecord[];
   /**
-   * Whether another key already used the first record's id. The message id then identifies the slot, as with replicas.
+   * Whether another key has already used the first record's id. If so, the JetStream message id is derived from the
+   * message's position in its key, so that the server does not drop it as a duplicate.
    */
   sharesId?: boolean;
 }
 
 interface Attempt {
+  /** The batch that is being published. */
   readonly run: KeyBatch;
+  /** The batch's records that are not duplicates. */
   readonly fresh: readonly NewRecord[];
   readonly draft: MessageDraft;
 }

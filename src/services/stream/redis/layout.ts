@@ -17,7 +17,9 @@ export function partitionKey(prefix: string, name: string, partition: number): s
  * the partitions involved.
  *
  * An entry has the id `OFFSET-TOTAL`, where `TOTAL` is the bytes of all records of the partition up to it. So retention
- * by bytes is a search. All else that a stream must not lose is in one hash, which Redis can only evict as a whole:
+ * by bytes is a search. In the script, a "place" is a record's offset, time and byte totals, and `KNOWN_MS` is the
+ * deduplication window. Everything else that a stream must not lose is in one hash, which Redis can only evict as a
+ * whole:
  *
  * | Field                     | Value                                                                      |
  * | ------------------------- | -------------------------------------------------------------------------- |

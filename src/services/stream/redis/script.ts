@@ -2,7 +2,7 @@ import { DEDUPE_WINDOW_MS, MAX_PAGE_BYTES, MAX_RECORDS, MAX_STREAMS } from '../e
 import { DEAD_SUFFIX, MAX_DEAD_STREAMS } from '../stream-count.js';
 import { LAYOUT } from './layout.js';
 
-/** Lua: the limits of one call. */
+/** Lua: the limits of one call. `KNOWN_MS` is how long record ids are remembered for deduplication. */
 const LIMITS = `
 local KNOWN_MS, MAX_PAGE_BYTES, MAX_RECORDS, MAX_STREAMS = ${DEDUPE_WINDOW_MS}, ${MAX_PAGE_BYTES}, ${MAX_RECORDS}, ${MAX_STREAMS}
 -- What one step removes from a partition.
@@ -261,7 +261,10 @@ function operations.offset_at()
 end
 `;
 
-/** Lua: removals. Each call does one step, and returns 1 if more remains. */
+/**
+ * Lua: removals. Each call does one step, and returns 1 if more remains. A "place" is a record's offset, time and byte
+ * totals.
+ */
 const REMOVE = String.raw`
 local function trim(partition, before, is_kept)
   local head = partition.head

@@ -81,7 +81,11 @@ function swapVersions(
     SET version = CASE WHEN v.version = coalesce((${json(storedVersions)} ->> v.path)::bigint, 0) THEN excluded.version END),`;
 }
 
-/** Writes the records with new ids at the ends of `heads`, and selects the end and the new ids of each partition. */
+/**
+ * Writes the records with new ids at the ends of `heads`, and selects the end and the new ids of each partition.
+ * `heads` has the rows of the locked partitions. The column `part` identifies a partition, `place` is the offset,
+ * `line` is the key's path, and `turn` is the record's index in the call.
+ */
 function addRecords(session: Session, additions: readonly NewRecordRow[]): Sql {
   const records = session.table('records');
   return sql`added AS (

@@ -24,7 +24,7 @@ export class AppendPlanner {
   readonly #stream: Seam.StreamInfo;
   /** The current versions by path. Above 0 for every stored id, even in an unversioned stream. */
   readonly #versions: Map<string, number>;
-  /** The size of each partition, by `part`. */
+  /** The size of each partition, by its id (`part`). */
   readonly #bytes: Map<string, number>;
 
   constructor(stream: Seam.StreamInfo, versions: Map<string, number>, bytes = new Map<string, number>()) {

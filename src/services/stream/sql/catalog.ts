@@ -113,7 +113,7 @@ export async function markDeleted(session: Session, stream: StreamInfo): Promise
 
 /**
  * Removes a batch of rows of deleted streams, including leftovers of crashed processes. Returns whether more may
- * remain.
+ * remain. The column `part` identifies a partition, and `place` is a record's offset.
  */
 export async function purge(session: Session): Promise<boolean> {
   const [row] = await session.run`SELECT * FROM ${session.table('streams')} WHERE name > ${DELETED_PREFIX} LIMIT 1`;

@@ -23,7 +23,7 @@ export class LockedKeys {
 
   /**
    * Returns the appends whose keys are locked, by bisection. First waits briefly for appends that must not be
-   * overtaken.
+   * overtaken, which are those without `mayBePassed`.
    */
   async findBlocked(stream: StreamInfo, appends: readonly Append[], signal?: AbortSignal): Promise<Set<Append>> {
     const { clock } = this.#access.database;

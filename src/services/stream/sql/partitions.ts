@@ -40,7 +40,7 @@ export async function findIds(
 
 /**
  * Partitions that this transaction has locked. Offsets are assigned only under this lock, so records commit in offset
- * order.
+ * order. The column `part` identifies a partition, and `place` is a record's offset.
  */
 export class LockedPartitions {
   readonly heads: ReadonlyMap<string, PartitionRow>;

@@ -1,3 +1,7 @@
+/**
+ * The read queries of the SQL stream engine. The column `part` identifies a partition, `place` is a record's offset,
+ * and `line` is the path of its key. `Backlog` is thrown when committed records still need offsets.
+ */
 import { QuorateError } from '../../../base/core/errors.js';
 import type { Row } from '../../../io/sql/query.js';
 import { NOTHING } from '../../../io/sql/session.js';
@@ -24,7 +28,7 @@ const withTurns = (sizes: Sql): Sql =>
 
 const LAST_TURN = raw('(SELECT max(turn) FROM turns)');
 
-/** Equals `LAST_TURN`, but skips the running sum in the common case that all rows fit into the page. */
+/** Equals `PAGE_END`, but skips the running sum in the common case that all rows fit into the page. */
 const lastTurnOf = (sizes: Sql): Sql =>
   sql`(SELECT CASE WHEN sum(bytes) <= ${Seam.MAX_PAGE_BYTES} THEN max(turn) ELSE ${LAST_TURN} END FROM (${sizes}) whole)`;
 

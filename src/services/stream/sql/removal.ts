@@ -1,3 +1,7 @@
+/**
+ * Trims, sweeps and erases records. The column `part` identifies a partition, `place` is a record's offset, and `line`
+ * is the path of its key.
+ */
 import type { Row } from '../../../io/sql/query.js';
 import { raw, sql, textOf, type Sql } from '../../../io/sql/template.js';
 import { DEDUPE_WINDOW_MS, type StreamInfo } from '../engine.js';

@@ -142,8 +142,9 @@ export class SqlStreamEngine implements Seam.StreamEngine {
   }
 
   /**
-   * Refuses an append whose key remains locked by an open transaction, so that it does not block the other appends of
-   * the call.
+   * Appends in the engine's own transaction. An append whose key stays locked by an open transaction is refused, so
+   * that it does not block the rest of the call. If later appends may overtake it (`mayBePassed`), its caller can wait
+   * for the key and retry.
    */
   async #appendDirectly(stream: Seam.StreamInfo, appends: readonly Seam.Append[], signal: Signal): Answer<'append'> {
     const attempt = (blocked: ReadonlySet<Seam.Append>): Answer<'append'> =>

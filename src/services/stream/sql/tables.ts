@@ -12,8 +12,9 @@ type Table = 'streams' | 'partitions' | 'versions' | 'pending' | 'records';
 export type Session = SqlSession<Table>;
 
 /**
- * No two indexes of a table begin with the same column, so a planner cannot take the wrong one, whatever its statistics
- * say.
+ * The table definitions. `part` identifies a partition, `place` is a record's offset, and `line` is the path of its
+ * key. No two indexes of a table begin with the same column, so a planner cannot take the wrong one, whatever its
+ * statistics say.
  */
 function shapesOf(dialect: SqlDialect): Readonly<Record<Table, TableShape>> {
   const { name, text } = exactTypes(dialect);
