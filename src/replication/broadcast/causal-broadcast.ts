@@ -72,8 +72,8 @@ export class CausalBroadcast extends Emitter<CausalBroadcastEvents> {
       throw new InvalidOptionError('transport', transport, 'a transport');
     const time = checkClock(clock ?? systemClock);
     const ids = checkMembers(members);
-    // The run number is the time in microseconds, so it exceeds all numbers used before a restart, unless the process
-    // sent a million values a second.
+    // The incarnation number is the time in microseconds. So it exceeds all sequence numbers used before a restart,
+    // unless the process sent a million values a second.
     const state = initialState(transport.id, Math.max(0, Math.floor(time.wall() * 1000)));
     this.#driver = new ChannelDriver({
       machine: new CausalBroadcastMachine(options, state),

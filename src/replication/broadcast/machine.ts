@@ -1,3 +1,9 @@
+/**
+ * A "run" is one incarnation of a member, from its start until it restarts. Members exchange `seen` messages, which
+ * carry their version vectors. The first exchange in a run is the handshake: each side announces the sequence number
+ * (`first`) from which the other should receive its values. Values that arrive out of order are buffered in `early`,
+ * and delivered values stay in `kept` for retransmission.
+ */
 import { mergeVectors, pruneVector, type VersionVector } from '../../base/clock/vector.js';
 import { BaseMachine } from '../../base/core/base-machine.js';
 import type { NodeId } from '../../base/core/node-id.js';
@@ -9,7 +15,8 @@ import type { BroadcastCommand, BroadcastOutput, BroadcastState } from './state.
 const MAX_RESENT = 100;
 
 /**
- * How many former members keep their last sequence number, so that their old values are not redelivered if they rejoin.
+ * For how many former members the last sequence number is remembered, so that their old values are not redelivered if
+ * they rejoin.
  */
 const MAX_FORMER_MEMBERS = 1000;
 
@@ -180,8 +187,9 @@ export class CausalBroadcastMachine extends BaseMachine<
   }
 
   /**
-   * What the first peer has seen is a consistent cut. No sender starts later than that, however late its own handshake
-   * is: otherwise this member could get a reply, but not the value that it replies to.
+   * Records where delivery starts for the senders that have not completed a handshake. The first version vector
+   * received is a consistent cut. Starting later than that cut could deliver a reply without the value that it replies
+   * to.
    */
   #recordStart(cut: VersionVector, now: number): void {
     const { peers, seen } = this.state();
@@ -191,7 +199,10 @@ export class CausalBroadcastMachine extends BaseMachine<
     }
   }
 
-  /** Stops waiting for the handshake with a sender that is down, since the values of all others depend on its own. */
+  /**
+   * Stops waiting for the handshake of a sender that is down, because other members' values may depend on that sender's
+   * values and would stay blocked.
+   */
   #expireHandshake(sender: NodeId, now: number): void {
     const { peers, seen } = this.state();
     const { start } = peers[sender]!;

@@ -19,7 +19,7 @@ export interface BroadcastSeen {
   readonly type: 'seen';
   /** For each sender, including the reporting member, the sequence number of the last value seen. */
   readonly seen: VersionVector;
-  /** The number of the sender's run. It is higher after each restart. */
+  /** The sender's run: its incarnation number, which is higher after each restart. */
   readonly run: number;
   /** The receiver's run, as far as the sender knows; `null` before the first contact. */
   readonly knows: number | null;

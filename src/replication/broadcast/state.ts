@@ -50,7 +50,7 @@ export interface Gap {
 
 /** What a member knows about another member. @group Machine */
 export interface BroadcastPeer {
-  /** The number of the peer's run; `null` before the first contact. */
+  /** The peer's incarnation number, which is higher after each restart; `null` before the first contact. */
   run: number | null;
   /** The values that this peer has reported as seen. */
   known: VersionVector;
@@ -58,13 +58,17 @@ export interface BroadcastPeer {
   first: number;
   /** The highest `first` that this peer has sent to this member. Missing before the handshake. */
   offered?: number;
-  /** Before the handshake: the peer's last value according to the first member that reported one, and the time. */
+  /**
+   * Set before the handshake: the sequence number after which this peer's values are delivered, as another member
+   * reported it, and the time of that report.
+   */
   start?: { readonly after: number; readonly since: number };
 }
 
 /** All that a {@link CausalBroadcastMachine} knows. Plain data. @group Machine */
 export interface BroadcastState {
   readonly id: NodeId;
+  /** This member's incarnation number, which is higher after each restart. */
   run: number;
   /** The other members. */
   peers: Record<NodeId, BroadcastPeer>;

@@ -4,6 +4,7 @@ import type { PendingRead, ReadContext } from './reading.js';
 
 interface ReadIndexRequest {
   readonly incarnation: number;
+  /** The sequence number of the request within the sender's incarnation. */
   readonly ask: number;
 }
 
@@ -26,7 +27,7 @@ export interface ReadProtocol<Node> {
 
 /**
  * Linearizable reads that bypass the log (Ongaro's thesis, section 6.4). On the leader, a read waits for a heartbeat
- * round. Other members ask the leader for a read index.
+ * round. Other members queue their reads in `state.asked`, and ask the leader for a read index.
  */
 export class ReadRules<Node extends ReadContext> {
   readonly #protocol: ReadProtocol<Node>;

@@ -35,14 +35,15 @@ interface GatedNode<Message> extends MemberListCheckOptions {
   readonly identity: string;
   readonly electionTimeoutMs: number;
   readonly machine: { state(): ClusterIdOptions['state'] };
+  /** `reign` returns the term or ballot in which this member leads, or 0. */
   readonly evidence: Pick<ClusterIdOptions, 'reign'>;
   readonly senders: SenderChecks<Message>;
   readonly currentMembers: () => readonly Member[];
 }
 
 /**
- * A peer of unknown version gets MessagePack, which takes more bytes per entry than the leader has allowed for. With at
- * most this many entries, the message still fits the size limit.
+ * The most entries per message to a peer of unknown version. Such a peer gets MessagePack, which takes more bytes per
+ * entry than the leader has allowed for. With this few entries, the message still fits the size limit.
  */
 const MAX_ENTRIES_TO_UNKNOWN = 16;
 
@@ -104,7 +105,8 @@ export class ClusterGate<Message> {
     senders.optionCheck?.compare(received, from);
     // Only during bootstrap: members may change later.
     if (this.id.final === undefined) this.#memberListCheck.compare(received, from);
-    // An introduction may lack the stamp in any version, so only replication shows that a version is older.
+    // The message that announces a journal identity may lack the stamp in any version, so only an unstamped replication
+    // message shows that the sender runs an older version.
     if (stamp !== undefined || senders.isFollower(message) || senders.isLeader(message))
       this.#recordContact(from, stamp);
     if (!stamp || this.id.final !== undefined) return true;

@@ -30,6 +30,7 @@ export function formatClusterId(id: number): string {
 
 /** Options of a {@link ClusterId}. */
 export interface ClusterIdOptions {
+  /** The machine's state. `acquaintances` is the durable string map that holds the encoded stamp. */
   readonly state: { readonly leader: NodeId | null; readonly acquaintances: Readonly<Record<NodeId, string>> };
   /** Random hexadecimal digits, from which a new id is taken. */
   readonly identity: string;

@@ -8,7 +8,10 @@ import { formatClusterId } from './cluster-id.js';
 import { seePage } from './log-errors.js';
 import { internalsOf } from './node-internals.js';
 
-/** Makes a member include its cluster id in responses, and refuse requests that are meant for another cluster. */
+/**
+ * Makes a member include its cluster id in responses (`told` returns that id), and refuse requests that are meant for
+ * another cluster.
+ */
 export function serveOwnCluster(requests: Requests, node: object): void {
   const id = internalsOf(node).clusterId;
   if (id === undefined || !(requests instanceof ChannelRequests)) return;
@@ -52,6 +55,7 @@ export class ClientCluster implements CalledCluster {
     return this.#members.has(to) ? this.#expected : undefined;
   }
 
+  /** Records the cluster id that a member reported in a response. */
   told(from: NodeId, found: number): void {
     if (!this.#members.has(from)) return;
     this.#expected ??= found;

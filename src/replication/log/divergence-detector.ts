@@ -42,6 +42,7 @@ export interface DivergenceChecks<Message> {
 
 /** Options of a {@link DivergenceDetector}. */
 export interface DivergenceDetectorOptions<Message> {
+  /** The protocol-specific checks. */
   readonly evidence: DivergenceChecks<Message>;
   readonly state: { readonly leader: NodeId | null; readonly round: number };
   readonly isMember: (id: NodeId) => boolean;
@@ -55,6 +56,7 @@ export interface DivergenceDetectorOptions<Message> {
 interface ReadMessage {
   readonly type: string;
   readonly incarnation: number;
+  /** The sequence number of the request. */
   readonly ask: number;
   readonly index: number;
 }

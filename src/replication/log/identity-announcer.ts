@@ -11,6 +11,7 @@ export const JOINED_IDENTITY = 'joined';
 export interface IdentityAnnouncerOptions {
   readonly id: NodeId;
   readonly channel: Channel;
+  /** The machine's state. `introduced` is true once enough members have confirmed the identity. */
   readonly state: { readonly identity: string | null; readonly introduced: boolean };
   /** The voters at the time when the node opens. */
   readonly voters: readonly Member[];
@@ -29,7 +30,10 @@ export class IdentityAnnouncer {
     this.#knownVoters = idsOf(options.voters);
   }
 
-  /** Called with the current voters. Sends an introduction to each voter that is new. */
+  /**
+   * Called with the current voters. Sends each new voter an `introduction`, the message that carries this member's
+   * journal identity.
+   */
   votersChanged(voters: readonly Member[]): void {
     const { id, channel, state } = this.#options;
     const added = idsOf(voters).filter((voter) => voter !== id && !this.#knownVoters.includes(voter));

@@ -12,6 +12,7 @@ interface PendingProbe {
 /** Options of a {@link LivenessProbe}. */
 export interface LivenessProbeOptions<Message> {
   readonly clock: Clock;
+  /** Extracts the round number from a heartbeat (`asked`) and from its reply (`answered`). */
   readonly roundsOf: RoundExtractors<Message>;
   /** How long to wait for replies. */
   readonly electionTimeoutMs: number;

@@ -72,8 +72,10 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
   readonly log: AppliedLog<Command, Entry, Result>;
   readonly snapshots: SnapshotTaking;
   readonly addresses: MemberAddresses;
+  /** Detects members whose logs have lost or contradict committed entries. */
   readonly witness: DivergenceDetector<Message>;
   readonly messageLimits: MessageLimits;
+  /** The manager that changes the members automatically, if any. */
   steward: MembershipManager | null = null;
   #leader: NodeId | null = null;
   #leaderChanges = 0;

@@ -22,7 +22,7 @@ export type LogMachineCommand<Entry> =
   | { readonly type: 'cancelChange'; readonly id: number }
   /** The command to propose first if this node leads a log that never had a command; `null` for none. */
   | { readonly type: 'firstCommand'; readonly data: Uint8Array | null }
-  /** Store the encoded cluster id among the journal identities. */
+  /** Store the encoded cluster id (`note`) durably, among the journal identities. */
   | { readonly type: 'noteCluster'; readonly note: string }
   /**
    * Lead without waiting for an election timeout, if this node is the only voter. Give it after the first wake and

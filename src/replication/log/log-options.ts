@@ -95,7 +95,8 @@ export function resolveLogNodeOptions<Result>(
   return {
     ...node,
     ...checkReporting(options),
-    // The released type; snapshot-contract.ts handles the other forms.
+    // Cast to the public `StateMachine` type. The functions in snapshot-contract.ts also accept the other forms of
+    // `AnyStateMachine`.
     stateMachine: stateMachine as StateMachine<Result>,
     newCluster: checkBoolean('newCluster', options.newCluster ?? false),
     identity: newIdentity(node.transport.id),

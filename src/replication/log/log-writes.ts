@@ -20,7 +20,7 @@ export function storeWrites<Write>(
   return appendRecords(journal, encode(group, marker ? [...writes, marker] : writes), stored);
 }
 
-/** Appcloses the commit index when the node ends. Never rejects. */
+/** Appends the latest commit index when the node closes. Never rejects. */
 export async function storeLastCommit<Write>(log: LogWrites<Write>): Promise<void> {
   try {
     const marker = log.takeCommitNote?.();

@@ -56,7 +56,7 @@ export const clusterIdMarker = /* @__PURE__ */ new Marker('$cluster-id', ['stamp
 /** The last entry that this member knows to be committed. */
 export const commitMarker = /* @__PURE__ */ new Marker('(commit)', ['index', 'term']);
 
-/** The last entry that a former primary acknowledged, and the epoch in which this marker was written. */
+/** The last entry that a former primary acknowledged, and the epoch (`notedIn`) in which this marker was written. */
 export const acknowledgedMarker = /* @__PURE__ */ new Marker('(acknowledged)', ['term', 'index', 'notedIn']);
 
 /**

@@ -20,7 +20,10 @@ export interface ProtocolMembers {
   readonly membership: () => Membership;
   /** Whether the `alive` members form a quorum in every configuration on the way to `target`, including `target`. */
   readonly canReach: (target: Membership, alive: readonly NodeId[]) => boolean;
-  /** The protocol's input for `problems`. A leader includes the members that were silent for this long. */
+  /**
+   * Returns the protocol's diagnostics, such as the voters. On a leader, they list the members that have been silent
+   * for `silentMs`.
+   */
   readonly standing: (silentMs: number) => ProtocolDiagnostics;
 }
 

@@ -13,7 +13,8 @@ import type { ProtocolDiagnostics } from './problems.js';
 const REFUSAL_TTL_MS = 60_000;
 
 /**
- * The smallest command whose size is suspected when it is replaced. Almost no transport has a lower message size limit.
+ * If a new leader replaces a command of at least this size, the error names the size as a possible cause. Almost no
+ * transport has a lower message size limit.
  */
 const SUSPECT_BYTES = 7000;
 
@@ -23,6 +24,7 @@ interface LimitedNode {
   readonly clock: Clock;
   readonly channel: Channel;
   readonly currentMembers: () => readonly Member[];
+  /** Returns the protocol's diagnostics, which include its quorum test. */
   readonly standing: (silentMs: number) => ProtocolDiagnostics;
 }
 

@@ -29,6 +29,10 @@ interface WatchedNode {
   readonly electionTimeoutMs: number;
   readonly stalledWriteMs: number;
   readonly currentMembers: () => readonly Member[];
+  /**
+   * Returns the protocol's diagnostics, which list the lagging followers and the members that have been silent for
+   * `silentMs`.
+   */
   readonly standing: (silentMs: number) => ProtocolDiagnostics;
 }
 

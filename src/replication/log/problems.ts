@@ -69,7 +69,7 @@ export interface AdmissionState {
   readonly admitted: boolean;
   /** Whether enough other members know this node's journal identity. Until then, the cluster is bootstrapping. */
   readonly introduced: boolean;
-  /** The members that have answered this node's introduction since it started. */
+  /** The members that have replied since this node started and announced its journal identity. */
   readonly introductions: Readonly<Record<NodeId, boolean>>;
   /** The journal identities of the other members, by id. */
   readonly acquaintances: Readonly<Record<NodeId, string>>;

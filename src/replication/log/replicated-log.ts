@@ -147,7 +147,7 @@ export interface LogNodeStatus extends NodeStatus, ReplicatedLogStatus {
   readonly problems: readonly MemberProblem[];
   /** On leaders: whether a membership change is queued or in progress. */
   readonly changing: boolean;
-  /** The last snapshot that this node took or received in this run. */
+  /** The last snapshot that this node took or received since it was opened. */
   readonly lastSnapshot: LastSnapshot | null;
   /** Why the last snapshot failed; `null` if it did not. The log keeps growing until a snapshot succeeds. */
   readonly snapshotFailure: SnapshotFailure | null;

@@ -62,7 +62,9 @@ export interface StoredSnapshot {
 export interface LastSnapshot {
   /** The last log index that the snapshot covers. */
   readonly index: number;
-  /** The size of the state machine's data, in bytes; `null` for a snapshot from another node or an earlier run. */
+  /**
+   * The size of the state machine's data, in bytes; `null` for a snapshot from another node or from before a restart.
+   */
   readonly bytes: number | null;
   /** When the snapshot became durable, on the node's clock. */
   readonly at: number;
@@ -78,7 +80,7 @@ export interface SnapshotFailure {
 
 /** The snapshots that a node of a replicated log takes of its own state machine, one at a time. */
 export class SnapshotTaking {
-  /** The last snapshot that this node took or received in this run; `null` for none. */
+  /** The last snapshot that this node took or received since it started; `null` for none. */
   last: LastSnapshot | null = null;
   /** Why the last attempt failed; `null` if it succeeded, or if another node's snapshot was installed since. */
   failure: SnapshotFailure | null = null;
@@ -211,8 +213,9 @@ export class SnapshotTaking {
     if (snapshot?.index !== index) return; // the machine answers for a snapshot that was dropped
     const { journal, group, clock } = this.#options;
     const other = checkpointUnderWay(journal, group);
-    // Ask the machine again afterwards, since the records to carry may have changed by then.
-    // The machine remembers one request only, so a dropped snapshot must not displace the next one.
+    // Another checkpoint is being written. Submit this snapshot again afterwards, since the records in `carry` may have
+    // changed by then. Skip that if the snapshot was dropped: the machine remembers one request only, and would forget
+    // the next snapshot's request.
     if (other !== undefined) return void other.then(() => this.#snapshot === snapshot && this.#options.submit(index));
     checkpoint(journal, group, snapshot.chunksWithHeader(header), { keepFrom, carry }).then(
       () => {

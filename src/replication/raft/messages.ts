@@ -2,7 +2,7 @@ import type { LeaderLogMessage } from '../consensus/leader-log/messages.js';
 
 /**
  * What Raft servers send each other. `term` is the sender's current term, except in {@link PreVote} and `Removed`;
- * introductions have none.
+ * introductions, which announce a journal's identity, have no term.
  *
  * @group Machine
  */

@@ -23,8 +23,9 @@ export const MAX_SHARDS = 1000;
 const VERSION = '1';
 
 /**
- * Replaces the position of a shard that sessions should drop. Real positions have no leading zero. Earlier versions
- * parse the marker as position 0.0, which is harmless: no replica waits for it, and no session moves backwards.
+ * Replaces the position of a retired shard: a shard that no replica will wait for again, so that sessions can drop it.
+ * Real positions have no leading zero. Earlier versions parse the marker as position 0.0, which is harmless: no replica
+ * waits for it, and no session moves backwards.
  */
 const RETIRED = '=00.0';
 

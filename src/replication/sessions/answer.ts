@@ -36,7 +36,7 @@ export type SessionAnswer<Result = unknown> =
       readonly used: boolean;
       /** The limits at this point of the log. */
       readonly limits: SessionLimits;
-      /** The version of the rules that the log follows; left out by the first one. */
+      /** The version of the session rules that the log follows; absent for version 1. */
       readonly rules?: number;
     }
   /** The answer to a keep-alive, to closing a session, or to new limits. */

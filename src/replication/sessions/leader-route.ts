@@ -293,7 +293,8 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
       search?.requestEnded(tick, isMissed ? 'missed' : 'other');
       if (!isMissed) throw error;
       if (target === this.#leader) await unlessAborted(this.#failOver(target, error), options.signal);
-      // A session must see an unknown outcome.
+      // Do not resend a command whose outcome is unknown: its session must get the error, to know that the command may
+      // have been applied.
       const mayRepeat = error.outcome === 'failed' || (idempotent && !isBytes(body));
       const isRedirect = error.code === 'not-leader' && mayRepeat && leaderIn(error) === this.#leader;
       if (!isRedirect || !mayRedirect) throw error;

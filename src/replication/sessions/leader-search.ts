@@ -43,8 +43,9 @@ const LATE_MS = 40;
  */
 const AFTER_FAILURE_MS = 2000;
 
-/** The interval and the timeout of pings to a member that has late requests, in milliseconds. */
+/** The interval between pings to a member that has late requests, in milliseconds. */
 const PING_MS = 1500;
+/** How long to wait for the reply to a ping, in milliseconds. */
 const PING_TIMEOUT_MS = 5000;
 
 /** The backoff between failed polls. It needs no jitter, because the retry signal usually ends it early. */

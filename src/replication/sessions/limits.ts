@@ -50,9 +50,11 @@ export const DEFAULT_LIMITS: SessionLimits = {
   maxResultBytes: 16_384,
 };
 
-/** The largest values accepted from untrusted bytes. */
+/** The largest number of sessions accepted from untrusted bytes. */
 export const MAX_SESSIONS = ranges.maxSessions.max;
+/** The largest number of cached results per session accepted from untrusted bytes. */
 export const MAX_RESULTS = ranges.maxOutstanding.max;
+/** The largest result size accepted from untrusted bytes. */
 export const MAX_RESULT_BYTES = ranges.maxResultBytes.max;
 
 /** Validates the limits and fills in the defaults. @throws InvalidOptionError */

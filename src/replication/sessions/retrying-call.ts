@@ -125,7 +125,7 @@ export class RetryingCall<Call, Result> {
   readonly deadline: number;
   /** Whether `cancel` was called. */
   isEnded = false;
-  /** The number of attempts since the proposer's `news` signal last fired. Determines the backoff. */
+  /** The number of attempts since the proposer last signalled that a retry may succeed. Determines the backoff. */
   #attempts = 0;
   #redirects = 0;
   #retrySignal: AbortSignal | undefined;

@@ -15,11 +15,9 @@ interface Addresses {
   problem?: PeerProblem | undefined;
 }
 
-/**
- * How long to try an address before switching, in milliseconds: the minimum if the transport reports a problem,
- * otherwise the maximum.
- */
+/** How long to try an address before switching if the transport reports a problem, in milliseconds. */
 const MIN_TRY_MS = 250;
+/** How long to try an address before switching if the transport reports no problem, in milliseconds. */
 const MAX_TRY_MS = 5000;
 
 /**

@@ -156,7 +156,7 @@ function parseRules(bytes: Uint8Array, cursor: Cursor): SessionCommand | null {
   return { type: 'rules', rules, payload: bytes.subarray(cursor.at) };
 }
 
-/** Reads exactly this many counts, with no bytes after them. */
+/** Reads exactly this many counts (variable-length, non-negative integers), with no bytes after them. */
 function readExactCounts(bytes: Uint8Array, cursor: Cursor, howMany: number): number[] | null {
   const counts = Array.from({ length: howMany }, () => readCount(bytes, cursor));
   return counts.includes(-1) || cursor.at !== bytes.length ? null : counts;
@@ -197,7 +197,9 @@ export function sessionRules(): Uint8Array {
 
 const NO_BYTES = new Uint8Array(0);
 
-/** The maximum number of counts per call. The largest user is the snapshot header, with 11. */
+/**
+ * The maximum number of integers that {@link packCounts} encodes per call. The snapshot header needs the most, with 11.
+ */
 const MAX_COUNTS = 16;
 
 /** A reusable buffer for encoding counts, whose total size is not known in advance. */

@@ -4,8 +4,8 @@ import { MalformedError } from '../../base/core/errors.js';
 import { prepend } from '../log/snapshot-header.js';
 
 /**
- * Reads counts and byte strings from chunks with arbitrary boundaries. Buffers at most one chunk plus the value being
- * read.
+ * Reads counts (variable-length, non-negative integers) and byte strings from chunks with arbitrary boundaries. Buffers
+ * at most one chunk plus the value being read.
  */
 export class SnapshotReader {
   readonly #chunks: AsyncIterator<Uint8Array>;

@@ -8,7 +8,8 @@ import { malformed, type SnapshotReader } from './snapshot-reader.js';
 import { newSession, SessionTable, type SessionState } from './table.js';
 
 /*
- * The format of the session table at the start of a snapshot. All numbers are encoded as counts.
+ * The format of the session table at the start of a snapshot. All numbers are encoded as counts, which are
+ * variable-length, non-negative integers.
  *
  * - Header: the letters QSES, rules version, log time, limits, number of sessions.
  * - Each session, least recently used first: number, time of last use, lowest sequence, number of results, id length,

@@ -109,7 +109,7 @@ export interface SessionTraits<Result> {
   readonly warnsOfMalformed?: boolean;
 }
 
-/** The encoded size of `{ value: number }`. */
+/** The maximum encoded size of a result that counts as small: the size of `{ value: number }`. */
 const SMALL_BYTES = 16;
 
 /** Whether a value is a {@link SessionTraits.isSmall} result. */

@@ -3,9 +3,9 @@ import { allocateBytes, copyBytes } from '../../base/core/bytes.js';
 import { stamped } from './calls/stamp.js';
 
 /*
- * A log entry may be a batch of stamped commands, each prefixed with a 4-byte length. Batching pays because replicating
- * and storing an entry costs more than applying a command. This marker is the first byte, where a single command has
- * its stamp format.
+ * The first byte of a log entry that is a batch of timestamped commands, each prefixed with a 4-byte length. A single
+ * command starts with a different format byte. Batching pays because replicating and storing an entry costs more than
+ * applying a command.
  */
 const BATCH = 2;
 const LENGTH_BYTES = 4;

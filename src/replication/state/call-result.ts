@@ -34,7 +34,10 @@ export function fieldOf(thrown: unknown, name: string): unknown {
   return tryOrUndefined((): unknown => Reflect.get(Object(thrown) as object, name));
 }
 
-/** `String` can throw: a function may throw one of its arguments, which may have a data field named `toString`. */
+/**
+ * Converts a value to a string without throwing. `String` itself throws for an object with a data field named
+ * `toString`, and a state function may throw such an argument.
+ */
 function textOf(value: unknown): string {
   return tryOrUndefined(() => String(value)) ?? 'an object without a text';
 }

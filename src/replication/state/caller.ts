@@ -231,7 +231,8 @@ export class Caller {
   async #query(call: StateCall, local: boolean, signal: AbortSignal | undefined): Promise<unknown> {
     const { route, ask } = this.#options;
     const request = { query: encodeCall(call), local };
-    // A query that blocks its member causes an election, and must not follow one new leader after another.
+    // After two leader changes, stop resending the query as soon as a new leader appears. The query itself may block
+    // its member and cause the elections.
     const attempt = (last?: QuorateError): Promise<unknown> =>
       ask?.(request, signal) ?? route.ask(request, signal, undefined, !leaderChangedTwice(last));
     let result: unknown;

@@ -70,7 +70,10 @@ export class CapacityAccount {
       });
   }
 
-  /** Call it after each write. It needs no timer, so an idle member stays idle. */
+  /**
+   * Schedules a check, at most once per `CHECK_EVERY_MS`. Call it after each write. It needs no timer, so an idle
+   * member stays idle.
+   */
   checkSoon(): void {
     const now = this.#clock.now();
     if (this.#gauges.length === 0 || now - this.#checkedAt < CHECK_EVERY_MS) return;
@@ -91,7 +94,7 @@ export class CapacityAccount {
   }
 }
 
-/** The account of a replica that this package has opened. */
+/** The capacity monitor of a replica that this package has opened. */
 export function capacityOf(replica: object): CapacityAccount {
   return (replica as { readonly capacity: CapacityAccount }).capacity;
 }

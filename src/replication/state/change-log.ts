@@ -130,8 +130,8 @@ export class ChangeLog {
   }
 
   /**
-   * Records a change. Changes outside a command, such as loading a snapshot, are never rolled back and are not
-   * recorded.
+   * Records a change. `place` is the position in the collection, and `before` the old value there. Changes outside a
+   * command, such as loading a snapshot, are never rolled back and are not recorded.
    */
   note(collection: Collection, place: unknown, before: unknown, key?: StateKey, value?: unknown): void {
     if (!this.#isOpen) return;
@@ -143,7 +143,10 @@ export class ChangeLog {
     changes[this.#length++] = value;
   }
 
-  /** Prepares a stored value for user code: copies its byte arrays, and applies the write guard. */
+  /**
+   * Prepares a stored value for user code: copies its byte arrays, and applies the write guard. `lender` is the
+   * collection that holds the value, and `place` the value's position in it.
+   */
   lend<V>(value: V, lender?: ValueOwner, place?: unknown): V {
     if (this.sharesBytes) return value;
     const copy = hasBytes(value) ? this.#copyBytes(value, lender, place) : value;

@@ -121,7 +121,10 @@ export function createPartClients(caller: Caller, watches: Watches): WithParts['
 /** How often a client refreshes its member list even if no request is refused, in milliseconds. */
 const REFRESH_MEMBERS_MS = 60_000;
 
-/** A member serves 65,536 requests of one peer at a time, and commands need some of them. */
+/**
+ * The upper limit of `maxWatches`. A member serves 65,536 requests of one peer at a time, and commands need some of
+ * that capacity.
+ */
 const MAX_WATCHES = 60_000;
 
 /** Checks the settings and fills in the defaults. @throws InvalidOptionError */

@@ -19,16 +19,19 @@ export interface ClockCheckOptions {
   readonly reachQuorum: () => Promise<unknown>;
 }
 
-/** The delay before the first clock comparison, and the interval between later comparisons, in milliseconds. */
+/** The delay before the first clock comparison, in milliseconds. */
 const FIRST_COMPARE_MS = 2000;
+/** The normal interval between clock comparisons, in milliseconds. */
 const COMPARE_EVERY_MS = 30_000;
 
-/** How often a member checks whether its clock has jumped, and how often it compares clocks after a jump. */
+/** How often a member checks whether its clock has jumped. */
 const POLL_EVERY_MS = 1000;
+/** The interval between clock comparisons after a jump. */
 const DISAGREEING_EVERY_MS = 5000;
 
-/** The timeout per round and the number of rounds, while commands wait for other members to report their clocks. */
+/** The timeout per round of requests, while commands wait for other members to report their clocks. */
 const ROUND_TIMEOUT_MS = 250;
+/** After this many rounds, commands proceed without the clocks of the silent members. */
 const MAX_ROUNDS = 8;
 
 /**

@@ -4,8 +4,9 @@ import type { AnyState } from './define.js';
 export const NO_STATE = 0;
 
 /**
- * Adds states of this package to the state of a user, so that one command can change several of them. Their collections
- * and functions are stored and called as `PART.NAME`. The user's version does not apply to them.
+ * Adds built-in states ("parts"), such as the job queues, to the user's state, so that one command can change several
+ * of them. Their collections and functions are stored and called as `PART.NAME`. The user's version does not apply to
+ * them.
  */
 export function combineStates<State extends AnyState>(
   userState: State | undefined,

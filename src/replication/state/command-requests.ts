@@ -16,6 +16,7 @@ const UNBATCHED_MS = 10_000;
 
 /** Batches concurrent commands into one request, which becomes one log entry. */
 export class CommandRequests implements Proposer<CallResult> {
+  /** Returns the route's signal that a failed command is worth retrying, for example after an election. */
   readonly news: Proposer['news'];
   readonly #clock: Clock;
   readonly #batcher: Batcher<Answer>;

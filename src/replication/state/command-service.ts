@@ -24,7 +24,7 @@ export interface CommandServiceOptions {
   readonly versions: Versions;
   readonly kind: LogKind;
   readonly peers: Peers;
-  /** See `ClockCheck.confirm`. */
+  /** Waits until the other members have confirmed this member's clock. Returns `null` if no wait is needed. */
   readonly confirmTime: () => Promise<void> | null;
 }
 
@@ -40,7 +40,11 @@ const UNBATCHED: CallOptions = {};
 /** A function that checks a command or a batch before it enters the log. It calls `propose` to accept, or rejects. */
 export type Gate = (command: Uint8Array, propose: () => Promise<Answer>) => Promise<Answer>;
 
-/** Proposes session commands to the log: as updates, or as calls while any member requires a log of calls. */
+/**
+ * Proposes session commands to the log. The log holds either calls, which every member runs, or updates, which are the
+ * changes that the primary computed (`contents.chain` is then set). The switch from calls to updates is the changeover,
+ * and happens once no member requires calls.
+ */
 export class CommandService {
   /** Lets a built-in state enforce its own limits. */
   gate: Gate | null = null;

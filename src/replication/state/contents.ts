@@ -7,10 +7,15 @@ import { Store, type Warn } from './store.js';
 import { Speculation } from './updates/speculation.js';
 import type { Chain } from './updates/update.js';
 
-/** A member's copy of a state, without the sessions. Restoring a snapshot replaces the whole object. */
+/**
+ * A member's copy of a state, without the sessions. Restoring a snapshot replaces the whole object. The log holds
+ * either calls, which every member runs, or updates, which are the changes that the primary computed.
+ */
 export class StateContents {
   readonly store: Store;
+  /** The primary's uncommitted changes. */
   readonly speculation: Speculation;
+  /** The commands and versions that each member has announced. */
   programs = new Programs({}, false);
   /** The time of the last command. */
   time = 0;

@@ -28,7 +28,10 @@ export class StateContext implements CommandContext {
   index = 0;
   #random: RandomState | null = null;
 
-  /** Replaced in a state that has queues. `quorate/app` declares its type. */
+  /**
+   * Adds a job to a queue. This default throws; a state that has job queues replaces it. `quorate/app` declares its
+   * type.
+   */
   addJob: (...args: readonly unknown[]) => string = () => {
     const remedy = 'open the state with openApp of quorate/app, or in tests with openTestApp';
     throw new QuorateError('not-supported', `context.addJob needs queues in the log of the state; ${remedy}`);

@@ -2,7 +2,10 @@ import { equalBytes, isBytes } from '../../base/core/bytes.js';
 import { copyForStorage } from './collections/stored-value.js';
 import { copyOf } from './seal.js';
 
-/** A collection whose byte values are copied on read. A position is a map key, or a sequence number in a queue. */
+/**
+ * A collection whose byte values are copied on read. A position (`place`) is a map key, or a sequence number in a
+ * queue.
+ */
 export interface ValueOwner<Place = unknown, V = unknown> {
   storedAt(place: Place): V | undefined;
   /** Stores new sealed values, and records the changes. Order and expiry are preserved. */

@@ -36,8 +36,9 @@ const RETRY_MS = 500;
 const SESSION_LIMITS = { maxSessions: 4096, sessionTimeoutMs: 600_000 };
 
 /**
- * Announces this member's program in the log. On the leader it also sets the session limits, removes departed members,
- * and switches the log format.
+ * Announces this member's program (its command names and state version) in the log. On the leader it also sets the
+ * session limits, removes departed members, and performs the changeover: the switch of the log format from calls to
+ * updates.
  */
 export class Housekeeping {
   readonly #options: HousekeepingOptions;

@@ -67,11 +67,11 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
   readonly node: Node;
   readonly transport: Transport;
   readonly journal: Journal;
-  /** See `WithRouteSignal`. */
+  /** Returns a signal that aborts when the route to the leader changes, so that a retry can skip its backoff. */
   readonly news: () => AbortSignal;
-  /** See `WithPayloadLimit`. */
+  /** How many bytes fit into a request or an answer. */
   readonly roomBytes: number;
-  /** See `capacityOf`. */
+  /** Tracks this member's quotas, heap and disk. */
   readonly capacity: CapacityAccount;
   readonly #settings: CheckedSettings;
   readonly #parts: ReplicaParts<Node>;
@@ -200,7 +200,10 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
     this.#maintenance.commands.gate = gate;
   }
 
-  /** See `CollectionMachine.newCallsIn`. Used by gates. */
+  /**
+   * Decodes the calls in a client's command or batch, except malformed calls and retries with cached answers. Used by
+   * gates.
+   */
   newCallsIn(command: Uint8Array): StateCall[] {
     return this.#parts.machine.newCallsIn(command);
   }

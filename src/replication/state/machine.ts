@@ -59,7 +59,11 @@ export interface MachineParts {
 
 type RunCommand = (command: CommittedCommand) => CallResult;
 
-/** The state machine of a replicated state. Its log starts with calls, and may later switch to updates. */
+/**
+ * The state machine of a replicated state. Its log starts with calls, which every member runs. It may later switch to
+ * updates, which are the changes that the primary computed. `contents.chain` is then the position in the sequence of
+ * updates.
+ */
 export class CollectionMachine implements StateMachine<Answer> {
   readonly snapshotIsFrozen = true;
   readonly time: StateClock;
@@ -131,7 +135,7 @@ export class CollectionMachine implements StateMachine<Answer> {
     return this.contents.programs;
   }
 
-  /** See `combineStates`. */
+  /** Whether the state includes built-in states, such as job queues. See `combineStates`. */
   get hasParts(): boolean {
     return this.#definition.parts !== undefined;
   }

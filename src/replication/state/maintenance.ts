@@ -37,7 +37,9 @@ export interface MaintenanceOptions {
 const POLL_MS = 1000;
 
 /**
- * A member's duties in the cluster: proposes commands, announces its program, compares clocks, and reports problems.
+ * A member's duties in the cluster: proposes commands, announces its program, compares clocks, and reports problems. It
+ * also completes a changeover: a switch of the log format between calls (every member runs each command) and updates
+ * (the primary replicates the changes).
  */
 export class ReplicaMaintenance {
   readonly peers: Peers;

@@ -17,15 +17,20 @@ export type PlainFunction<F> =
 type ResultOf<F> = F extends (...args: never) => infer Result ? Result : never;
 
 /**
- * An unrelated object type extends this only if `V` has no flaws, because a type with only optional fields rejects an
- * object that has none of them. `Flaws<V> extends never` would break generic code. With this form, the compiler assumes
- * the condition is true for a type parameter, and does not also require values to match the false branch.
+ * The test for plain data: `{ probe: true }` extends this type only if `V` is plain. For plain data the type is `{}`.
+ * Otherwise it has one optional field, and TypeScript rejects an object that has none of a type's optional fields.
+ *
+ * The direct test, `Flaws<V> extends never`, would break generic code. With this form, the compiler assumes the
+ * condition is true for a type parameter, and does not also require values to match the false branch.
  *
  * @internal
  */
 export type PlainTest<V> = { readonly [Name in Flaws<V> & string]?: unknown };
 
-/** Uses the wrapper types, because `Readonly` turns a branded primitive into an object type. */
+/**
+ * The plain values that have no fields to check. Uses the wrapper types, because `Readonly` turns a branded primitive
+ * into an object type.
+ */
 // eslint-disable-next-line @typescript-eslint/no-wrapper-object-types -- see above
 type Leaf = undefined | void | null | Boolean | Number | String | Uint8Array;
 
@@ -62,7 +67,10 @@ type IsOpaque<V, Depth extends unknown[]> = unknown extends V
             ? true
             : false;
 
-/** `never` for plain data. Fields named by symbols are not stored, so they do not count. */
+/**
+ * `'flaw'` if any part of `V` is not plain data, otherwise `never`. Fields named by symbols are not stored, so they do
+ * not count.
+ */
 type Flaws<V, Depth extends unknown[] = []> = V extends unknown
   ? IsOpaque<V, Depth> extends true
     ? never

@@ -27,11 +27,14 @@ export interface ProgramFacts {
   readonly reverts: boolean;
   /** Why the member's migration failed; `null` if it has not failed. */
   readonly failure: string | null;
-  /** See `Chain.origin`. */
+  /** A checksum of the member's data when the log switched to updates; `null` if there is none. */
   readonly origin: string | null;
 }
 
-/** Far above any real cluster size. Needed because any client that can call commands can also send announcements. */
+/**
+ * The maximum number of members whose programs are stored, far above any real cluster size. A limit is needed because
+ * any client that can call commands can also send announcements.
+ */
 const MAX_MEMBERS = 256;
 
 /** Builds the call that announces a member's commands. `null` forgets a removed member. */
@@ -40,8 +43,9 @@ export function announcement(member: NodeId, commands: readonly string[] | null,
 }
 
 /**
- * The announced program of each member; part of the replicated state. In a log of calls, a command runs only once all
- * members have it, including unavailable members. That allows rolling upgrades.
+ * The program (command names and version information) that each member has announced; part of the replicated state. In
+ * a log of calls, a command runs only once all members have it, including unavailable members. That allows rolling
+ * upgrades.
  */
 export class Programs {
   readonly #commands = new Map<NodeId, ReadonlySet<string>>();

@@ -199,10 +199,10 @@ export function tuningOf(options: Omit<ReplicaOptions, 'state'>): Partial<Omit<R
 
 /** The options of replicas and members that the store of `quorate/coordination` sets itself. */
 export const STATE_KEYS = 'state onRequest onWarning replicate revertTo maxApplyDelayMs';
-/** The other keys of {@link LogReplicaOptions}. */
+/** The keys of {@link LogReplicaOptions} that are not in `STATE_KEYS`. */
 export const LOG_REPLICA_KEYS = `${CLIENT_KEYS} transport journal` as const;
 const NODE_KEYS = `${RAFT_TUNING_KEYS} incarnation` as const;
-/** The other keys of {@link ReplicaOptions}. */
+/** The keys of {@link ReplicaOptions} that are not in `STATE_KEYS`. */
 export const REPLICA_KEYS = `${LOG_REPLICA_KEYS} ${NODE_KEYS}` as const;
 
 /** Options of {@link openReplicaOn}. */

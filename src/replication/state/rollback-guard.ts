@@ -15,7 +15,7 @@ export interface RollbackGuardOptions {
   readonly changed: () => void;
 }
 
-/** How long the answers of a poll count, from its start, in milliseconds. */
+/** How long the replies to a poll stay valid, in milliseconds from the start of the poll. */
 const FRESH_MS = 3000;
 
 /**
@@ -27,7 +27,7 @@ const FRESH_MS = 3000;
 export class RollbackGuard {
   readonly #options: RollbackGuardOptions;
   #hasCaughtUp = false;
-  /** Whether this member has run while no majority of the current voters wanted an older version. */
+  /** Whether this member was running before a majority of the current voters wanted an older version. */
   #ranBefore = false;
   #voters = '';
   #answers: { readonly members: readonly NodeId[]; readonly until: number } | null = null;
@@ -37,12 +37,18 @@ export class RollbackGuard {
     this.#options = options;
   }
 
-  /** Whether the majority has been older ever since this member started, or the voters changed. */
+  /**
+   * Whether `revert` is refused, because the majority has wanted an older version ever since this member started or the
+   * voters last changed.
+   */
   get isRefused(): boolean {
     return this.#hasCaughtUp && !this.#ranBefore;
   }
 
-  /** The members whose announcements count for a `revert` now. */
+  /**
+   * The members that confirmed their announced version in a recent poll. Only they count towards the majority for a
+   * `revert`.
+   */
   get confirmed(): readonly NodeId[] {
     return this.#answers !== null && this.#options.clock.now() < this.#answers.until ? this.#answers.members : [];
   }

@@ -37,8 +37,8 @@ export class StateScheduler {
   readonly #options: StateSchedulerOptions;
   readonly #timetable: Timetable;
   /**
-   * Entries with an earlier slot are hidden from the running function. A new array for each run; `null` if none is
-   * hidden.
+   * The cutoff for expiry: entries with an earlier slot (expiry time plus tiebreakers) are hidden from the running
+   * function. A new array for each run; `null` if none is hidden.
    */
   #horizon: ExpirySlot | null = null;
   #command = 0;

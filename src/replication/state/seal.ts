@@ -77,8 +77,8 @@ function sealObject(value: object, path: string, depthLeft: number): object {
 }
 
 /**
- * Builds no error path for strings and integers, since that would cost more than the copy. The result is preallocated,
- * because a growing array reserves 17 slots.
+ * Copies an array. Builds no error path for strings and integers, since that would cost more than the copy. The result
+ * is preallocated, because a growing array reserves 17 slots.
  */
 function sealArray(value: readonly unknown[], path: string, depthLeft: number): unknown[] {
   const sealed = new Array<unknown>(value.length);

@@ -17,7 +17,7 @@ export interface SnapshotHead {
   readonly batches?: boolean;
   /** The number of the last command, in a log that may hold batches. */
   readonly number?: number;
-  /** The version information that each member has announced. */
+  /** The version information ("facts") that each member has announced. */
   readonly facts?: Readonly<Record<string, ProgramFacts>>;
   /** The position in a log of updates; absent in a log of calls. */
   readonly chain?: Chain;

@@ -6,8 +6,9 @@ import { isBytes } from '../../base/core/bytes.js';
 const GUARDED_FIELDS = 2000;
 
 /**
- * Outside strict mode, JavaScript ignores an assignment to a frozen object. So during development a command reads
- * copies whose setters throw. A `Proxy` would also notice new fields, but `structuredClone` refuses it.
+ * Detects commands that mutate stored values. Outside strict mode, JavaScript ignores an assignment to a frozen object.
+ * So during development a command reads copies whose setters throw. A `Proxy` would also notice new fields, but
+ * `structuredClone` refuses it.
  */
 export class WriteGuard {
   readonly #copies = new WeakMap<object, object>();

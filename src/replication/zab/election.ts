@@ -27,7 +27,8 @@ export function lookForLeader(zab: Zab, round = Math.min(zab.state.election.roun
   const passedOver = state.role === 'joining' ? state.election.vote!.leader : null;
   const hasFailedTwice = passedOver !== null && state.election.passedOver !== null;
   state.election = { ...newElection(round), passedOver };
-  // Two winners in a row failed to lead. This server hears from a majority, and may be the only server that does.
+  // Two winners in a row failed to lead, so this server tries to lead itself. It hears from a majority, and may be the
+  // only server that does.
   if (hasFailedTwice) return claimVictory(zab);
   state.role = 'looking';
   state.leader = null;

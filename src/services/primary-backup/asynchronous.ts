@@ -25,8 +25,8 @@ export function appliableIndex({ state }: Member): number {
 
 /**
  * Restores the last acknowledged position after a replay. Without a marker, a server that stopped as the primary may
- * have acknowledged its whole log. The same holds if the marker is from an earlier epoch: version 0.2.0, which ignores
- * markers, has run since.
+ * have acknowledged its whole log. The same holds if the marker was written in an earlier epoch (`notedIn`): version
+ * 0.2.0, which ignores markers, has run since.
  */
 export function restoreAcknowledged(state: PrimaryBackupState, id: NodeId): void {
   const { log, votedFor, currentTerm } = state;
@@ -47,6 +47,7 @@ function hasMarker(state: PrimaryBackupState): boolean {
   return acknowledgedMarker.read(state) !== null;
 }
 
+/** Persists the marker. Markers reuse the record type `introduced`, which stores a string under a key. */
 function writeMarker(member: Member, marker: ReturnType<typeof acknowledgedMarker.read>): void {
   member.state.hardStateWrite = write(member, { type: 'introduced', ...acknowledgedMarker.set(member.state, marker) });
 }

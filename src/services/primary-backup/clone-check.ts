@@ -9,8 +9,8 @@ import { MAX_ENDS, type EpochRecord } from './record.js';
 import type { PrimaryBackupState } from './state.js';
 
 /**
- * How many election timeouts to wait for a running primary to remove the mark. A primary reads the record once per
- * timeout.
+ * How many election timeouts to wait, after marking the epoch record, for a running primary to remove the mark. A
+ * primary reads the record once per timeout.
  */
 const WAIT_TIMEOUTS = 3;
 
@@ -23,7 +23,7 @@ interface RecordCalls {
 }
 
 /**
- * Keeps a clone of a running cluster from taking the original's record.
+ * Keeps a clone of a running cluster from taking over the original's epoch record in the store.
  *
  * A member whose address differs from the address in its log was either moved or copied. Only if it was copied is the
  * original primary still running. So before the member claims an epoch, it marks the record and waits. A running

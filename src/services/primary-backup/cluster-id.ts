@@ -2,7 +2,10 @@ import { formatClusterId, stampOf } from '../../replication/log/cluster-id.js';
 import type { EpochRecord } from './record.js';
 import type { PrimaryBackupState } from './state.js';
 
-/** The id of this member's cluster, final or proposed. A journal that is new or from version 0.2.0 has none. */
+/**
+ * The id of this member's cluster, final or proposed. The stored value (the stamp) is negative while the id is only
+ * proposed. A journal that is new or from version 0.2.0 has none.
+ */
 export function clusterIdOf(state: PrimaryBackupState): string | undefined {
   return stampOf(state) === 0 ? undefined : formatClusterId(Math.abs(stampOf(state)));
 }

@@ -11,7 +11,9 @@ import type { PrimaryBackupState } from './state.js';
  * the epoch record.
  */
 
-/** Forgets the stored commit index if the record shows a forced promotion after this log's last entry. */
+/**
+ * Forgets the stored commit index (`notedCommit`) if the record shows a forced promotion after this log's last entry.
+ */
 export function applyForcedPromotion(state: PrimaryBackupState): void {
   if ((state.store.record?.forced ?? 0) > lastTerm(state.log)) delete state.notedCommit;
 }

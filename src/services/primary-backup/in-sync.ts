@@ -29,7 +29,10 @@ export function quorumOfRecord(record: EpochRecord): QuorumSystem {
   return quorums.get(record)!;
 }
 
-/** The current commit quorum. While the record is changing, it requires the quorums of both records. */
+/**
+ * The current commit quorum, from the primary's state (`office`). While the record is changing, it requires the quorums
+ * of both records.
+ */
 export function quorum({ state }: Member): QuorumSystem {
   const { record, next } = state.office!;
   if (next === null) return quorumOfRecord(record);
@@ -65,7 +68,8 @@ export function pauseSince({ now, options }: Member, dueAt: number): number {
 
 /**
  * Runs once per heartbeat interval: measures the backups' lag, and chooses the next record unless a write may be in
- * flight.
+ * flight. `isUnsure` means that the last write had an unknown outcome, and `isClose` that a backup's lag is at most
+ * half of `maxLagMs`.
  */
 export function updateInSync(member: Member, primary: Office): void {
   const { state, options, now } = member;

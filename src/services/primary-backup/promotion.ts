@@ -297,6 +297,7 @@ export function handleFenceReply(member: Member, from: NodeId, { term, granted }
   countFenced(member, state.promotion!);
 }
 
+/** Becomes the primary once enough members are fenced. `state.office` holds the state that only a primary has. */
 function countFenced(member: Member, promotion: Promotion): void {
   const { state } = member;
   const record = state.store.record!;

@@ -22,7 +22,7 @@ function startRequest({ state: { store } }: Member, isWrite: boolean): number {
 
 /**
  * Updates the view of the store from a response. Schedules the next read after an election timeout, or sooner after a
- * failure.
+ * failure. If the store has gone back to an older record, `store.lost` keeps the newest record seen.
  */
 export function updateStoreView(member: Member, answer: FailoverCommand & { type: 'record' | 'recordFailed' }): void {
   const { state, options, now } = member;

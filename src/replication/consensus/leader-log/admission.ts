@@ -1,3 +1,9 @@
+/**
+ * Admission keeps a member that has lost its journal from voting again. Each journal has a random identity, which an
+ * initial member announces to the other voters in an `introduction` message. They store it in `state.acquaintances`,
+ * and the member collects their replies in `state.introductions`. The member takes part once enough replies confirm its
+ * identity.
+ */
 import type { NodeId } from '../../../base/core/node-id.js';
 import { majoritySize } from '../../../base/quorum/majority.js';
 import { CLUSTER_ID_KEY } from '../../log/cluster-id.js';
@@ -143,7 +149,7 @@ function identityRecord(identity: string, { state }: Server): Identity {
   return { type: 'identity', identity, admitted: state.admitted, introduced: state.introduced };
 }
 
-/** The records that a checkpoint must carry: all durable state except the log entries. */
+/** The records to store with a checkpoint: all durable state except the log entries. */
 export function carriedRecords(server: Server): LeaderLogRecord[] {
   const { identity, acquaintances } = server.state;
   const ownIdentity: LeaderLogRecord[] = identity === null ? [] : [identityRecord(identity, server)];

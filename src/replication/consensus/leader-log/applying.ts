@@ -1,3 +1,7 @@
+/**
+ * `state.snapshotTaken` is the index of a snapshot that is not stored yet, or 0. A stored snapshot is a checkpoint of
+ * the journal, and `carry` lists the records that are rewritten with it so that they survive compaction.
+ */
 import { ApplyRules } from '../applying.js';
 import { firstToKeep } from '../retention.js';
 import { carriedRecords } from './admission.js';

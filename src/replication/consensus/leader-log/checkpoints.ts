@@ -93,7 +93,9 @@ export class IncomingSnapshot {
     this.#wakeReader?.();
   }
 
-  /** If `check` throws, the journal stays unchanged. */
+  /**
+   * Yields the snapshot's chunks after `check` has accepted the header. If `check` throws, the journal stays unchanged.
+   */
   async *#validatedChunks(check: (header: SnapshotHeader) => void): AsyncGenerator<Uint8Array> {
     const { header, rest } = await snapshotHeader.open(this.#chunks());
     check(header);

@@ -37,8 +37,8 @@ export type LeaderLogCommand =
    */
   | { readonly type: 'transfer'; readonly id: number; readonly to: NodeId | null }
   /**
-   * Start an empty log with these voters; each voter does the same. The host guarantees that this server never lost a
-   * journal.
+   * Bootstrap ("found") a cluster: start an empty log with these voters. Each voter does the same. The host guarantees
+   * that this server never lost a journal.
    */
   | { readonly type: 'found'; readonly voters: readonly Member[] }
   /** Forget the leader, so that this server gives its vote before an election timeout has passed. */
@@ -76,7 +76,10 @@ export type LeaderLogOutput<Role extends string = string> =
   | { readonly type: 'configuration'; readonly configuration: Configuration }
   /** The role, the term or the leader changed. */
   | { readonly type: 'role'; readonly role: Role; readonly term: number; readonly leader: NodeId | null }
-  /** Store the snapshot that the host took at `index` as a checkpoint. Answer `compacted`, or nothing if it failed. */
+  /**
+   * Store the snapshot that the host took at `index` as a checkpoint, with the records in `carry`, which must survive
+   * compaction. Answer `compacted`, or nothing if it failed.
+   */
   | {
       readonly type: 'checkpoint';
       readonly index: number;

@@ -14,7 +14,10 @@ export function highestKnownCommit({ commitIndex, notedCommit = 0 }: LeaderLogSt
   return Math.max(commitIndex, notedCommit);
 }
 
-/** Returns the next commit marker, which the caller must write; `null` if the journal is already up to date. */
+/**
+ * Returns the next commit marker, which the caller must write; `null` if the last marker (`state.notedCommit`) is up to
+ * date. Markers reuse the record type `introduced`, which stores a string under a key.
+ */
 export function takeCommitMarker(state: LeaderLogState): Introduced | null {
   const { log, notedCommit = 0 } = state;
   const index = Math.min(state.commitIndex, state.storedIndex);

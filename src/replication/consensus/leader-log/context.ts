@@ -119,7 +119,10 @@ export function emitConfiguration(server: Server): void {
   output(server, { type: 'configuration', configuration: currentConfiguration(server.state) });
 }
 
-/** Records that the whole log is durable once the latest write completes. One item covers all entries of a turn. */
+/**
+ * Adds the newly appended entries to `state.unstored`, the queue of batches that are not durable yet. The batch is
+ * durable once the latest write completes.
+ */
 export function trackUnstored({ state, now }: Server): void {
   const { lastIndex } = state.log;
   if (lastIndex <= (state.unstored.at(-1)?.index ?? state.storedIndex)) return;

@@ -1,3 +1,7 @@
+/**
+ * Tracks how much of the log is durable. Writes are numbered in order. `state.unstored` is the queue of pending
+ * batches, each with its write number and last log index.
+ */
 import { settleBacklog } from './backlog.js';
 import type { Server } from './context.js';
 import { voterIds } from './roles.js';

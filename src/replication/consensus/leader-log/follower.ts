@@ -1,3 +1,7 @@
+/**
+ * The follower's side of log replication. Figures and sections refer to the Raft paper. An append with `round > 0` is a
+ * heartbeat. A turn is a batch of inputs whose effects are emitted together.
+ */
 import type { NodeId } from '../../../base/core/node-id.js';
 import { recordJoinPosition } from '../joining.js';
 import { appendToLog, send, emitConfiguration, write, type Acknowledgement, type Server } from './context.js';
@@ -33,6 +37,7 @@ export function handleAppendEntries(server: Server, from: NodeId, message: Appen
   acknowledge(server, from, message, lastNew);
 }
 
+/** Persists the leader's log position when this server joins with an empty log. */
 function join(server: Server, { term, leaderCommit: index }: AppendEntries): void {
   const { id: member } = server.options;
   recordJoinPosition(server.state, member, { term, index }, (identity) =>

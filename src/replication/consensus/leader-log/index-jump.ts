@@ -65,8 +65,8 @@ export async function jumpAfterRestore(state: LeaderLogState, options: JumpOptio
 }
 
 /**
- * An older version without the jump may have run on this journal. If that version started an election, other members
- * may have entries at the old indexes.
+ * Whether this member has never started an election. An older version without the jump may have run on this journal and
+ * started one, in which case other members may have entries at the old indexes.
  */
 function hasNeverCampaigned(state: LeaderLogState): boolean {
   const { currentTerm, votedFor, log } = state;

@@ -105,8 +105,8 @@ function appendConfiguration(server: Server, data: Configuration): void {
 }
 
 /**
- * A future voter has caught up once a round of replication takes at most an election timeout. That voter will then not
- * delay commits for longer than an election timeout.
+ * Tracks whether each future voter has caught up, which it has once a round of replication takes at most an election
+ * timeout. That voter will then not delay commits for longer than an election timeout.
  */
 function measureCatchUp(server: Server, change: PendingChange): void {
   const { state, now, options } = server;

@@ -5,7 +5,7 @@ export type { Introduction, IntroductionReply };
 
 /**
  * The messages that servers exchange about their log. `term` is the sender's current term, except in {@link Removed};
- * introductions have none.
+ * introductions, which announce a journal's identity, have no term.
  *
  * @group Machine
  */

@@ -12,7 +12,10 @@ const MAX_ENTRIES = 1 << 20;
 type RawObject = Readonly<Record<string, unknown>>;
 type InfrequentMessage = Exclude<LeaderLogMessage, AppendEntries | AppendEntriesReply>;
 
-/** The fields of the less frequent messages. AppendEntries and its reply have dedicated parsers, for speed. */
+/**
+ * The fields of the less frequent messages. AppendEntries and its reply have dedicated parsers, for speed. An
+ * `introduction` announces the identity of a member's journal, and `ask` is the sequence number of a read request.
+ */
 const PARSERS: ParsersByType<InfrequentMessage> = {
   introduction: { identity },
   introductionReply: { identity, known: identity },

@@ -6,7 +6,11 @@ import type { Server } from './context.js';
 import type { ResolvedLeaderLogOptions } from './options.js';
 import { configurationBefore, currentConfiguration, type PeerState } from './state.js';
 
-/** A new leader assumes that a follower's log matches its own, until the follower rejects an append (section 5.3). */
+/**
+ * The initial replication state for a follower. A new leader assumes that the follower's log matches its own, until the
+ * follower rejects an append (section 5.3). `skipped` and `lacks` are indexes of entries that are too large to send,
+ * and `toldCommit` is the last commit index sent.
+ */
 function newPeer(id: NodeId, nextIndex: number, now: number): PeerState {
   return {
     id,

@@ -21,7 +21,9 @@ import type { SnapshotHeader } from './state.js';
  */
 const HEADER_BYTES = 9;
 const HARD_STATE = 0; // kinds 1 to 3 are log entries
+/** The kind of record that stores this journal's own identity. */
 const IDENTITY = 4;
+/** The kind of record that stores the journal identity that another member announced in its introduction. */
 const INTRODUCED = 5;
 const KINDS = 16;
 

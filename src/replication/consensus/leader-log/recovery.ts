@@ -76,7 +76,7 @@ export async function bootstrap(
   const { members, identity, newCluster, protocol } = options;
   const introduced = introductionsNeeded(members.length) === 0;
   // The identity comes first, because a torn append may store only the first record. A server with members but no
-  // identity would take part without introducing itself.
+  // identity would take part without first announcing ("introducing") its journal to the other members.
   const records: readonly LeaderLogRecord[] = [
     { type: 'identity', identity, admitted: introduced || newCluster, introduced },
     { type: 'configuration', index: 1, term: 1, data: configurationOf(members) },

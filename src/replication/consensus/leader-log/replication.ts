@@ -81,7 +81,7 @@ export function startRound(server: Server): void {
 
 /**
  * Sends each follower its missing entries, within the in-flight limits. Sends a new commit index in an empty append if
- * no other append carried it.
+ * no other append carried it (`toldCommit` is the last commit index sent).
  */
 export function replicate(server: Server): void {
   const { state } = server;
@@ -92,6 +92,10 @@ export function replicate(server: Server): void {
   server.turn.sending = null;
 }
 
+/**
+ * Sends a follower its next entries. Falls back to a snapshot if the next entry was compacted, or is too large to send
+ * (its index is then in `peer.lacks`).
+ */
 function sendEntries(server: Server, peer: PeerState): void {
   const { state, options } = server;
   const { log } = state;

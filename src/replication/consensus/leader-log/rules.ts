@@ -1,3 +1,8 @@
+/**
+ * Routes a server's messages, commands and timers to their handlers. A turn is a batch of inputs whose effects are
+ * emitted together. In an introduction, an initial member announces the identity of its journal; the member is
+ * `admitted` to the protocol once enough other members have confirmed that identity.
+ */
 import type { NodeId } from '../../../base/core/node-id.js';
 import { honourOldLease } from '../lease.js';
 import { RECENT_BYTES } from '../retention.js';
@@ -198,7 +203,10 @@ export function runCommand(server: Server, command: LeaderLogCommand): void {
   }
 }
 
-/** Like `bootstrap`, but for a running server. Writes no identity, because the host knows which journals are new. */
+/**
+ * Handles the `found` command, which bootstraps a cluster on a running server. Writes no journal identity, because the
+ * host knows which journals are new.
+ */
 function bootstrapCluster(server: Server, voters: readonly Member[]): void {
   if (server.state.log.lastIndex > 0) return;
   if (server.state.currentTerm === 0) becomeFollower(server, 1, null);

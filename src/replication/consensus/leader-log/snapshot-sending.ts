@@ -23,8 +23,8 @@ export function beginSnapshot(server: Server, peer: PeerState): void {
 }
 
 /**
- * On each heartbeat: retries a chunk that could not be read or sent, or has had no reply for `patienceMs` (at least an
- * election timeout).
+ * On each heartbeat: retries a chunk that could not be read or sent, or has timed out. `patienceMs` is the chunk
+ * timeout, which is at least an election timeout.
  */
 export function continueSnapshot(server: Server, peer: PeerState): void {
   const snapshot = peer.snapshot!;

@@ -88,7 +88,7 @@ export interface Timers {
   heartbeat: number;
   /** When the leader checks that it still has a majority. */
   quorum: number;
-  /** When an initial member introduces itself again. */
+  /** When an initial member next announces its journal identity to the other members. */
   introduction: number;
   /** The deadline for the successor to take over in a leadership transfer. */
   transfer: number;

@@ -13,7 +13,11 @@ import { currentConfiguration, type PeerState } from './state.js';
  * cluster.
  */
 
-/** Sets the maximum bytes of entries in one message to a peer. An unchanged limit causes no resend. */
+/**
+ * Sets the maximum bytes of entries in one message to a peer. An unchanged limit causes no resend. A higher limit
+ * clears the indexes of the oversized entry that was skipped (`skipped`) and of the oversized entry that the peer is
+ * missing (`lacks`).
+ */
 export function limitMessages(peer: PeerState, maxBytes: number, batchBytes?: number): void {
   if (maxBytes === peer.maxBytes && batchBytes === peer.batchBytes) return;
   if (maxBytes > (peer.maxBytes ?? Infinity)) peer.skipped = peer.lacks = 0;

@@ -54,6 +54,10 @@ export function predatesJoin({ state, options }: Node, chosenIndex: number): boo
   return isBeforeJoining(state, options.id, { term: 0, index: chosenIndex });
 }
 
+/**
+ * Persists the leader's chosen index when this node joins with an empty log. An `acquaintance` record stores a string
+ * under a member's id.
+ */
 function join(node: Node, { chosenIndex: index }: Accept): void {
   const { id: member } = node.options;
   const save = (identity: string): number => write(node, { type: 'acquaintance', member, identity });
@@ -102,7 +106,10 @@ function sendPromise(node: Node, to: NodeId, { votes: all, ...message }: Promise
   send(node, to, { ...message, votes: all.slice(0, fitting), next });
 }
 
-/** Reads votes that are no longer in memory from the journal. Only the latest candidate to ask gets a reply. */
+/**
+ * Reads votes that are no longer in memory from the journal. `state.telling` holds the pending request, so only the
+ * latest candidate to ask gets a reply.
+ */
 function readForCandidate(node: Node, to: NodeId, { ballot, from }: Prepare): void {
   node.state.telling = { to, ballot, from };
   readVotes(node, CANDIDATE_READER, from, node.options.maxAcceptBytes);

@@ -1,3 +1,8 @@
+/**
+ * Admission keeps a member that has lost its journal from voting again. Each journal has a random identity, stored in
+ * its first (`founding`) record. An initial member announces that identity in an `introduction` message, and collects
+ * the replies in `state.introductions`. The other members store the identity in `state.acquaintances`.
+ */
 import type { NodeId } from '../../../base/core/node-id.js';
 import { registerIdentity, recordIntroductionReply } from '../../consensus/admission.js';
 import { CLUSTER_ID_KEY } from '../../log/cluster-id.js';

@@ -49,6 +49,7 @@ export type MultiPaxosOutput =
 export interface Kept {
   /** The number of the first vote to keep. */
   readonly keepFrom: number;
+  /** The records other than votes, which are rewritten with the checkpoint so that they survive compaction. */
   readonly carry: readonly MultiPaxosRecord[];
 }
 

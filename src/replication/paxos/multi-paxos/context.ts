@@ -32,9 +32,12 @@ export interface Node {
   now: number;
 }
 
-/** The effects and work that are collected until the end of a turn. Empty after each `take`. */
+/** The effects and pending work of a turn, which is all the inputs between two calls of `take`. */
 export interface Turn extends PendingEffects<MultiPaxosMessage, MultiPaxosOutput, MultiPaxosRecord> {
-  /** `promised`, `begun` or the membership has changed, and the change is not in `writes` yet. */
+  /**
+   * The promised ballot, the last ballot that this node started (`begun`) or the membership has changed, and the change
+   * is not in `writes` yet.
+   */
   ballotsChanged: boolean;
   /** An input of this turn may let the leader advance the chosen index or confirm reads. */
   answered: boolean;

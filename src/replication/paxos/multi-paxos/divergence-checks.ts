@@ -38,7 +38,11 @@ export function senderChecksOf<Result>(
   };
 }
 
-/** The rules that detect, from Multi-Paxos messages, that a journal has lost votes. */
+/**
+ * The checks that detect, from Multi-Paxos messages, that a journal has lost votes. `reign` is the round in which this
+ * node leads, or 0. `confirms` returns the index that a reply acknowledges, and `lacks` detects that a member has lost
+ * acknowledged votes.
+ */
 export function divergenceChecksOf(state: MultiPaxosState): DivergenceChecks<MultiPaxosMessage> {
   return {
     reign: () => (state.role === 'leader' ? state.ballot!.round : 0),

@@ -33,9 +33,10 @@ export function leadIfAlone(node: Node): void {
 }
 
 /**
- * Phase 1a for all undecided indexes: starts a ballot above all known ballots, and asks for promises. The candidate
- * makes its own promise last, in `becomeLeader`, so that a partitioned candidate can still follow the current leader
- * when the partition heals. A leader that moves to a new ballot keeps its pending requests.
+ * Phase 1a for all undecided indexes: starts a ballot above all ballots that this node has promised, started (`begun`)
+ * or seen in a refusal (`heardOf`), and asks for promises. The candidate makes its own promise last, in `becomeLeader`,
+ * so that a partitioned candidate can still follow the current leader when the partition heals. A leader that moves to
+ * a new ballot keeps its pending requests.
  */
 export function prepare(node: Node): void {
   const { state, options } = node;

@@ -38,7 +38,10 @@ export async function recover(
   return state;
 }
 
-/** Makes a node with an empty journal an initial member. Does nothing for any other node. */
+/**
+ * Makes a node with an empty journal an initial member, by writing the bootstrap record (`founding`). Does nothing for
+ * any other node.
+ */
 export async function bootstrap(
   journal: Journal,
   group: string,

@@ -100,7 +100,10 @@ export function quorumsStatus(
   return quorums === null ? {} : { quorums };
 }
 
-/** The facts from the machine's state that the host needs to explain why the log makes no progress. */
+/**
+ * The facts from the machine's state that the host needs to explain why the log makes no progress. `foundersNeeded` is
+ * the number of initial members that must have started before a new cluster can bootstrap.
+ */
 export function diagnosticsOf(
   options: ResolvedMultiPaxosOptions,
   state: MultiPaxosState,

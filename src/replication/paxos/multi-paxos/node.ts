@@ -112,6 +112,10 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
     }
   }
 
+  /**
+   * Creates the protocol-independent host. `evidence` has the checks for diverged logs, and `standing` returns the
+   * diagnostics for the status.
+   */
   #openHost(): Host<Result> {
     const [options, state] = [this.#options, this.#state];
     const { paxos } = options;
@@ -272,6 +276,7 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
     this.#host.messageLimits.tell(peer);
   }
 
+  /** Passes a new membership to the address list, the divergence detector (`witness`) and the listeners. */
   #useMembership(membership: Membership): void {
     const members = membersOf(membership);
     this.#host.addresses.add(members);

@@ -25,7 +25,8 @@ const PARSERS: ParsersByType<Exclude<MultiPaxosMessage, Accept | Accepted>> = {
   },
   refused: { ballot: parseBallot, promised: parseBallot },
   truncated: { ballot: parseBallot, snapshotIndex: logIndex },
-  // Requests are numbered from 1. A reply with number 0 would match the reads that have not been requested yet.
+  // `ask` is the request's sequence number, from 1. A reply with number 0 would match the reads that have not been
+  // requested yet.
   readIndex: { ask: logIndex, incarnation: count },
   readIndexReply: { ask: logIndex, incarnation: count, index: count },
 };

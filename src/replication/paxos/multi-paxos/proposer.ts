@@ -64,7 +64,10 @@ export function settleOpenBytes({ state }: Node): void {
   }
 }
 
-/** On leaders: phase 2a. Sends each member its missing entries, or else just the chosen index if that has advanced. */
+/**
+ * On leaders: phase 2a. Sends each member its missing entries, or else just the chosen index if that is above the last
+ * chosen index sent (`toldChosen`). A peer is `known` once it has reported its log position.
+ */
 export function replicate(node: Node): void {
   const { state } = node;
   const { log, acceptedIndex } = state;

@@ -22,6 +22,11 @@ import { parseVote, logIndex } from './parse.js';
  */
 const VOTE = 1;
 
+/**
+ * The fields of the other records. `founding` bootstraps the cluster, `introduced` marks that the other members have
+ * confirmed this journal's identity, and `acquaintance` stores another member's journal identity. `begun` is the
+ * highest ballot that this node has started.
+ */
 const PARSERS: ParsersByType<Exclude<MultiPaxosRecord, VoteRecord>> = {
   ballots: { promised: parseBallotOrNone, begun: parseBallotOrNone, chosenIndex: count },
   founding: { membership: parseMembership, identity, admitted: bool },

@@ -1,3 +1,8 @@
+/**
+ * Routes a node's messages, commands and timers to their handlers. A turn is a batch of inputs whose effects are
+ * emitted together. In an introduction, an initial member announces the identity of its journal; the member is
+ * `admitted` to the protocol once the other voters have confirmed that identity.
+ */
 import type { NodeId } from '../../../base/core/node-id.js';
 import { honourOldLease } from '../../consensus/lease.js';
 import { compareBallots } from '../ballot.js';

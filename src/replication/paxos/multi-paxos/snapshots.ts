@@ -38,6 +38,10 @@ function firstNeeded(node: Node, index: number): number {
   return firstToKeep(index, node.options, log.firstIndex, needed);
 }
 
+/**
+ * The records that must survive a checkpoint: the votes from number `keepFrom` on, and the other durable state
+ * (`carry`).
+ */
 function recordsToKeep(node: Node, firstIndex: number): Kept {
   return { keepFrom: firstNumberFrom(node.state.log, firstIndex), carry: carriedRecords(node) };
 }

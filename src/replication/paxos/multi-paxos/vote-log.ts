@@ -141,7 +141,10 @@ export function locateVotes(log: VoteLog, index: number): { readonly number: num
   return { number: numberIn(run, index), count: end - index };
 }
 
-/** The lowest number among the votes from `index` on. The journal must keep all votes from that number on. */
+/**
+ * The lowest journal sequence number among the votes for log indexes from `index` on. The journal must keep all votes
+ * from that number on.
+ */
 export function firstNumberFrom(log: VoteLog, index: number): number {
   if (index > lastIndex(log)) return log.voteCount + 1;
   const position = runAt(log.runs, index);

@@ -1,3 +1,7 @@
+/**
+ * The acceptor of CASPaxos. Every request names a register and a ballot (`OfRegister`). A proposal may also carry a
+ * `next` ballot to promise, which lets the proposer skip phase 1 of its next change.
+ */
 import type { NodeId } from '../../../base/core/node-id.js';
 import { compareBallots, type Ballot } from '../ballot.js';
 import { isDiskBehind, send, write, type Context } from './context.js';

@@ -16,6 +16,7 @@ export interface Change {
   /** The name of the change function; empty for other kinds. */
   readonly name: string;
   readonly argument: unknown;
+  /** The client and sequence number by which retries are deduplicated; `null` if the change will not be retried. */
   readonly once: Once | null;
   /** The time at which the operation times out. */
   readonly deadline: number;

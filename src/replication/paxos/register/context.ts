@@ -23,7 +23,7 @@ export interface LoopbackItem {
   readonly item: RegisterItems[ItemType];
 }
 
-/** The effects and pending work of the inputs since the last `take`. */
+/** The effects and pending work of a turn, which is all the inputs since the last `take`. */
 export interface Turn {
   writes: RegisterRecord[];
   outputs: Decision<RegisterOutput>[];
@@ -118,7 +118,7 @@ const KEY_BYTES = 128;
 export function bytesOf(item: RegisterItems[ItemType] | Registers['registers'][number] | RegisterRecord): number {
   const extraKeyBytes = 'key' in item ? Math.max(0, sizeOf(item.key) - KEY_BYTES) : 0;
   if (!('value' in item)) return ITEM_BYTES + extraKeyBytes;
-  // Reply values are nested two levels deeper.
+  // Start at depth -2, so that the list and the reply object do not count towards the nesting limit of the values.
   const replyBytes = item.replies === undefined ? 0 : sizeOf(item.replies, -2);
   return ITEM_BYTES + extraKeyBytes + sizeOf(item.value) + sizeOf(item.applied) + replyBytes;
 }

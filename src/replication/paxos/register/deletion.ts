@@ -41,7 +41,7 @@ function removeRegister(context: Context, key: string): void {
 
 /**
  * Garbage-collects registers without a value. A register that holds only a promise is removed at once. A remaining
- * tombstone may not have reached every member, so it is proposed again.
+ * tombstone may not have reached every member, so it is proposed again unchanged (a `spread`).
  */
 export function sweep(context: Context): void {
   const { state, options, now } = context;

@@ -17,8 +17,8 @@ import { initialRegisterState, recordsOf, replayRegister, type RegisterRecord, t
 const codec = messagePackCodec();
 
 /**
- * Adds the member list check only to reservation records: they are rare, but every journal and checkpoint contains a
- * reservation.
+ * Encodes a record. Only ballot reservations also store the data that detects a changed member list: they are rare, but
+ * every journal and checkpoint contains one.
  */
 function encode(record: RegisterRecord, memberCheck?: MemberListCheck): Uint8Array {
   return codec.encode(memberCheck !== undefined && record.type === 'reserved' ? memberCheck.mark(record) : record);

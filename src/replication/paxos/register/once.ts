@@ -10,8 +10,9 @@ export const CLIENT_PREFIX = 'client ';
 /** The most bytes of earlier results that a register keeps. Each change sends and stores them. */
 const MAX_REPLY_BYTES = 64 * 1024;
 
-/** The size of a client's entry in `applied`, and of its reply, without the name and the result. */
+/** The size of a client's entry in `applied`, without the client's name. */
 const ENTRY_BYTES = 21;
+/** The size of a stored reply, without the client's name and the result. */
 const REPLY_BYTES = 31;
 
 /**

@@ -59,8 +59,8 @@ function withReplies<Item extends object>(item: Item | undefined, raw: unknown):
   return replies !== undefined && replies.length <= MAX_APPLIED ? { ...item, replies } : undefined;
 }
 
-// No spread syntax here: bundlers cannot tree-shake an object that uses it, so programs without registers would include
-// these objects and their parsers.
+// The parsers below repeat their shared fields instead of using spread syntax. Bundlers cannot tree-shake an object
+// that uses a spread, so programs without registers would include these parsers.
 const REQUEST: FieldParsers<OfRegister> = { key, ballot: parseBallot };
 const PROPOSAL: FieldParsers<RegisterItems['accept']> = {
   key,

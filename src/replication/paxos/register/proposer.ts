@@ -1,3 +1,8 @@
+/**
+ * The proposer of CASPaxos. A round decides one batch of changes to a register. Its `question` is the request in
+ * flight, `found` is the reported value with the highest ballot, and `holders` are the acceptors that reported that
+ * value. `mustStay` keeps a deleted register from being garbage-collected.
+ */
 import type { NodeId } from '../../../base/core/node-id.js';
 import { tally } from '../../../base/quorum/decide.js';
 import { compareBallots } from '../ballot.js';
@@ -108,7 +113,7 @@ function propose(context: Context, key: string, round: Round, { ballot }: OfRegi
 
 /**
  * Whether phase 2 is needed although the value is chosen and unchanged. There are two cases:
- * - a `spread` needs every member to accept the value;
+ * - a `spread`, which proposes a tombstone again, needs every member to accept the value;
  * - an earlier attempt is not part of the value, and another proposer could still adopt that attempt unless a higher
  *   ballot is accepted.
  */

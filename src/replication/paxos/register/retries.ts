@@ -49,7 +49,10 @@ export function retry(context: Context): void {
   }
 }
 
-/** Resends requests that have been unanswered for a full `repeatMs`, and times out overdue changes. */
+/**
+ * Resends requests that have been unanswered for a full `repeatMs`, and times out overdue changes. `isOld` marks a
+ * request that was already pending at the previous call.
+ */
 export function resendPending(context: Context): void {
   const { state, options, now } = context;
   state.timers.repeat = Infinity;

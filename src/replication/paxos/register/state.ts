@@ -46,8 +46,8 @@ export interface UnstoredTurn {
   /** The number of the turn's last write. */
   write: number;
   /**
-   * The approximate bytes written in this run, up to and including `write`. With a running total, one subtraction gives
-   * the pending bytes of any number of turns.
+   * The approximate bytes written since the node started, up to and including `write`. With a running total, one
+   * subtraction gives the pending bytes of any number of turns.
    */
   end: number;
 }
@@ -85,7 +85,7 @@ export interface RegisterState {
   writeCount: number;
   /** The number of the last durable write. */
   stored: number;
-  /** The approximate size of all durable writes of this run, in bytes. */
+  /** The approximate size of all durable writes since the node started, in bytes. */
   storedBytes: number;
   /** The writes that are not durable yet, grouped by the turn that issued them. */
   unstored: UnstoredTurn[];

@@ -10,8 +10,8 @@ import type { Inquiry, InquiryReply } from './messages.js';
  */
 
 /**
- * Asks all other members for the chosen value, and sends them this node's journal identity. Repeats every `inquiryMs`
- * until the value is known.
+ * Sends all other members an inquiry: a message that asks for the chosen value, and announces this node's journal
+ * identity. Repeats every `inquiryMs` until the value is known.
  */
 export function inquire(paxos: Paxos): void {
   const { state, options, now } = paxos;
@@ -42,7 +42,7 @@ export function handleInquiryReply(paxos: Paxos, from: NodeId, reply: InquiryRep
   output(paxos, { type: 'denied', by: from });
 }
 
-/** Whether every other member has confirmed this node's journal identity. */
+/** Whether every other member has confirmed this node's journal identity. `state.introductions` holds their replies. */
 export function isIntroduced({ state, options }: Paxos): boolean {
   return state.identity !== null && othersOf(options).every((other) => state.introductions[other] === true);
 }

@@ -28,7 +28,7 @@ export class PaxosMachine implements Machine<PaxosMessage, PaxosCommand, PaxosOu
     this.#paxos = { options, rules, state, now: 0, ...NOTHING };
   }
 
-  /** The next deadline. */
+  /** The next deadline: for a new ballot (`attempt`), or for asking the others for the chosen value (`inquiry`). */
   get wakeAt(): number {
     const { attempt, inquiry } = this.#paxos.state.timers;
     return Math.min(attempt, inquiry);

@@ -89,7 +89,7 @@ function resolveNodeOptions(options: PaxosNodeOptions): ResolvedNodeOptions {
 
 /** The events of a {@link PaxosNode}, with the arguments of their listeners. */
 export interface PaxosNodeEvents {
-  /** This node learned the chosen value. Emitted once per run, and not if the journal already had the value. */
+  /** This node learned the chosen value. Emitted at most once, and not if the journal already had the value. */
   chosen: [value: Uint8Array];
   /**
    * The member `by` knows this node with a different journal. This node neither votes nor proposes, but still learns

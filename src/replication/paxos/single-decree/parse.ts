@@ -13,7 +13,11 @@ export function parsePaxosMessage(value: unknown): PaxosMessage | undefined {
   return parseWith(value, parseBallot);
 }
 
-/** Like {@link parsePaxosMessage}, but `ballot` parses the ballots that may be `null` in Fast Paxos. */
+/**
+ * Like {@link parsePaxosMessage}, but `ballot` parses the ballots that may be `null` in Fast Paxos. An `inquiry` asks
+ * for the chosen value and announces the sender's journal identity. In the reply, `known` is the identity that the
+ * receiver has on record.
+ */
 export function parseWith(value: unknown, ballot: Parse<Ballot | null>): PaxosMessage | undefined {
   const proposal = { ballot, value: bytes };
   return parseKind<PaxosMessage>(value, {

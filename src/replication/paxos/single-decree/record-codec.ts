@@ -8,6 +8,10 @@ import type { PaxosRecord } from './messages.js';
 
 const codec = messagePackCodec();
 
+/**
+ * The fields of each record. `identity` identifies this node's journal, and `introduced` stores the journal identity
+ * that another member announced.
+ */
 const PARSERS: ParsersByType<PaxosRecord> = {
   promised: { ballot: parseBallot },
   accepted: { ballot: parseBallot, value: bytes },

@@ -1,3 +1,9 @@
+/**
+ * The rules of single-decree Paxos; sections refer to "Paxos Made Simple". `state.wanted` is the value that this node
+ * is trying to get chosen. An inquiry is a periodic message that asks for the chosen value and announces this node's
+ * journal identity. A node votes only once it is `admitted`, normally after all other members have confirmed that
+ * identity.
+ */
 import type { NodeId } from '../../../base/core/node-id.js';
 import { nextRandom } from '../../../base/core/random.js';
 import { isQuorum } from '../../../base/quorum/decide.js';

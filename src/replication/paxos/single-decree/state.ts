@@ -6,12 +6,15 @@ import type { PaxosMessage, PaxosRecord } from './messages.js';
 import type { PaxosOptions } from './options.js';
 import type { Attempt } from './proposer.js';
 
-/** The state of a {@link PaxosMachine}: plain data. @group Machine */
+/**
+ * The state of a {@link PaxosMachine}: plain data. It inherits the other members' journal identities (`acquaintances`),
+ * and their confirmations of this node's identity (`introductions`). @group Machine
+ */
 export interface PaxosState extends Identities {
   acceptor: Acceptor;
   /** The proposer's last attempt. */
   attempt: Attempt | null;
-  /** The number of attempts in this run. The backoff grows with this number. */
+  /** The number of attempts since the node started. The backoff grows with this number. */
   attempts: number;
   /** The value that the host asked this node to propose; `null` for none. */
   wanted: Uint8Array | null;
@@ -19,12 +22,16 @@ export interface PaxosState extends Identities {
   acceptances: Acceptances;
   /** The chosen value; `null` until this node has learned it. */
   chosen: Uint8Array | null;
-  /** The number of writes in this run. `storedCount` of these writes are durable. */
+  /** The number of writes since the node started. */
   writeCount: number;
+  /** How many of the `writeCount` writes are durable. */
   storedCount: number;
   /** Messages of this node to itself, each with the write that it waits for. */
   toSelf: { readonly message: PaxosMessage; readonly after: number }[];
-  /** Deadlines by name; `Infinity` for a timer that is not set. */
+  /**
+   * When to try a new ballot (`attempt`), and when to ask the others for the chosen value again (`inquiry`); `Infinity`
+   * for a timer that is not set.
+   */
   timers: { attempt: number; inquiry: number };
   /** The state of the random number generator for the backoff. */
   random: RandomState;

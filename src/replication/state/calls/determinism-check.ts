@@ -25,7 +25,10 @@ export class DeterminismCheck {
     this.#effects = effects;
   }
 
-  /** Like `Store.run`, with the determinism check. */
+  /**
+   * Like `Store.run`, but first makes a trial run, rolls it back (`takeBack`), and compares the effects of the two
+   * runs.
+   */
   run(store: Store, call: StateCall, index: number, time: number): CallResult {
     const { name } = call;
     const checked = this.#checked.get(name) ?? 0;

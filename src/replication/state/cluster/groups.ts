@@ -2,10 +2,13 @@ import type { Clock } from '../../../base/core/clock.js';
 import type { Transport } from '../../../base/core/transport.js';
 import { ChannelRequests } from '../../../io/requests/request.js';
 
-/** The parts of this package that keep a replicated state. `state` is a user-defined state. */
+/** The components ("parts") of this package that keep a replicated state. `state` is a user-defined state. */
 export type Part = 'state' | 'store' | 'jobs' | 'streams' | 'app';
 
-/** A group, and the part that runs in it. Another version may name other parts. */
+/**
+ * A replication group, and the component that runs in it. `part` is any string, because other versions may have other
+ * components.
+ */
 export interface PartGroup {
   readonly part: string;
   readonly group: string;
@@ -50,7 +53,7 @@ export function isPartGroup(value: unknown): value is PartGroup {
   return typeof part === 'string' && typeof group === 'string';
 }
 
-/** For messages: `the group store`, or `the group shop (jobs)`. */
+/** Describes a group for error messages: `the group store`, or `the group shop (jobs)`. */
 export function describeGroup({ part, group }: PartGroup): string {
   return part === group ? `the group ${group}` : `the group ${group} (${part})`;
 }

@@ -2,7 +2,7 @@ import type { Key } from '../../../base/core/key.js';
 import { identityOf, isBefore, type StateKey } from './keys.js';
 import type { ExpirySlot, Timetable } from './timetable.js';
 
-/** Whether a loop leaves out a whole page of a snapshot. */
+/** Returns whether an iteration may skip a whole page (a block of entries) of a snapshot. */
 export type SkipsPage = (page: object, keys: () => readonly StateKey[]) => boolean;
 
 /** A map whose entries may expire. */
@@ -14,7 +14,8 @@ interface ExpiringMap {
 }
 
 /**
- * Pages in which all entries expire before a slot. A page of a snapshot never changes, so only the first loop reads it.
+ * Caches the pages whose entries all expire before a given slot. A page of a snapshot never changes, so only the first
+ * iteration has to check its entries.
  */
 const expiredPages = /* @__PURE__ */ new WeakMap<object, ExpirySlot>();
 
@@ -22,7 +23,7 @@ const expiredPages = /* @__PURE__ */ new WeakMap<object, ExpirySlot>();
  * The entries of a map that have expired and are not deleted yet. They are hidden from the running command or query.
  */
 export class ExpiredEntries {
-  /** Entries with an earlier slot have expired. */
+  /** The cutoff: entries with an earlier slot have expired. A slot is an expiry time, followed by two tiebreakers. */
   readonly horizon: ExpirySlot;
   readonly #map: ExpiringMap;
   /**

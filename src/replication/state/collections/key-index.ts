@@ -11,7 +11,7 @@ const shardOfHash = /* @__PURE__ */ Uint8Array.from({ length: 4096 }, (_, hash) 
 /** How many code units at the end of a string are hashed. Keys usually differ at the end. */
 const HASHED_UNITS = 8;
 
-/** Adding this many keys takes about a millisecond. */
+/** Loading yields to the event loop after this many keys, which take about a millisecond to add. */
 const STEP_KEYS = 4096;
 
 /**

@@ -90,12 +90,15 @@ export function isUnordered(bound: unknown): boolean {
   return bound !== undefined && bound !== null && typeof bound !== 'string' && typeof bound !== 'number';
 }
 
-/** A trailing high surrogate is kept, since it is a prefix of a whole character. */
+/** Normalizes a prefix like a key. A trailing high surrogate is kept, since it is a prefix of a whole character. */
 function storedPrefix(prefix: unknown): unknown {
   return typeof prefix === 'string' && /[\uD800-\uDBFF]$/.test(prefix) ? prefix : storedKey(prefix);
 }
 
-/** A string, or the last part of a tuple, only marks a position in the order, so it is not normalized. */
+/**
+ * Normalizes all but the last part of a tuple bound. A string, or the last part of a tuple, only marks a position in
+ * the order, so it stays unchanged.
+ */
 function storedBound(bound: unknown): unknown {
   if (!isTuple(bound)) return bound;
   const leading = bound.slice(0, -1);

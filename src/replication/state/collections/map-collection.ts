@@ -77,8 +77,8 @@ export abstract class MapCollection<K extends StateKey, V> implements Collection
   }
 
   /**
-   * Returns the stored form of a key or range. In a log of calls it returns the original, since older members run the
-   * same command.
+   * Returns the normalized form of a key or range. If the log holds calls, which every member runs (`sharesBytes` is
+   * then set), returns the original, to behave like members with older versions.
    */
   #normalized<T>(original: T, stored: T): T {
     if (!this.changes.sharesBytes || Object.is(original, stored)) return stored;
@@ -145,7 +145,7 @@ export abstract class MapCollection<K extends StateKey, V> implements Collection
     return this.entries()[Symbol.iterator]();
   }
 
-  /** Prepares each value for user code. See `ChangeLog.lend`. */
+  /** Prepares each value for user code: `lend` copies its byte arrays, and guards it against writes. */
   *#forUserCode(entries: Iterable<[K, V]>): Generator<[K, V]> {
     for (const entry of entries) {
       entry[1] = this.changes.lend(entry[1], this, entry[0]);

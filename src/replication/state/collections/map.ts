@@ -78,6 +78,7 @@ class Entry<K, V> {
   }
 }
 
+/** The implementation of {@link map}. Each write is recorded with `changes.note`, for rollback and replication. */
 export class InsertionOrderedMap<K extends StateKey, V> extends MapCollection<K, V> implements ReplicatedMap<K, V> {
   /** The entries in insertion order. */
   readonly #entries = new SortedPages<number, Entry<K, V>>();

@@ -40,6 +40,9 @@ export function orderedMap<K extends StateKey = string, V = unknown>(): Collecti
   return { kind: 'orderedMap', create: (changes, expiries) => new KeyOrderedMap<K, V>(changes, expiries) };
 }
 
+/**
+ * The implementation of {@link orderedMap}. Each write is recorded with `changes.note`, for rollback and replication.
+ */
 export class KeyOrderedMap<K extends StateKey, V> extends MapCollection<K, V> implements OrderedMap<K, V> {
   readonly #entries = new SortedPages<K, V>();
 

@@ -30,6 +30,10 @@ export function queue<V = unknown>(): CollectionKind<ReplicatedQueue<V>, QueueRe
   return { kind: 'queue', create: (changes) => new QueueCollection<V>(changes) };
 }
 
+/**
+ * The implementation of {@link queue}. `changes.note` records each write for rollback and replication, and
+ * `changes.lend` makes a stored value safe to hand to user code.
+ */
 class QueueCollection<V> implements Collection, ValueOwner<number, V>, ReplicatedQueue<V> {
   readonly #changes: ChangeLog;
   /** The values, keyed by ascending sequence number. */
@@ -83,7 +87,9 @@ class QueueCollection<V> implements Collection, ValueOwner<number, V>, Replicate
     return this.#values.get(number);
   }
 
-  /** An update can only push and shift, so this rotates the whole queue once. */
+  /**
+   * Replaces values by sequence number. Only pushes and shifts can be replicated, so this rotates the whole queue once.
+   */
   replace(values: ReadonlyMap<number, V>): void {
     for (const [number, value] of entriesOf(this.#values.snapshot())) {
       this.#append(values.get(number) ?? value);

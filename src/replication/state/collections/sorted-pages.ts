@@ -41,7 +41,7 @@ export class SortedPages<K extends StateKey, V> {
   #isShared = false;
   #epoch = 0;
   #size = 0;
-  /** Caches the last lookup, since most changes follow a `get`: its key (`null` if none), then its page and index. */
+  /** The key of the last lookup; `null` if none. Cached because most changes follow a `get`. */
   #cachedKey: K | null = null;
   #pageIndex = 0;
   #at = 0;

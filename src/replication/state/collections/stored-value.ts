@@ -11,9 +11,9 @@ let slab = /* @__PURE__ */ new Uint8Array(0);
 let used = 0;
 
 /**
- * Copies a value for storage in a collection, like `seal`. Small byte arrays share a slab, since a separate buffer
- * costs a microsecond and 300 extra bytes. Only stored values use the slabs: callers may transfer buffers that they
- * receive, and long-lived values would keep short-lived data in memory.
+ * Returns a deep-frozen ("sealed") copy of a value, for storage in a collection. Small byte arrays share a slab, since
+ * a separate buffer costs a microsecond and 300 extra bytes. Only stored values use the slabs: callers may transfer
+ * buffers that they receive, and long-lived values would keep short-lived data in memory.
  *
  * @throws NotEncodableError for what is not plain data
  */

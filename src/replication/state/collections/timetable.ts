@@ -31,6 +31,7 @@ export class Timetable extends KeyOrderedMap<ExpirySlot, EntryRef> {
     return counts;
   }
 
+  /** Sets or clears a slot, and updates both indexes. `place` identifies the map entry that expires in the slot. */
   protected override write(slot: ExpirySlot, place: EntryRef | undefined): EntryRef | undefined {
     const before = super.write(slot, place);
     if (before !== undefined) this.#index(slot, before, -1);

@@ -7,8 +7,8 @@ import { openFailure } from '../../../io/storage/file/system-failure.js';
 import { describeGroup, isPartGroup, type PartGroup } from '../cluster/groups.js';
 
 /**
- * The file that names the part that created a directory. Old and restored directories lack it; then only their groups
- * are compared.
+ * The file that names the part that created a directory. A part is a component of this package, such as the store or
+ * the job queues. Old and restored directories lack the file; then only their groups are compared.
  */
 const LABEL_NAME = 'part.json';
 

@@ -6,7 +6,7 @@ import { capacityOf, NEARLY_FULL } from '../capacity.js';
 /** With this much free space, a disk is not nearly full by its percentage alone. */
 const AMPLE_BYTES = 5 * 1024 ** 3;
 
-/** Adds the volume of a member's directory to its capacity account. */
+/** Adds the disk that holds a member's directory to the resources whose capacity the member monitors. */
 export function addDiskGauge(replica: { readonly node: object }, directory: string): void {
   const internals = internalsOf(replica.node);
   const remedy = `enlarge the volume or free space on it, for example with quorate stream trim ${seePage('full-disk')}`;
@@ -20,7 +20,7 @@ export function addDiskGauge(replica: { readonly node: object }, directory: stri
   });
 }
 
-/** As in `df`, blocks that are reserved for root count as neither used nor free. */
+/** Measures the disk's usage. As in `df`, blocks that are reserved for root count as neither used nor free. */
 function measure(directory: string): DiskUsage | null {
   try {
     const { bsize, blocks, bfree, bavail } = statfsSync(directory);

@@ -8,8 +8,9 @@ import { connect, CONNECT_KEYS, type ConnectOptions } from './connect.js';
 const ANSWER_TIMEOUT_MS = 5000;
 
 /**
- * Whether a journal without history is left over from a start without `join`: its member never voted or stored a
- * leader's entry, and a running cluster confirms that it is not a voter. A voter that lost its disk must stay refused.
+ * Whether a journal was created by mistake, because a new member was first started without the option `join`. That is
+ * so if the member never voted or stored a leader's entry, and the running cluster confirms that it is not a voter. The
+ * last check matters, because a voter that lost its disk must stay refused.
  */
 export async function wasStartedWithoutJoin(
   journal: Journal,

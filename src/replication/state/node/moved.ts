@@ -1,3 +1,8 @@
+/**
+ * Handles a member whose configured addresses differ from the addresses stored in its log. Either the cluster has
+ * moved, which the option `moved` declares, or the directory is a copy, whose member must not contact the original
+ * cluster.
+ */
 import { lookup } from 'node:dns/promises';
 import { formatAddress, parseAddress, type HostPort } from '../../../base/core/address.js';
 import type { Clock } from '../../../base/core/clock.js';

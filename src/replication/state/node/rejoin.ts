@@ -127,8 +127,8 @@ interface RejoinProgress extends LogOptions {
 }
 
 /**
- * Returns a `ready` that also waits until the member votes again, so that the next member can be stopped. A learner
- * serves calls, so a vote that comes too late only causes a warning.
+ * Returns a `ready` that also waits until the member votes again, so that the next member can be stopped. If the member
+ * is still a learner at the timeout, it only warns, because a learner can serve calls.
  */
 export function readyAsVoter(
   replica: Pick<Replica, 'ready'> & { readonly node: ReplicaNode },

@@ -16,7 +16,10 @@ export type TlsFiles = { readonly [Name in 'ca' | 'cert' | 'key']?: string | und
 type Contents = Partial<Record<keyof TlsFiles, string>>;
 type Options = LogOptions & { readonly clock?: Clock };
 
-/** Polled, because `fs.watch` misses swapped symbolic links, as in Kubernetes, and changes on network volumes. */
+/**
+ * How often the files are polled. `fs.watch` would miss swapped symbolic links, as in Kubernetes, and changes on
+ * network volumes.
+ */
 const POLL_MS = 1000;
 
 /** A renewal replaces one file after the other, so a few failed polls are normal. */
@@ -67,7 +70,7 @@ export class TlsReloader {
   }
 }
 
-/** Skips pipes, which can be read only once. */
+/** Reads the PEM files. Skips pipes, which can be read only once. */
 async function readFiles(files: TlsFiles): Promise<Contents> {
   const contents: Contents = {};
   for (const name of ['ca', 'cert', 'key'] as const) {

@@ -4,7 +4,11 @@ import type { ReplicatedLogStatus } from '../../log/replicated-log.js';
 import { firstPods, hasMoved, isInitialMember, shouldVote, ordinalOf, type PodSet } from './set.js';
 import { clusterOf, type InitialVolumes, type Volume } from './volume.js';
 
-/* The decisions of a StatefulSet pod, as pure functions of its view. Design decision 26 gives the reasons. */
+/*
+ * The decisions of a StatefulSet pod, as pure functions of its view. Design decision 26 gives the reasons.
+ * `set.founders` is the number of initial members. A volume's `founding` lists the volume ids with which its cluster
+ * was bootstrapped, and is `null` while the volume is blank.
+ */
 
 /** The status that another pod last reported. */
 export interface PeerPod {
@@ -104,8 +108,8 @@ function stepOfMember(set: PodSet, { id, voter, flow, lag, silentMs }: Follower)
 }
 
 /**
- * The step that stores the new address of one pod. There is none while a member is not a pod, because only the old
- * addresses keep a clone from dialing that member.
+ * The step that stores the new address of one pod. Returns `null` while any member is not a pod: the old addresses are
+ * the only sign that the volumes may be clones, which must not dial that member.
  */
 export function nextMove(
   set: PodSet,

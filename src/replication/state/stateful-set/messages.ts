@@ -15,7 +15,7 @@ export interface Hello {
 /** Lets a pod with an empty volume join as a new member. The leader sends it once no member has that pod's name. */
 export interface Welcome {
   readonly type: 'welcome';
-  /** The volume metadata that the pod should store. */
+  /** The volume metadata that the pod should store. Its `founding` field, which identifies the cluster, must be set. */
   readonly volume: Volume;
 }
 

@@ -39,11 +39,16 @@ export interface PodOptions extends ReportOptions {
   readonly electionTimeoutMs: number;
 }
 
-/** These durations are in election timeouts. */
+/** The interval between hellos (the pods' heartbeats), in election timeouts. */
 const HELLO_EVERY = 0.25;
+/** How long a pod counts as up after its last hello, in election timeouts. */
 const UP_FOR = 2;
-/** Gives a pod with data time to redial the initial members, before they bootstrap a new cluster. */
+/**
+ * The delay before a new cluster is bootstrapped, in election timeouts. It gives a pod with data time to redial the
+ * initial members.
+ */
 const BOOTSTRAP_AFTER = 2;
+/** The timeout of one membership change, in election timeouts. */
 const STEP_TIMEOUT = 3;
 
 /**
@@ -73,7 +78,11 @@ export async function openPod<Node extends { close(): Promise<void> }>(
   }
 }
 
-/** Exchanges hellos with the other pods, and carries out the decisions from `decisions.ts`. */
+/**
+ * Exchanges hellos with the other pods, and carries out the decisions from `decisions.ts`. It is the node's membership
+ * manager (`steward`). A volume's `founding` identifies its cluster, and is `null` while the volume is blank. A welcome
+ * is the leader's permission for a blank volume to join.
+ */
 class Pod implements MembershipManager {
   readonly #options: PodOptions;
   readonly #node: PodNode;
@@ -256,7 +265,8 @@ class Pod implements MembershipManager {
       return;
     }
     if (step.type !== 'welcome' || !this.#leadsIn(term)) return;
-    // The repair is not a failure for `onError`, and a program that has `onError` expects no process warning.
+    // Warn that the pod lost its log. This is not a failure, so `onError` is not called. A program with `onError` but
+    // no `log` gets nothing, since it expects no process warnings.
     if (wasMember && (log !== undefined || onError === undefined))
       warn(this.#options, 'journal-lost', `${step.id} came back without its log, and joins as a new member`);
     const welcome: Welcome = { type: 'welcome', volume: { id: step.volume, founding: this.#volume.founding } };

@@ -1,3 +1,7 @@
+/**
+ * Explains why a pod of a StatefulSet is not working. The founders are the cluster's initial members. A volume's
+ * `founding` identifies its cluster, and is `null` while the volume is blank.
+ */
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { PeerStatus } from '../../../base/core/transport.js';
 import { seePage } from '../../log/log-errors.js';

@@ -41,7 +41,8 @@ export function hasMoved(set: PodSet, { id, address }: Member): boolean {
 }
 
 /**
- * Pods are reached in their own domain. Other members of a moved log are not dialed: they may belong to the original.
+ * Rewrites the stored addresses after the volumes were moved or cloned. Pods get their addresses in this set's domain.
+ * Other members get no address, since they may belong to the original cluster.
  */
 export function withinDomain(set: PodSet, stored: readonly Member[]): readonly Member[] {
   if (!stored.some((member) => hasMoved(set, member))) return stored;

@@ -3,15 +3,18 @@ import type { LeaderLogNode } from '../../consensus/leader-log/node/node.js';
 import type { PodStep } from './decisions.js';
 import { addressOf, type PodSet } from './set.js';
 
-/** The node methods that a pod uses. Raft and Zab nodes have them. */
+/**
+ * The node methods that a pod uses. Raft and Zab nodes have them. `found` bootstraps a cluster, and `steward` holds the
+ * node's membership manager.
+ */
 export type PodNode = Pick<
   LeaderLogNode<unknown, string, never>,
   'status' | 'changeMembers' | 'read' | 'found' | 'steward'
 >;
 
 /**
- * Makes the membership change for a step. After a `welcome` step, no decision depends on the votes of the pod's
- * previous volume.
+ * Makes the membership change for a step. A `welcome` step prepares for a pod with a blank volume: it removes any
+ * member with that name, so that no decision depends on the votes of the pod's previous volume.
  */
 export async function applyMembershipStep(
   step: PodStep,

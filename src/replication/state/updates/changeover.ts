@@ -6,7 +6,10 @@ import type { StateContents } from '../contents.js';
 import { encodeSnapshot } from '../snapshot.js';
 import type { Chain } from './update.js';
 
-/** A member's follow-up work after its log has switched from calls to updates, or back. */
+/**
+ * A member's follow-up work after its log has switched from calls (every member runs each command) to updates (the
+ * primary replicates the changes), or back.
+ */
 export interface Changeover {
   /**
    * Whether a snapshot must cover the entries before the switch. On a restart, a later release would rerun the calls,
@@ -28,6 +31,7 @@ export function beginChangeover({ store, chain }: StateContents, index: number, 
   return { needsSnapshot: hasRunCalls, work: recordOrigin(chain!, index, blocks) };
 }
 
+/** Computes the checksum one block at a time, and stores it with the index of the switch in `chain.origin`. */
 function* recordOrigin(chain: Chain, index: number, blocks: Iterable<Uint8Array>): Generator<void> {
   let checksum = 0;
   for (const block of blocks) {

@@ -32,21 +32,25 @@ export interface DispatcherOptions {
 
 /** The requests that members send each other. */
 export type MemberRequest =
-  /** The leader asks its deputy to run session commands. An empty list only renews the deputy's role as primary. */
+  /**
+   * The leader asks its deputy, a follower that acts as the primary in its place, to run session commands. An empty
+   * list only renews the deputy's role.
+   */
   | { readonly $run: readonly Uint8Array[] }
   /** The deputy asks the leader to propose an entry. */
   | { readonly $propose: Uint8Array }
   /** A member failed to commit an update whose commands took `$slow` milliseconds. */
   | { readonly $slow: number; readonly run?: SlowRun | null };
 
-/** How often the primary is chosen, and how long a deputy keeps its role without a renewal, in milliseconds. */
+/** How often the leader re-evaluates which member should be the primary, in milliseconds. */
 const CHECK_EVERY_MS = 500;
+/** How long a deputy keeps its role without a renewal, in milliseconds. */
 const DEPUTY_LEASE_MS = 3 * CHECK_EVERY_MS;
 
 /** How long the leader waits for its deputy to answer. */
 const ANSWER_TIMEOUT_MS = 5000;
 
-/** A lost update is reported if it took this long. */
+/** An update that failed to commit is reported if its commands ran for at least this long. */
 const REPORT_THRESHOLD_MS = 1000;
 
 /** How many times a member tries to notify a peer of a slow command, which may have broken its connections. */

@@ -184,7 +184,7 @@ export class Epoch {
     return result;
   }
 
-  /** Counts as a command that changed nothing. */
+  /** Returns an error result, and records it as a command that changed nothing. */
   #refuse(error: Refusal): CallResult {
     return this.contents.store.changes.during(() => ({ error }));
   }

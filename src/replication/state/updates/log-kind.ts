@@ -4,7 +4,11 @@ import type { CollectionMachine } from '../machine.js';
 import type { Peers } from '../peers.js';
 import { UPDATES } from '../programs.js';
 
-/** Decides when the log switches between calls and updates, and finds members whose data had diverged by the switch. */
+/**
+ * Decides when the log switches between calls (every member runs each command) and updates (the primary replicates the
+ * changes; `chain` is then set). Also finds members whose data had diverged before that changeover, by comparing each
+ * member's `origin`: the index of the changeover, and a checksum of its data there.
+ */
 export class LogKind {
   /** Whether this member asks for a log of calls. */
   readonly wantsCalls: boolean;

@@ -2,9 +2,9 @@ import type { Refusal } from '../call-result.js';
 
 /** One run of a command that blocked its member. */
 export interface SlowRun {
-  /** Unique in the cluster. */
+  /** The id of this run, unique in the cluster. */
   readonly id: string;
-  /** The same for all runs of one call. */
+  /** The id of the call, which is the same for all its runs. */
   readonly call: string;
   readonly ms: number;
 }
@@ -15,8 +15,8 @@ export const SLOW_MS = 100;
 export const SLOW_REMEDY = 'split the work into several commands, or raise electionTimeoutMs and silenceTimeoutMs';
 
 /**
- * A call is abandoned when two or more lost runs took this long together, in milliseconds. That leaves time to try a
- * deputy.
+ * A call is abandoned once two or more of its runs failed to commit, and took this long together, in milliseconds. That
+ * leaves time to try running it on a follower.
  */
 const MAX_LOST_MS = 20_000;
 

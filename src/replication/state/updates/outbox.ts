@@ -27,8 +27,8 @@ export interface OutboxOptions {
   /** Called when a part is committed, which frees capacity. */
   readonly drained: () => void;
   /**
-   * Called when the part with this sequence number may not have taken effect. If that part did not take effect, no
-   * later part takes effect.
+   * Called when proposing the part with this sequence number fails. The part may still be applied. Parts are applied
+   * strictly in order, so all later parts are lost if this part is lost.
    */
   readonly failed: (reason: unknown, sequence: number) => void;
 }

@@ -43,8 +43,9 @@ interface Request {
   readonly reject: (reason: unknown) => void;
 }
 
-/** The size limit of the command queue. Each command counts with a fixed overhead. */
+/** The size limit of the command queue. */
 const MAX_QUEUED_BYTES = 64 * 1024 ** 2;
+/** The bytes that each queued command counts in addition to its length. */
 const COMMAND_OVERHEAD_BYTES = 256;
 
 /** An update accepts no more requests once it has this size, so that the event loop is not blocked. */

@@ -19,7 +19,11 @@ export const NOT_APPLIED: Answer = { type: 'refused', code: 'overloaded' };
 /** The queue that buffers the parts of an incomplete update, so that snapshots include them. */
 const PARTS_QUEUE = '$parts';
 
-/** Applies a log of updates. No user function runs here, so every release reaches the same state. */
+/**
+ * Applies a log of updates, which hold the changes that a primary computed. No user function runs here, so every
+ * release reaches the same state. `chain` tracks the current primary's epoch and its last applied part, and
+ * `speculation` holds this member's own uncommitted updates.
+ */
 export class UpdateLog {
   readonly #parts: MachineParts;
 

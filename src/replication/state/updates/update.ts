@@ -42,10 +42,10 @@ export interface Update {
 }
 
 /*
- * The entry type, in the first byte, where a call has its stamp format. A primary starts its epoch with a lone BEGIN.
- * It then sends updates, split into parts that fit into a message: PART or LAST_PART, the epoch, a sequence number, and
- * bytes. A part takes effect only directly after its predecessor, so an update is always applied to the state on which
- * it was computed.
+ * The first byte of an entry is its type; 1 and 2 are used by a log of calls. A primary starts its epoch with a lone
+ * BEGIN. It then sends updates, split into parts that fit into a message: PART or LAST_PART, the epoch, a sequence
+ * number, and bytes. A part takes effect only directly after its predecessor, so an update is always applied to the
+ * state on which it was computed.
  *
  * An update holds its format, number, time, version, `isLast` flag and commands, and the name and kind of each changed
  * collection. The rest is results (0, command index, result) and changes (1-based collection index, key, value).
@@ -164,7 +164,7 @@ export class UpdateWriter {
 /** An error that is too large keeps its code and this much of its message. */
 const TRUNCATED_LENGTH = 200;
 
-/** Measures a result as sessions do. @throws QuorateError if they would not keep it */
+/** Checks that a result is small enough for a session to cache. @throws QuorateError if it is too large */
 function checkResultSize(result: CallResult, maxBytes: number): void {
   const { length } = messagePackCodec().encode(result);
   if (length <= maxBytes) return;

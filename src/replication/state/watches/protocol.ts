@@ -7,7 +7,7 @@ export interface WatchRequest {
   readonly $watch: Uint8Array;
   /** The digest of the last answer; `null` before the first answer. */
   readonly digest: string | null;
-  /** See `SentRounds`. */
+  /** How many probes the client had sent before this request. Used to detect lost requests. */
   readonly round?: number;
 }
 
@@ -24,7 +24,7 @@ export const READ = '$read';
 export type ReadAnswer = null | {
   /** How many watch requests from this client the member holds, by round. */
   readonly rounds: Readonly<Record<number, number>>;
-  /** See `ProgramFacts.wanted`. */
+  /** The data version that the member wants: `revertTo` if set, or else its program's version. */
   readonly wanted: number;
 };
 

@@ -1,3 +1,8 @@
+/**
+ * In these checks, `reign` is the term in which this server leads, or 0. `confirms` returns the index that a follower's
+ * reply acknowledges, `lacks` detects that a follower has lost acknowledged entries, and `contradicts` finds an index
+ * at which a leader's log conflicts with this log.
+ */
 import { equalBytes } from '../../../../base/core/bytes.js';
 import type { AckedPosition, DivergenceChecks } from '../../../log/divergence-detector.js';
 import { highestKnownCommit } from '../commit-marker.js';

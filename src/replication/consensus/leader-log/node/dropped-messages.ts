@@ -37,7 +37,7 @@ export class DroppedMessages {
 
   #flush(): void {
     for (const [peer, type] of this.#reports) {
-      // Update the size limit, since the message may have been too large.
+      // Report the peer's current message size limit to the machine, since the message may have been too large.
       this.#limits().tell(peer);
       this.#submit({ type, peer });
     }

@@ -46,6 +46,7 @@ interface Node {
 }
 
 interface Host {
+  /** `over` is the reason why the node closed, or `null` while it is open. */
   readonly driver: { readonly over: unknown };
   heartbeat(): Promise<void>;
 }

@@ -15,7 +15,10 @@ export interface StoppingLeader<Result> {
   readonly tuning: ResolvedLeaderLogOptions;
 }
 
-/** Transfers leadership, if there is a successor, and waits until this node's proposals have been applied. */
+/**
+ * Transfers leadership, if there is a successor, and waits until this node's proposals have been applied. Returns early
+ * if the node closes, which sets `driver.over`.
+ */
 export async function handOver<Result>(
   leader: StoppingLeader<Result>,
   commitsAlone: () => boolean,

@@ -40,7 +40,11 @@ export type HostOptions<Result> = LogHostOptions<
   Result
 >;
 
-/** The host's options that can be derived from the node's options and state. */
+/**
+ * Derives the host's options from the node's options and state. Most are callbacks through which the
+ * protocol-independent host inspects messages: `roundsOf` matches heartbeats with their replies, and `evidence` detects
+ * diverged logs. The node adds the omitted options, such as `standing` (its diagnostics).
+ */
 export function hostOptionsOf<Result>(
   options: ResolvedNodeOptions<Result>,
   state: LeaderLogState,

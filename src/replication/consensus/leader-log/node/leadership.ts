@@ -8,8 +8,8 @@ import type { LeaderLogCommand } from '../commands.js';
 import type { LeaderLogState } from '../state.js';
 
 /**
- * One turn of a node as the primary, returned by `lead`. The log gets a prefix of the updates sent in this turn, in
- * order, with no gap and no other command between them.
+ * A handle for one period ("turn") in which a node is the primary, returned by `lead`. The log gets a prefix of the
+ * updates sent in this turn, in order, with no gap and no other command between them.
  */
 export interface Leadership<Result = unknown> extends Disposable {
   /** The term in which the node leads. Later primaries have higher terms. */

@@ -178,12 +178,12 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
     return this.#host;
   }
 
-  /** The object that changes the members automatically, if any. @internal */
+  /** The membership manager, which changes the members automatically, if any. @internal */
   get steward(): MembershipManager | null {
     return this.#host.steward;
   }
 
-  /** @internal */
+  /** Sets the membership manager. @internal */
   set steward(steward: MembershipManager | null) {
     this.#host.steward = steward;
   }

@@ -34,7 +34,7 @@ export interface LeaderLogNodeOptions<Result = unknown, Machine = StateMachine<R
   readonly failback?: FailbackOptions;
 }
 
-/** The machine's options for the leader's flow control. */
+/** The names of the options for the leader's flow control, separated by spaces. */
 export const FLOW_KEYS = 'maxAppendBytes maxInflightAppends maxInflightBytes maxUncommittedBytes snapshotChunkBytes';
 
 /** The options of a node, validated and with all defaults filled in. */
