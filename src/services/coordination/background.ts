@@ -10,9 +10,14 @@ export interface StoreOptions extends ReportOptions {
   readonly random?: (() => number) | undefined;
 }
 
+/**
+ * The per-store settings that background work (sessions, watches and recipes such as locks) uses to retry and to report
+ * errors.
+ */
 interface BackgroundSettings extends StoreOptions {
   /** One reporter per event, shared so that a thousand locks do not print a thousand warnings. */
   readonly reporters: Map<string, Report<never>>;
+  /** Returns a signal that aborts when the route to the leader changes, which ends a retry backoff early. */
   news?: (() => AbortSignal) | undefined;
 }
 

@@ -13,7 +13,7 @@ export interface Entry {
   readonly bytes: Uint8Array;
 }
 
-/** Keeps a byte order mark: it belongs to the key or value. */
+/** A UTF-8 decoder that keeps a leading byte order mark, since the mark is part of the key or value. */
 export const decoder: Utf8Decoder = /* @__PURE__ */ createDecoder({ ignoreBOM: true });
 
 /**

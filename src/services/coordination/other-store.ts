@@ -18,7 +18,8 @@ const hasSibling = (name: string): string =>
 const PREFIX = "left(c.relname, -length('_head'))";
 
 /**
- * The SQL fragments that find each kind of store in the catalog. `usual` tests whether a store has the default name.
+ * The SQL fragments that find each kind of store in the catalog. `where` matches the store's main table, `place`
+ * describes its location for the warning, and `usual` tests whether it has the default name.
  */
 const KINDS = {
   connectPostgres: {
@@ -40,7 +41,7 @@ const KINDS = {
 
 /**
  * Runs `create`, and warns of a store of the other kind in the database: `connectPostgres` and `sqlStore` share no
- * data. Compatibility: it recognises a store by its tables. Add no further kind.
+ * data. Compatibility: it recognises a store by its tables. Do not extend this check to other kinds of store.
  *
  * @param create - creates the tables that are missing
  */

@@ -27,7 +27,7 @@ const MAX_HINTS = 100;
 
 /**
  * Wakes the watches of a polled engine when keys may have changed. It polls the revision once for all waiters. Hints
- * from the engine may be lost, and only reduce latency.
+ * (change notifications from the engine) may be lost, and only reduce latency.
  */
 export class RevisionPoller {
   readonly #options: RevisionPollerOptions;

@@ -26,7 +26,7 @@ export class RollbackDetector {
   expect(): (revision: bigint) => bigint {
     const seen = this.#highest;
     return (revision) => {
-      // Unless another response has already revealed the rollback.
+      // The second condition skips a rollback that another response has already reported.
       const rolledBack = revision < seen && seen <= this.#highest;
       if (rolledBack) {
         const lost = `${this.#server} went back from revision ${seen} to ${revision}`;

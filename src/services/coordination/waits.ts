@@ -80,7 +80,10 @@ function throwAsBusy(what: string, error: unknown): never {
   throw error;
 }
 
-/** Calls `retryTemporary` with the store's clock and backoff. */
+/**
+ * Retries a call after temporary errors, with the store's clock and backoff. The `news` signal ends a backoff early
+ * when the route to the leader changes.
+ */
 export function retryCall<Result>(
   store: CoordinationStore,
   signal: AbortSignal | undefined,

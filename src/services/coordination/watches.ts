@@ -130,7 +130,7 @@ async function* watchByPush(watch: Watch): Events {
     } finally {
       end();
     }
-    // All clients may have been disconnected at once.
+    // Back off with jitter, since all clients may have been disconnected at once.
     if (changes.isDisconnected) await backOffAfter(store, ++disconnects, signal);
   }
 }

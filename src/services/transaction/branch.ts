@@ -84,7 +84,8 @@ export interface JointWork {
 export const jointWorks = new WeakMap<object, JointWork>();
 
 /**
- * How the library ends a branch. One kind cannot confirm or cancel the work of another. It is stored with each step.
+ * The kind of a built-in branch, which is stored with each step because one kind cannot confirm or cancel the work of
+ * another. A `held` branch keeps its database transaction open until the decision.
  */
 export type BranchKind = 'inDatabase' | 'XA' | 'AT' | 'held';
 

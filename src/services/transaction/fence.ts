@@ -36,7 +36,10 @@ export interface FenceAnswer<Result> {
   readonly result: Result | undefined;
 }
 
-/** Longer results are not predicted; they are always written after the work. */
+/**
+ * A fence row is inserted with the previous operation's result as a guess, which often saves an update. Results longer
+ * than this are not used as a guess.
+ */
 const MAX_PREDICTED_LENGTH = 100;
 
 /** Options of a {@link BranchFence}. */

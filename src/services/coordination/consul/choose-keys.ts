@@ -6,7 +6,7 @@ import { isLiteral, Keys } from './keys.js';
 
 /**
  * Chooses how to store the prefix. By default it is encoded, like keys. But operators write ACL policies for the
- * literal prefix, so that form is used if the token has more permissions on it.
+ * literal prefix, so the literal form is used if the ACL token has more permissions on that form.
  */
 export async function chooseKeys(client: ConsulClient, prefix: string, report: Report): Promise<Keys> {
   const [encoded, literal] = [new Keys(prefix, true), new Keys(prefix, false)];
@@ -22,6 +22,7 @@ export async function chooseKeys(client: ConsulClient, prefix: string, report: R
 
 const [NONE, READ, WRITE] = [0, 1, 2];
 
+/** Returns the token's permission on the keys (`NONE`, `READ` or `WRITE`), by trying a write and then a read. */
 async function probePermission(client: ConsulClient, keys: Keys): Promise<number> {
   // No key has the index 0, so this deletes nothing.
   const deletion = client.transact([{ KV: { Verb: 'delete-cas', Key: keys.encode('quorate'), Index: 0 } }]);

@@ -6,13 +6,14 @@ import { MAX_WAIT_MS } from './client.js';
 import { MAX_OPERATIONS, type Reader } from './reader.js';
 
 /**
- * How many blocking queries a store has at most: each holds one of the 200 connections that an agent allows from an
+ * The maximum number of blocking queries per store. Each holds one of the 200 connections that an agent allows per
  * address.
  */
 export const MAX_BLOCKING = 32;
 
-/** The delays before each round of polls, and before each request of a round, in milliseconds. */
+/** The delay before each round of polls, in milliseconds. */
 const ROUND_MS = 200;
+/** The delay before each request within a round, in milliseconds. */
 const REQUEST_MS = 50;
 
 /** A wait that is served by polling instead of a blocking query. */
@@ -23,8 +24,8 @@ interface PolledWait extends Deferred<void> {
 }
 
 /**
- * Waits for changes. The first waits get a blocking query each. Additional waits are polled in batches of 64 per
- * request.
+ * Waits for keys to change. Up to `MAX_BLOCKING` waits get a blocking query each. Additional waits are polled in
+ * batches of 64 per request.
  */
 export class Waits {
   readonly #reader: Reader;

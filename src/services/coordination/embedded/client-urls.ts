@@ -5,9 +5,13 @@ import type { Peers } from '../../../replication/state/peers.js';
 /** The request that asks a member for its {@link ClientUrls.own} URLs. */
 export const CLIENT_URLS = 'client-urls';
 
-/** Must be below the one-second timeout that clients such as Patroni use for the member list. */
+/**
+ * The timeout for asking a member. It must be below the one-second timeout that clients such as Patroni use for the
+ * member list.
+ */
 const REQUEST_TIMEOUT_MS = 500;
 
+/** The maximum number of URLs accepted from one member. */
 const MAX_URLS = 16;
 
 /** The value is `undefined` for an unreachable member that has never reported its URLs. */

@@ -40,7 +40,10 @@ export function openStoreClient(options: StoreClientOptions): StoreClient {
   return toStoreClient(openClient({ ...pickOptions(options, keys), group, state: storeState }), options);
 }
 
-/** Wraps a client of the replicated store state in a `StoreClient`. */
+/**
+ * Wraps a client of the replicated store state in a `StoreClient`. It forwards the client's payload limit (`roomBytes`)
+ * and its signal for leader changes (`news`). The `left` request asks for the remaining time of leases.
+ */
 export function toStoreClient(
   client: StateClient<typeof storeState>,
   options: Pick<ClientSettings, 'clock' | 'random'> & ReportOptions,

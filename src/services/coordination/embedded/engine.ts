@@ -13,7 +13,10 @@ import type { Change, KeyRow } from './read.js';
 import { ROW_FIELDS, rangeOf } from './rows.js';
 import type { storeState } from './state.js';
 
-/** Adapts the embedded store to the `StoreEngine` interface. */
+/**
+ * Adapts the embedded store to the `StoreEngine` interface. Listings are read in pages that fit `roomBytes`, the
+ * client's payload limit.
+ */
 export class EmbeddedEngine implements StoreEngine {
   readonly name = 'quorate';
   readonly caps: StoreCapabilities = { ...DEFAULT_CAPS, watch: 'push', maxKeyBytes: 4096 };
@@ -21,7 +24,7 @@ export class EmbeddedEngine implements StoreEngine {
   hasAnswered = false;
   readonly #access: StoreAccess;
   readonly #calls: Calls<typeof storeState>;
-  /** Cached because all locks of a session pass the same signal. */
+  /** The calls bound to each abort signal. They are cached because all locks of a session pass the same signal. */
   readonly #callsBySignal = new WeakMap<AbortSignal, Calls<typeof storeState>>();
 
   constructor(access: StoreAccess) {

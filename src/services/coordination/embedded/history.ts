@@ -34,16 +34,20 @@ export function history(): CollectionKind<History, HistoryReader> {
   return { kind: 'orderedMap', create: (log) => new RecentChanges(log) };
 }
 
+/**
+ * The undo log of the running command. Its `note` method records a previous value, so that a failed command can be
+ * rolled back.
+ */
 type ChangeLog = Parameters<CollectionKind['create']>[0];
 type Collection = ReturnType<CollectionKind['create']>;
 
 /**
- * Most revisions change one key. Such a revision is one object instead of three, so the garbage collector has less to
- * copy.
+ * The changes of one revision. Most revisions change one key, and are stored as one object instead of three, so that
+ * the garbage collector has less to copy.
  */
 class Revision {
   readonly number: number;
-  /** Computed once, because revisiting old rows would dominate the cost of a write. */
+  /** The revision's size. It is computed once, because revisiting old rows would dominate the cost of a write. */
   readonly bytes: number;
   /** The key, if only one changed (its previous row is in `#before`). Otherwise the list of changes. */
   readonly #changed: string | Changes;

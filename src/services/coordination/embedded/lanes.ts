@@ -18,7 +18,7 @@ export class WriteLane {
     this.#windowBytes = windowBytes;
   }
 
-  /** A write of any size may start as long as the window is not full. */
+  /** Whether another write, of any size, may start: the running writes total less than `windowBytes`. */
   get hasCapacity(): boolean {
     return this.#runningBytes < this.#windowBytes;
   }

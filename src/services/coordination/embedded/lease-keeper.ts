@@ -37,8 +37,8 @@ export class LeaseKeeper {
   /** Expired leases that have yet to be removed through the log. */
   readonly #due = new Set<string>();
   /**
-   * The epoch that authorizes this member to expire leases (`keeper` in the state), or `null` while it is not the
-   * leader.
+   * The lease epoch, which authorizes this member to expire leases, or `null` while it is not the leader. The `keep`
+   * command starts a new epoch, and the state stores the current epoch as `keeper`.
    */
   #epoch: number | null = null;
   /** The sequence number of the newest tracked lease. */
@@ -104,7 +104,7 @@ export class LeaseKeeper {
     if (this.#epoch === null) return;
     const { local } = this.#replica;
     const { keeper, lastLease } = local.head();
-    // A former leader's delayed command took the epoch.
+    // A former leader's delayed `keep` command replaced this member's epoch, so start a new epoch.
     if (keeper !== this.#epoch) return void (this.#takeover = this.#leaderChanged());
     while (lastLease > this.#lastLease) {
       const leases = local.leasesAfter(this.#lastLease);

@@ -7,7 +7,10 @@ import type { Calls } from '../../../replication/state/define.js';
 import type { ReplicaNode } from '../../../replication/state/replica.js';
 import type { storeState } from './state.js';
 
-/** The maintenance commands that a leader proposes. */
+/**
+ * The maintenance commands that a leader proposes: `keep` takes over lease expiry from earlier leaders, `expire`
+ * revokes expired leases, and `compact` discards old history.
+ */
 export type MaintenanceCalls = Pick<Calls<typeof storeState>, 'keep' | 'expire' | 'compact'>;
 
 /**

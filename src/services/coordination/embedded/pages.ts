@@ -8,7 +8,7 @@ import type { WatchAnswer } from './watch-hub.js';
 /** The maximum size of the rows in one page, unless it holds a single row. Encoding can double the size. */
 export const PAGE_BYTES = 1024 ** 2;
 
-/** Returns the page size for a client with the given payload limit. */
+/** Returns the page size for a client. `roomBytes` is the largest payload that the client can receive. */
 function pageBytes(roomBytes = Infinity): number {
   return Math.min(PAGE_BYTES, roomBytes / 2);
 }

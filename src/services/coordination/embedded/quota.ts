@@ -37,7 +37,10 @@ export function checkMaxBytes({ maxBytes = MAX_BYTES }: StoreLimits): number {
  */
 const MAX_GROWTH_FACTOR = 6;
 
-/** The in-flight bytes allowed per lane. This bounds how much can delay the smaller commands of other sessions. */
+/**
+ * The in-flight bytes allowed per lane (a queue for writes of similar size). This bounds how long large writes can
+ * delay the smaller commands of other sessions.
+ */
 const WINDOW_BYTES = 8 * 1024 ** 2;
 
 const EMPTY_STORE: RowReader = { get: () => null };
@@ -137,7 +140,7 @@ export class StoreQuota {
 
 type RowReader = Pick<StoreQuotaOptions['local'], 'get'>;
 
-/** All commands in the batch of a client have the same session. */
+/** Returns the session id of a command or batch. All commands in a client's batch have the same session. */
 function sessionOf(data: Uint8Array): number | undefined {
   const command = parseSessionCommand(commandsIn(data)[0] ?? data);
   return command !== null && 'session' in command ? command.session : undefined;

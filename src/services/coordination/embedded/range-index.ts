@@ -8,7 +8,7 @@ type Keyed = readonly [key: string, ...unknown[]];
  * prefixes.
  */
 export class RangeIndex<Range extends KeyRange> {
-  /** Ranges grouped by the common prefix of their keys. All other ranges are under `''`. */
+  /** Single-key and prefix ranges, grouped by the prefix that their keys share. All other ranges are under `''`. */
   readonly #groups = new Map<string, Set<Range>>();
   /** The number of groups for each prefix length. */
   readonly #lengths = new Map<number, number>();

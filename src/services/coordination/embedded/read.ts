@@ -37,7 +37,7 @@ export function rowsAt(state: ReadableStore, range: KeyRange, revision: number):
 }
 
 /**
- * Yields rows in key order, replacing changed rows with their `former` versions. `null` in `former` means that the key
+ * Yields rows in key order, replacing changed rows with their versions in `oldRows`, where `null` means that the key
  * did not exist.
  */
 function* rollBack(rows: Iterable<KeyRow>, former: ReadonlyMap<string, Row | null>): Generator<KeyRow> {
@@ -82,7 +82,7 @@ export function changesAfter(state: ReadableStore, revision: number, range: KeyR
 
 /**
  * Returns the previous row of each changed key, in the order of the changes. It covers the revisions after `after`, up
- * to `last`. Returns `null` if some of those revisions were compacted.
+ * to `lastRevision`. Returns `null` if some of those revisions were compacted.
  */
 export function rowsBefore(state: ReadableStore, after: number, last: number): (Row | null)[] | null {
   const rows: (Row | null)[] = [];

@@ -90,7 +90,7 @@ export async function openStoreReplicaOn<Node extends ReplicaNode>(
   return openStoreMember(options, (settings) => openReplicaOn({ ...replicaOptions, ...settings }, openNode));
 }
 
-/** A small store keeps less of its log in memory for members that are behind. @throws InvalidOptionError */
+/** Returns how much log to keep in memory for lagging members. A small store keeps less. @throws InvalidOptionError */
 export function logLimits(options: Pick<StoreReplicaOptions, 'maxBytes' | 'logMemoryBytes'>): {
   logMemoryBytes: number;
 } {
@@ -142,7 +142,10 @@ export async function openStoreMember<Node extends ReplicaNode>(
   });
 }
 
-/** Serves a store on the replica that `open` returns. */
+/**
+ * Serves a store on the replica that `open` returns. In the returned `access`, `news` signals leader changes, and
+ * `left` returns the remaining time of leases.
+ */
 export async function serveStore<Node extends ReplicaNode>(
   options: ServeOptions,
   open: (settings: StoreSettings) => Promise<StoreReplica<Node>>,

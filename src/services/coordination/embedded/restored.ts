@@ -3,7 +3,8 @@ import { compactOldest } from './write.js';
 
 /**
  * After a restore from backup, makes new revisions continue above `revision`. Existing keys keep their revisions.
- * Clears the history to force watches to resync, since they may have seen changes that the backup lacks.
+ * Clears the history to force watches to resync, since they may have seen changes that the backup lacks. The skipped
+ * revisions count as both written (`writes`) and compacted (`forgotten`).
  */
 export function skipToRevision(state: WritableStore, revision: number): void {
   while (state.history.size > 0) compactOldest(state);

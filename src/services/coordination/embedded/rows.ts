@@ -26,7 +26,10 @@ export interface Head {
   readonly compacted: number;
   /** The sequence number of the newest lease. */
   readonly lastLease: number;
-  /** The epoch of the leader that may expire leases: the log index of its `keep` command. */
+  /**
+   * The lease epoch, which identifies the leader that may expire leases. It is the log index of the `keep` command that
+   * the leader proposed on taking over.
+   */
   readonly keeper: number;
 }
 
@@ -54,7 +57,7 @@ export const collections = {
   leases: /* @__PURE__ */ orderedMap<number, Lease>(),
   /** Maps lease ids to sequence numbers. */
   leaseNumbers: /* @__PURE__ */ map<string, number>(),
-  /** The keys of each lease, as `LEASE KEY`. */
+  /** An index of the keys attached to each lease. Each entry is a lease id, a space and a key. */
   leased: /* @__PURE__ */ orderedMap<string, true>(),
 };
 

@@ -21,7 +21,10 @@ import { maintenanceCalls, type MaintenanceCalls } from './maintenance.js';
 import { WatchHub, type WatchAnswer, type WatchRequest } from './watch-hub.js';
 import { MAX_HISTORY_BYTES } from './write.js';
 
-/** The requests that clients send to the leader, other than commands and queries. */
+/**
+ * The requests that clients send to the leader, other than commands and queries. In a watch request, `skip` counts the
+ * changes that the client already has, and `roomBytes` is its payload limit.
+ */
 export type StoreRequest =
   | { readonly watch: WatchRequest; readonly skip?: number; readonly roomBytes?: number }
   /** Renews these leases. */
@@ -132,7 +135,7 @@ export class StoreService {
 
   /**
    * The state compacts its history automatically only above 64 MiB. In a small store, the leader proposes compaction
-   * sooner.
+   * sooner, up to the revision that the `excess` query returns.
    */
   #compact(): void {
     const { local } = this.#replica;

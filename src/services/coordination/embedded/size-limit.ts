@@ -24,7 +24,7 @@ export class SizeLimit {
   readonly #initialMaxBytes: number;
   readonly #warnOnce: WarnOnce;
   readonly #heapHeadroom: HeapHeadroom | undefined;
-  /** Never decreases, so that deleting keys frees capacity even before garbage collection. */
+  /** The current limit. It never decreases, so that deleting keys frees capacity even before garbage collection. */
   #maxBytes: number;
 
   /** @param heapHeadroom - absent for a fixed limit */
@@ -41,9 +41,9 @@ export class SizeLimit {
     if (this.#heapHeadroom === undefined) return this.#maxBytes;
     if (bytes > this.#initialMaxBytes)
       this.#warnOnce('large', 'store-full', () => describeLarge(this.#initialMaxBytes));
-    // The excess came from the journal or from another leader. Leave some space for locks.
+    // Data replayed from the journal or accepted by another leader can exceed the limit. Leave some space for locks.
     if (bytes > this.#maxBytes) this.#raiseTo(bytes + MIB);
-    // Small keys take several times their counted size.
+    // Use only a quarter of the free heap, because small keys occupy several times their counted size.
     if (bytes + growth > this.#maxBytes) this.#raiseTo(bytes + Math.floor(this.#heapHeadroom() / 4));
     return this.#maxBytes;
   }

@@ -111,7 +111,7 @@ export const storeState = defineState(
     /** The most recently written row under a prefix, among the rows older than `revision`. */
     previous: ({ rows }, prefix: string, revision: number): KeyRow | null => lastBefore(rows, prefix, revision),
     changesAfter: (state, revision: number, range?: KeyRange): Change[] | null => changesAfter(state, revision, range),
-    /** Older members lack this query, so members run it only locally. */
+    /** The rows that a range of revisions replaced. Older members lack this query, so it is only run locally. */
     rowsBefore: (state, after: number, last: number): (Row | null)[] | null => rowsBefore(state, after, last),
     /** The TTL of each lease, or 0 if it does not exist. */
     ttls: (state, ids: readonly string[]): number[] => ids.map((id) => ttlOf(state, id)),
@@ -129,7 +129,10 @@ export const storeState = defineState(
   },
 );
 
-/** Ten times as many as one leader can renew in time, so the practical limit is renewal throughput. */
+/**
+ * The maximum number of leases. It is ten times as many as one leader can renew in time, so the practical limit is
+ * renewal throughput.
+ */
 const MAX_LEASES = 1_000_000;
 const LEASE_BATCH_SIZE = 1000;
 

@@ -6,7 +6,9 @@ import { refusal, Write } from './write.js';
 export interface Comparison extends KeyRange {
   /** The field to compare. A missing key has 0 in all numeric fields and no lease, and fails every value comparison. */
   readonly what: 'value' | 'created' | 'modified' | 'version' | 'lease';
+  /** The comparison operator. */
   readonly is: '=' | '!=' | '<' | '>';
+  /** The value that the field is compared with. */
   readonly than: string | number;
 }
 

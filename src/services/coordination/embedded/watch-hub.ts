@@ -36,7 +36,8 @@ export const WATCH_MS = 30_000;
 const MAX_PENDING = 100_000;
 
 /**
- * A watch that is more revisions behind gets an empty progress response, so that the same history is not scanned again.
+ * A watch that is more than this many revisions behind gets an empty response with the current revision, so that the
+ * same history is not scanned again.
  */
 const PROGRESS_REVISIONS = 500;
 

@@ -4,11 +4,15 @@ import { FIRST_REVISION, headOf, rangeOf, type Row, type WritableStore } from '.
 /** The hard size limit of every store, regardless of `maxBytes`. Log replay depends on this value. */
 export const MAX_BYTES = 2 * 1024 ** 3;
 
-/** The limits of the history. A watch that falls further behind must resync. */
+/** The maximum number of revisions in the history. A watch that falls further behind must resync. */
 const MAX_REVISIONS = 10_000;
+/** The maximum size of the history, in bytes. */
 export const MAX_HISTORY_BYTES = 64 * 1024 ** 2;
 
-/** One revision: all changes of a command, which become visible together. */
+/**
+ * Writes one revision: all changes of a command, which become visible together. A row is the tuple
+ * `[value, created, modified, version, lease]`.
+ */
 export class Write {
   readonly revision: number;
   readonly #state: WritableStore;

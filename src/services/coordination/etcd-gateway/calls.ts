@@ -18,8 +18,9 @@ const MAX_TTL = 9_000_000_000;
 
 const MIB = 1024 ** 2;
 
-/** The limits on the queued bytes and the queueing time of a write lane. */
+/** The maximum number of bytes in a write lane, which is a queue for writes of similar size. */
 const MAX_LANE_BYTES = 512 * MIB;
+/** How long a write may wait in its lane, in milliseconds. */
 const LANE_TIMEOUT_MS = 30_000;
 
 /** Lets a call reserve server memory for a large response. */
@@ -49,12 +50,12 @@ export class EtcdCalls {
   readonly feed: WatchFeed;
   readonly #store: CoordinationStore;
   readonly #access: StoreAccess;
-  /** Cached, because creating it costs more than a call. */
+  /** The store's calls with linearizable reads. Cached, because creating this object costs more than a call. */
   readonly #linearizable: StoreCalls;
   readonly #local: StoreCalls;
   /**
-   * All callers share one session. The lane windows add up to less than the session's window, so small writes never
-   * queue in the session.
+   * Picks the lane for a write. All callers share one session, and the lanes together allow fewer in-flight bytes than
+   * the session does, so small writes never wait behind large ones there.
    */
   readonly #laneOf = lanesBySize(MIB, 3 * MIB);
 
@@ -123,7 +124,7 @@ export class EtcdCalls {
     const head = await this.#linearizable.head();
     if (revision === compactedOf(head) && revision > 0) throw new QuorateError('compacted', 'it is compacted already');
     checkReadable(head, revision);
-    // A watch may still start at `revision`.
+    // Compact only up to the previous revision, because etcd lets a watch start at `revision`.
     if (revision - 1 > FIRST_REVISION) await this.#linearizable.compact(revision - 1);
     return this.answer();
   }

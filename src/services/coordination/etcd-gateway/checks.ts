@@ -19,7 +19,7 @@ export function checkBytes(bytes: number): void {
   if (bytes > MAX_REQUEST_BYTES) throw new QuorateError('too-large', 'send less at once');
 }
 
-/** Checks the number of steps. A nested transaction gets the allowance that its enclosing transactions leave. */
+/** Checks the number of steps. The steps of enclosing transactions count against the limit of a nested transaction. */
 function checkLength({ compare, success, failure }: Transaction, allowed: number): void {
   const length = Math.max(compare.length, success.length, failure.length);
   if (length > allowed) throw malformed('too many operations in txn request');

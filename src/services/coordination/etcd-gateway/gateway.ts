@@ -76,6 +76,7 @@ export function jsonGateway(parts: GatewayParts, memory = new MessageMemory(part
   return (request) => route(request).catch(errorResponse);
 }
 
+/** Handles a POST request. `caller.room` is the call object, which reserves memory for the response and sends it. */
 async function answerPost(
   parts: GatewayParts,
   { answer }: Method,

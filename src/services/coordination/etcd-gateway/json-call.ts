@@ -12,7 +12,10 @@ const HEADERS = { 'content-type': 'application/json' };
 
 /** One request to the JSON gateway. It reserves gateway memory for a large request body or response. */
 export class JsonCall {
-  /** A `Request` does not expose its connection, so each call counts as its own. */
+  /**
+   * The connection that memory is accounted to. A `Request` does not expose its connection, so each call counts as a
+   * separate one.
+   */
   readonly connection = this;
   readonly #request: Request;
   readonly #memory: MessageMemory;
@@ -45,11 +48,12 @@ export class JsonCall {
     }
   }
 
-  /** See `Budget.reserve`. */
+  /** Reserves memory for a response. Returns a promise if the caller must wait for it. */
   roomFor(bytes: number): Promise<void> | undefined {
     return this.#memory.sending.reserve(this, bytes);
   }
 
+  /** Called when the client has stopped reading. Aborts the response to free its memory. */
   stalled(): void {
     this.#reset?.(buffersFull('a client of the etcd gateway stopped reading a large answer'));
   }

@@ -81,7 +81,7 @@ export function toJson(answer: object): Record<string, unknown> {
   return Object.fromEntries(fields.filter(([, value]) => !isEmpty(value)));
 }
 
-/** A multiple of 3, so that parts of base64 can be joined. */
+/** The chunk size for large values. It is a multiple of 3, so that the base64 of the chunks can be concatenated. */
 const PART_BYTES = 48 * 1024;
 
 /** Yields the serialized output of {@link toJson} in small chunks. */

@@ -12,6 +12,7 @@ export interface Caller {
   readonly mayNameOther?: boolean;
   /** Aborts a read. */
   readonly signal?: AbortSignal;
+  /** Reserves server memory for a large response. */
   readonly room?: ResponseQuota;
   /** Whether the caller lacks the token. */
   readonly isAnonymous?: boolean;

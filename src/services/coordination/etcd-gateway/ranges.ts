@@ -9,7 +9,9 @@ interface ReadContext {
   readonly calls: StoreCalls;
   /** Local reads on this member. `undefined` on a client, whose next read may go to a different member. */
   readonly localCalls: StoreCalls | undefined;
+  /** Waits for a separate event loop turn. */
   readonly turn: () => Promise<void>;
+  /** Reserves memory for a response. Returns a promise if the caller must wait for it. */
   readonly roomFor: (bytes: number) => Promise<void> | undefined;
 }
 
@@ -33,7 +35,10 @@ export async function readThrottled(
   return result;
 }
 
-/** Finds out whether a range is large by reading one small page. */
+/**
+ * Finds out whether a range is large by reading one small page. A page holds at most half of `roomBytes`, the payload
+ * limit.
+ */
 async function isLargeRange(calls: StoreCalls, request: RangeRequest): Promise<boolean> {
   const { rows, more } = await calls.range({ ...request, paged: true, roomBytes: 2 * SMALL_BYTES });
   return more && rows.length !== request.limit;

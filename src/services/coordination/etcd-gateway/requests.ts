@@ -72,6 +72,7 @@ function toOperation(fields: Fields, depth: number): Operation {
 
 const operators = { EQUAL: '=', GREATER: '>', LESS: '<', NOT_EQUAL: '!=' } as const;
 
+/** Parses a comparison: `what` is the field, `is` the operator, and `than` the operand. */
 function toComparison(fields: Fields): Comparison {
   const is = operators[fields.choice('result', ['EQUAL', 'GREATER', 'LESS', 'NOT_EQUAL'])];
   const range = toRange(fields);

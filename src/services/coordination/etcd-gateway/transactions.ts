@@ -60,6 +60,7 @@ export function checkReadable(head: Head, revision: number): void {
   if (revision < compactedOf(head)) throw new QuorateError('compacted', `revision ${revision} is compacted`);
 }
 
+/** Whether a comparison applies `<` or `>` to lease ids. `what` is the compared field, and `is` the operator. */
 function ordersLeases({ what, is }: Comparison): boolean {
   return what === 'lease' && (is === '<' || is === '>');
 }

@@ -24,7 +24,7 @@ interface Watch extends FeedListener {
    * revision.
    */
   after: number;
-  /** Whether the watch has had no event since the last progress notification. */
+  /** Whether the watch has had no event in the current progress interval. */
   isQuiet: boolean;
 }
 
@@ -185,7 +185,7 @@ export class WatchStream implements FeedReader {
   }
 
   #onEvents(watch: Watch, events: readonly WatchEvent[] | null, after: number, last: number): void {
-    // Data was lost.
+    // The store's revision went backwards, so it has lost data.
     if (last < after) return this.#cancelCompacted(watch, { revision: last, compacted: FIRST_REVISION });
     watch.after = Math.max(watch.after, after);
     if (events !== null && !this.#isFull) this.#queueEvents(watch, events, last);

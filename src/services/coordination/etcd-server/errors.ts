@@ -4,7 +4,7 @@ import { RequestError } from '../../../io/requests/request.js';
 import { refusalOf } from '../etcd-gateway/errors.js';
 import { STATUSES } from '../../../traffic/rpc/status.js';
 
-/** The gRPC status codes that the server itself sends. */
+/** The gRPC status code for a bad request. */
 export const INVALID_ARGUMENT = 3;
 const RESOURCE_EXHAUSTED = 8;
 const UNAVAILABLE = 14;

@@ -40,7 +40,7 @@ export class EtcdMember implements MemberHandlers {
     this.#id = etcdIdOf(store.transport.id);
   }
 
-  /** Cached for one event loop turn, because computing the status costs a tenth of a put. */
+  /** The node's status. It is cached for one event loop turn, because computing it costs a tenth as much as a put. */
   get #status(): ReplicatedLogStatus {
     if (this.#cachedStatus === undefined) soon(this.#store.clock, () => (this.#cachedStatus = undefined));
     return (this.#cachedStatus ??= this.#store.node.status());

@@ -34,7 +34,10 @@ export class ProtobufFields extends Fields {
   }
 }
 
-/** A `Buffer` copies long values several times as fast as the codec. */
+/**
+ * Prepares a binary string for the codec. A long string becomes a `Buffer`, which copies it several times faster than
+ * the codec would.
+ */
 export const toBytes = (text: string): Uint8Array | string => (text.length > 64 ? Buffer.from(text, 'latin1') : text);
 
 /**

@@ -6,8 +6,8 @@ import type { Fields } from '../etcd-gateway/fields.js';
 import { toEtcdError, noLeaderError } from './errors.js';
 
 /**
- * Streams end after this many consecutive checks find no leader. That outlasts an election, which should not force
- * clients to relist all their keys.
+ * Streams that require a leader end after `MAX_MISSES` consecutive checks, `LEADER_CHECK_MS` apart, find none. That
+ * outlasts an election, which should not force clients to relist all their keys.
  */
 const [LEADER_CHECK_MS, MAX_MISSES] = [500, 6];
 

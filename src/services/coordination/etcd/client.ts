@@ -27,6 +27,7 @@ export interface EtcdRequest<Answer, Result> {
 /** A streaming response whose first message has arrived. */
 export interface EtcdStream<Result> {
   readonly first: Result;
+  /** The messages after the first. */
   readonly others: AsyncIterable<Result>;
 }
 

@@ -50,7 +50,7 @@ export class EtcdEngine implements StoreEngine {
     });
     const id = String(granted[0]);
     const renew = (renewSignal: AbortSignal): Promise<boolean> => {
-      // Absent if the lease has expired.
+      // The response has no `TTL` if the lease has expired.
       const decode = ({ TTL }: { readonly TTL?: string }): boolean => Number(TTL) > 0;
       return client.read({ path: 'lease/keepalive', body: { ID: id }, signal: renewSignal, decode });
     };

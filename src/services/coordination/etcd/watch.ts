@@ -77,7 +77,7 @@ async function follow(
     for (let stream = first; ; stream = await reopen()) {
       const cancel = onDeadline(clock, STREAM_MS, stream.end);
       try {
-        // etcd was replaced, or has lost data and would wait for that revision.
+        // A different cluster id means that etcd was replaced. A lower revision means that it lost data.
         if (stream.first.cluster !== first.first.cluster || stream.first.revision < revision) return watch.gap();
         for await (const { changes, revision: upTo, isCanceled } of stream.others) {
           if (isCanceled) return watch.gap();

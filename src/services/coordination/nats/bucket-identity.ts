@@ -24,8 +24,8 @@ const NO_KEY = '=none';
  * sequences.
  *
  * The identity is the name of a marker consumer that never receives a message. The consumer lives as long as the
- * stream, and survives backups. The stream's own time of creation can change with a restart, and a key would make the
- * server remember each gap after it.
+ * stream, and survives backups. The stream's creation time is unsuitable, because it can change with a restart. So is a
+ * permanent key, because the server would have to track every deleted sequence number after it.
  */
 export class BucketIdentity {
   /** The bucket's id, or `undefined` if the user may not list or create consumers. */

@@ -19,7 +19,7 @@ export interface JetStream {
 export interface NatsLinkOptions {
   readonly clock: Clock;
   readonly report: Report;
-  /** The subject on which clients notify each other of their writes. */
+  /** The subject for hints: best-effort messages by which clients notify each other of their writes. */
   readonly hints: string;
   /** Called after a reconnect, since hints may have been missed. */
   readonly onReconnect?: () => void;
@@ -45,7 +45,7 @@ export class NatsLink {
   #successes = 0;
   /** When requests started failing for lack of a leader, or `null` if they are not. */
   #leaderlessSince: number | null = null;
-  /** Publishing and subscribing are both retried after a reconnect, since permissions may have changed. */
+  /** Whether publishing hints is permitted. It is reset after a reconnect, since permissions may have changed. */
   #mayPublish = true;
   #subscribed: 'no' | 'yes' | 'refused' = 'no';
 
@@ -78,7 +78,7 @@ export class NatsLink {
 
   #onError(error: Error): void {
     const { operation, subject } = error as { readonly operation?: string; readonly subject?: string };
-    // A permission error for a request, which rejects by itself.
+    // Ignore a permission error for a request, because the request's own promise rejects with it.
     if (subject !== undefined && subject !== this.#options.hints) return;
     if (operation === 'publish') this.#mayPublish = false;
     if (operation === 'subscription') this.#subscribed = 'refused';

@@ -17,6 +17,7 @@ import type { OpenSession } from './sessions.js';
 
 /** Options of {@link NatsEngine}. */
 export interface NatsEngineOptions extends ServerSettings {
+  /** The connection to NATS. */
   readonly link: NatsLink;
   /** Creates an empty set of message headers. */
   readonly headers: () => MsgHdrs;

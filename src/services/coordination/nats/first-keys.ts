@@ -12,7 +12,10 @@ export interface FirstKeys {
   readonly last: number;
 }
 
-/** The cache limits: keys per prefix, and prefixes. Shorter listings are not cached. */
+/**
+ * At most `MAX_KEYS` keys are cached for each of `MAX_PREFIXES` prefixes. A complete listing of up to `MAX_KEYS` keys
+ * is not cached.
+ */
 const [MAX_KEYS, MAX_PREFIXES] = [1000, 64];
 
 /** How many new messages are read one by one before falling back to a full listing. */

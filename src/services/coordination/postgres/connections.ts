@@ -5,8 +5,9 @@ import type { Pool } from './statements.js';
 /** Options of {@link createPool}. */
 export interface PoolOptions extends PostgresClientOptions {
   readonly maxConnections: number;
-  /** The `NOTIFY` channel for change hints. */
+  /** The `NOTIFY` channel for hints: best-effort notifications that a key has changed. */
   readonly channel: string;
+  /** Receives each hint. */
   readonly hint: (message: string) => void;
 }
 

@@ -10,7 +10,11 @@ import type { PostgresRow, PostgresSettings, PostgresValue, StatementKind } from
 import { Tables } from './tables.js';
 import { Writes } from './writes.js';
 
-/** A store in tables of PostgreSQL: see `schema.ts`. */
+/**
+ * A store in PostgreSQL tables. It calls the SQL functions in `schema.ts`, where `look` reads the revision and `lock`
+ * also ends a session. In the result of a write, `refusal` names a failed condition, and `place` is the revision of an
+ * enqueued key.
+ */
 export class PostgresEngine implements StoreEngine {
   readonly name = 'PostgreSQL';
   readonly caps: StoreCapabilities = { ...DEFAULT_CAPS };

@@ -110,6 +110,10 @@ function sessionFunctions(schema: string): string {
   END $$;`;
 }
 
+/**
+ * Creates the write functions. `refusal` returns the error code of a failed write condition, or NULL if all conditions
+ * hold.
+ */
 function writeFunctions(schema: string): string {
   return `
   CREATE FUNCTION "${schema}".refusal(of_key text, if_revision bigint, guard_key text, guard_token bigint)
@@ -154,6 +158,9 @@ function writeFunctions(schema: string): string {
   END $$;`;
 }
 
+/**
+ * Creates the read functions. Each starts with `look`, which removes expired sessions and returns the current revision.
+ */
 function readFunctions(schema: string): string {
   return `
   -- The revision, once the sessions are ended whose time is over.

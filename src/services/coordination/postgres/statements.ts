@@ -40,7 +40,10 @@ export interface Pool {
   readonly query: PostgresQuery;
   /** Runs session renewals, which must not queue behind other statements. */
   readonly urgentQuery: PostgresQuery;
-  /** If present, used instead of `query` and `urgentQuery`. Provided by pools that check out connections. */
+  /**
+   * Like `query`, but computes the parameters only once it has a connection. If present, it replaces `query` and
+   * `urgentQuery`.
+   */
   readonly lateQuery?: LazyQuery;
   /** Starts listening for change hints, if the pool supports that. */
   listen(): void;

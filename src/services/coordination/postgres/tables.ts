@@ -40,8 +40,8 @@ const raiseToClockSql = (schema: string, lockTimeoutMs: number, condition: strin
     AND set_config('lock_timeout', '${lockTimeoutMs}', true) IS NOT NULL RETURNING 1)`;
 
 /**
- * Access to a store's tables. Statements are pinned to a known server incarnation: after a change, the server is
- * checked again before they run.
+ * Access to a store's tables. A statement runs only on the server incarnation that was last checked. After a restart, a
+ * failover or a recreation of the tables, the server is checked again first.
  */
 export class Tables {
   /** The id that the tables got when they were created or upgraded. */

@@ -7,12 +7,19 @@ import { forCall } from '../../../io/sql/pool-share.js';
 import type { PoolOptions } from './connections.js';
 import type { LazyQuery, Pool, PostgresQuery } from './statements.js';
 
-/** Wraps the application's query function as a pool. It delivers no hints, and `close` does nothing. */
+/**
+ * Wraps the application's query function as a pool. It delivers no hints (change notifications), and `close` does
+ * nothing.
+ */
 export function wrapUserQuery(query: PostgresQuery): Pool {
   return { query, urgentQuery: query, listen: () => {}, close: async () => {} };
 }
 
-/** Like {@link userPool}, for a `Database`. @throws InvalidOptionError */
+/**
+ * Wraps a `Database` as a pool. Its `lateQuery` computes parameters only once it has a connection.
+ *
+ * @throws InvalidOptionError
+ */
 export function databasePool(database: Database): Pool {
   const lateQuery = queryOf(database);
   return { ...wrapUserQuery(lateQuery), lateQuery };

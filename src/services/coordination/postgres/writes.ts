@@ -7,11 +7,9 @@ import { sendBatch, type BatchedCall } from '../sql/send-batch.js';
 import type { PostgresRow, PostgresSettings, PostgresValue } from './statements.js';
 import type { Tables } from './tables.js';
 
-/**
- * The limits on the writes per statement and on the total size of their values. Other processes wait while a statement
- * runs.
- */
+/** The maximum number of writes per statement. Other processes wait while a statement runs. */
 const MAX_WRITES = 100;
+/** The maximum total size of the values in one statement. */
 const MAX_WRITE_BYTES = 1024 ** 2;
 
 /** A put, or a delete if `value` is `null`. */
@@ -84,8 +82,8 @@ function singleWriteSql(schema: string, { key, value, conditions, queue }: Write
 }
 
 /**
- * Applies the writes of {@link encodeWrites} in order. The subquery reads `at`, so that equal writes never share a
- * cached result.
+ * Applies the writes of {@link encodeWrites} in order. The subquery reads `at` (the write's index in the batch), so
+ * that equal writes never share a cached result.
  */
 function batchSql(schema: string): string {
   return `SELECT done.at, done.refusal, done.revision AS place, before.key, before.value,

@@ -55,9 +55,10 @@ export function originOf({ engine, cluster }: Pick<Fenced, 'engine' | 'cluster'>
   return cluster === undefined ? { engine } : { engine, cluster };
 }
 
-/** The store and session that own a ticket. */
+/** The store and session that own a ticket, which is an entry in a lock's queue. */
 export interface TicketOwner {
   readonly store: CoordinationStore;
+  /** The session that the ticket's key is attached to. */
   readonly session: Session;
   /** Receives an error if the ticket is lost, or if its release keeps failing. */
   readonly report: Report;
@@ -187,7 +188,7 @@ export async function deleteTicket(
   };
   // `delete` gets no signal, which would keep it from being batched with other requests.
   const deletion = retryCall(store, signal, () => unlessAborted(store.delete(key, options), signal), mayRetry);
-  // The key belongs to another process, or ends with its session.
+  // Errors can be ignored: the key either belongs to another process, or is deleted when its session ends.
   await holdProcessUntil(store.clock, deletion).catch(() => {});
 }
 

@@ -165,14 +165,20 @@ export class IdBlocks {
     return { entry, skipped: revision < MIN_RESTORED_INDEX ? 0 : Number(revision - (entry?.revision ?? 0n)) };
   }
 
-  /** A counter that started low stays low, because its numbers may have to fit in 32 bits. */
+  /**
+   * Returns the first unreserved id. On an engine that may lose writes, it follows the clock. But a counter that
+   * started low stays low, because its ids may have to fit in 32 bits.
+   */
   #firstFree(stored: number | null): number {
     const followsClock =
       this.#mayLoseWrites && (stored === null || stored >= MIN_CLOCK_BASED) && this.#mayJump(stored, MIN_CLOCK_BASED);
     return Math.max(this.#first, stored ?? 0, followsClock ? Math.floor(1000 * this.#store.clock.wall()) : 0);
   }
 
-  /** An explicit `first` forbids jumping to numbers of this magnitude, unless the counter has jumped there before. */
+  /**
+   * Whether the counter may jump to ids of this magnitude. An explicit `first` forbids that, unless the counter has
+   * jumped there before.
+   */
   #mayJump(stored: number | null, size: number): boolean {
     return !this.#hasFirst || (this.#first < size && Math.max(stored ?? 0, this.#end) >= size);
   }

@@ -4,8 +4,9 @@ import { tryParseJson } from '../../../base/core/json.js';
 import type { LogOptions } from '../../../base/core/report.js';
 import { tryOrUndefined } from '../../../base/core/callback-results.js';
 
-/** The recipe that stores a value, for warnings. */
+/** The object that stores a value. It is named in warnings. */
 export interface JsonOwner extends LogOptions {
+  /** A description of the owner, for the warning text. */
   readonly what: string;
 }
 

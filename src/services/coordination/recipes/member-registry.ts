@@ -126,7 +126,10 @@ function prefixOf(service: string): string {
   return `service/${checkName(service)}/`;
 }
 
-/** Extracts the start time from a gpid string. Using `parseGpid` would pull all address parsing into bundles. */
+/**
+ * Extracts the start time from a member's global process id (its `run` field). Using `parseGpid` would pull all address
+ * parsing into bundles.
+ */
 function startTimeOf(run: string): bigint {
   return BigInt(/:(\d+):[^:]*$/.exec(run)?.[1] ?? 0);
 }
@@ -161,7 +164,10 @@ class MemberRegistration implements ServiceRegistration {
     );
   }
 
-  /** Never exceeds the metadata limit, since `true` is shorter than `false`. */
+  /**
+   * Marks the instance as draining. This cannot exceed the metadata limit, since `isDraining: true` is shorter than
+   * `false` in JSON.
+   */
   drain(options?: CallOptions): Promise<void> {
     return this.update({ isDraining: true }, options);
   }

@@ -9,7 +9,7 @@ import { readTicketRevision } from './queue-ticket.js';
 import type { TicketKind, Queue, Turn } from './queue.js';
 import { heldKeysOf } from './shared-session.js';
 
-/** The group of the readers of a `ReadWriteLock`. */
+/** The key prefix of the readers' tickets (queue entries) in a `ReadWriteLock`. */
 export const READERS = 'readers/';
 
 /** How long a call may wait behind its own process's read lock before a warning, in milliseconds. */
@@ -17,7 +17,7 @@ const OWN_READER_MS = 60_000;
 
 /** How a {@link QueueLock} uses its queue. */
 export interface QueueLockOptions extends TicketKind {
-  /** The group of tickets that conflict with this lock. @defaultValue `''`: all */
+  /** The key prefix of the tickets that conflict with this lock. @defaultValue `''`: all */
   readonly rivals?: string;
 }
 

@@ -22,7 +22,10 @@ export interface QueueTicketOptions extends TicketOwner {
   readonly abortsOnRelease: boolean;
   /** Whether to retry after the store temporarily rejects the request. A lost response is always retried. */
   readonly waits: boolean;
-  /** The calls of this process that wait behind this one. */
+  /**
+   * The local queue of this process's calls that wait behind this one. Its `note` method passes store errors on to
+   * them.
+   */
   readonly line: LocalLockQueue | undefined;
 }
 

@@ -49,6 +49,7 @@ export interface Holder extends Guard {
 
 /** A newly created ticket, with the context needed to wait for its turn. */
 export interface Turn {
+  /** The ticket: this call's entry in the queue. */
   readonly place: QueueTicket;
   /** The session that owns the ticket. */
   readonly session: Session;

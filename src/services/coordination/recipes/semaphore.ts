@@ -86,7 +86,7 @@ export class Semaphore {
     return ticket;
   }
 
-  /** Whether a ticket is among the first `#count` in the queue, and so holds a permit. */
+  /** Whether a ticket is among the first `#maxPermits` in the queue, and so holds a permit. */
   async #hasPermit({ place: ticket, signal }: Turn): Promise<boolean> {
     const { entries } = await this.#store.list(this.#permits.prefix, { signal });
     if (!entries.some(({ key }) => key === ticket.key)) throw new SessionLostError('the engine has ended it');

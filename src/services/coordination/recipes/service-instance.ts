@@ -29,7 +29,7 @@ export interface RegisteredInstance extends ServiceInstance {
   readonly isDraining: boolean;
 }
 
-/** The names that balancers accept. */
+/** Matches the addresses and zone names that balancers accept. */
 const NAME = /^[\x21-\x7e]{1,512}$/;
 
 /** Matches wildcard listen addresses, such as `0.0.0.0` and `::`. */

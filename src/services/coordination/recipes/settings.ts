@@ -182,8 +182,8 @@ export class Settings<Value> {
   }
 
   /**
-   * Readers call `check` too. So its result is stored only if it is plain data that a second call leaves unchanged, and
-   * otherwise its input.
+   * Chooses whether to store the input or the result of `check`. Readers run `check` again, so the result is preferred
+   * only if it is plain data that a second call leaves unchanged.
    */
   #toStore(input: string | undefined, checked: Value): Value {
     const output = tryOrUndefined(() => JSON.stringify(checked));

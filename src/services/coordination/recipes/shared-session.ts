@@ -22,7 +22,10 @@ const heldKeysBySession = new WeakMap<Session, Set<HeldKey>>();
 
 const nameCounters = new WeakMap<Session, number>();
 
-/** Returns a new name. It counts by session, not by process, so that a simulation repeats within one process. */
+/**
+ * Returns a unique name for a key. The counter is per session instead of per process, so that repeating a simulation in
+ * one process gives the same names.
+ */
 export function uniqueName(session: Session): string {
   const number = (nameCounters.get(session) ?? 0) + 1;
   nameCounters.set(session, number);

@@ -31,7 +31,10 @@ export interface RedisEngineOptions extends ServerSettings {
 /** A limit that includes all entries. */
 const NO_LIMIT = Number.MAX_SAFE_INTEGER;
 
-/** A store in Redis: see `script.ts`. */
+/**
+ * A store in Redis. Each call runs one operation of the Lua script in `script.ts`. A write replies with the error code
+ * of a failed condition, if any.
+ */
 export class RedisEngine implements StoreEngine {
   readonly name = 'Redis';
   readonly caps: StoreCapabilities = {

@@ -8,6 +8,9 @@ export const KEYS = ['revision', 'keys', 'entries', 'sessions', 'owned'] as cons
  * `entries` maps each key to its revision, session and value, separated by spaces. `keys` holds the keys in order,
  * `sessions` the expiry times, and `owned` the `SESSION KEY` pairs. Revisions follow the clock, so that they keep
  * rising even after writes are lost.
+ *
+ * `look` returns the current revision, `disown` detaches a key from its session, and `refusal` returns the error code
+ * of a failed write condition. `keep_keys` adds placeholder members, so that Redis never deletes the keys as empty.
  */
 export const SCRIPT = `
 local REVISION, SORTED, ENTRIES, SESSIONS, OWNED = unpack(KEYS)

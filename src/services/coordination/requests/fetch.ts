@@ -10,7 +10,10 @@ export type Fetch = (url: string, init: RequestInit) => Promise<Response>;
 /** Looks up the global `fetch` on each call, because programs and tests may replace it. */
 const platformFetch: Fetch = (url, init) => fetch(url, init);
 
-/** Whether CORS restricts the request headers. Compatibility: add no further test. */
+/**
+ * Whether this code runs in a browser, where CORS restricts the request headers. Compatibility: do not add further
+ * runtime detection.
+ */
 export function isInBrowser(): boolean {
   return 'origin' in globalThis;
 }

@@ -21,8 +21,9 @@ const MAX_READS = 32;
 /** How many sessions are opened or ended in one transaction. */
 const MAX_SESSIONS = 32;
 
-/** The limits on the writes per transaction and on the total size of their values. */
+/** The maximum number of writes per transaction. */
 const MAX_WRITES = 200;
+/** The maximum total size of the values in one transaction. */
 const MAX_WRITE_BYTES = 2 * 1024 ** 2;
 
 /** Options of {@link SqlStoreEngine}. */

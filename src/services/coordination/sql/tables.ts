@@ -38,7 +38,7 @@ export interface Search {
 
 /** Access to a store's tables over one connection. */
 export class StoreTables extends SqlSession<'head' | 'sessions' | 'entries'> {
-  /** Runs all searches on one snapshot. `isStale` means that an expired session's keys have not been deleted yet. */
+  /** Runs all queries on one snapshot. `isStale` means that an expired session's keys have not been deleted yet. */
   async list(searches: readonly Search[]): Promise<{ readonly listings: Listing[]; readonly isStale: boolean }> {
     const expired = sql`SELECT count(*) FROM ${this.table('sessions')} WHERE ends_at <= ${this.now}`;
     const found = searches.map(

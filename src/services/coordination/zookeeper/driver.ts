@@ -26,8 +26,9 @@ const HANDSHAKE_TIMEOUT_MS = 2000;
 /** A larger length prefix means that the server is not ZooKeeper: text protocols start with letters. */
 const MAX_ANSWER_BYTES = 0x1000_0000;
 
-/** States of a {@link ConnectionManager}. */
+/** The state of a {@link ConnectionManager} while it connects. */
 const CONNECTING = 1;
+/** The state of a {@link ConnectionManager} that has a session. */
 const CONNECTED = 2;
 
 const NO_SESSION =

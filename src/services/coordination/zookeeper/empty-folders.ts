@@ -3,9 +3,9 @@ import type { Stat } from './load.js';
 import type { Nodes } from './nodes.js';
 
 /*
- * A folder's version distinguishes a key from an earlier key with the same name, but it resets when the folder is
- * removed. A write that read before the removal could then mistake a new key for the one that it saw. So a folder is
- * removed only when that is harmless.
+ * A folder is the parent znode of keys. Its version distinguishes a key from an earlier key with the same name, but it
+ * resets when the folder is removed. A write that read before the removal could then mistake a new key for the one that
+ * it saw. So a folder is removed only when that is harmless.
  */
 
 /** Matches folders whose keys are never reused, or matter only by existing: lock queue tickets and task reminders. */
@@ -17,7 +17,7 @@ const DISPOSABLE = /^(?:(?:locks|read-write-locks|elections|semaphores)\/[^/]+|t
  */
 const UNUSED_MS = 3_600_000;
 
-/** The data of a folder that was found empty. The next key in it removes the mark. */
+/** The data that marks a folder as empty. Creating a key in the folder clears the mark. */
 const MARK = Buffer.from('empty');
 
 /** Whether a folder may be removed as soon as it is empty. */

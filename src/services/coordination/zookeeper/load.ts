@@ -19,8 +19,9 @@ export interface Stat {
   readonly mzxid: Buffer;
   /** When the data was last written, by the leader's clock. */
   readonly mtime: Buffer;
-  /** The zxid of the znode's creation. `pzxid` is that of the last change to its children. */
+  /** The zxid (transaction id) of the znode's creation. */
   readonly czxid: Buffer;
+  /** The zxid of the last change to the znode's children. */
   readonly pzxid: Buffer;
   readonly ctime: Buffer;
   readonly version: number;

@@ -17,7 +17,7 @@ const MAX_CACHED = 256;
 export class Predecessors {
   readonly #earlier = new Map<bigint, { readonly prefix: string; readonly keys: ReadonlySet<string> }>();
 
-  /** @param now - a node that was just written */
+  /** @param now - the stat of a znode that was just written, which carries the current revision */
   async find(reader: Reader, prefix: string, revision: bigint, now: Stat): Promise<Entry | null> {
     const cached = this.#earlier.get(revision);
     const only = cached !== undefined && prefix.startsWith(cached.prefix) ? cached.keys : undefined;

@@ -54,9 +54,9 @@ function imageOf(row: Row, side: Side): Image | null {
 }
 
 /**
- * The net effect of changes to one table: the rows removed and the rows left behind. An image that one change wrote and
- * another replaced cancels out. The result does not depend on the order of the changes, which is unreliable when a
- * trigger updates its own row.
+ * The net effect of changes to one table: the rows that they removed (`taken`) and the rows that they added (`left`).
+ * An image that one change wrote and another replaced cancels out. The result does not depend on the order of the
+ * changes, which is unreliable when a trigger updates its own row.
  */
 function netEffect(changes: readonly Change[]): { readonly taken: Image[]; readonly left: Image[] } {
   const counts = new Map<string, { count: number } & Partial<Record<Side, Image>>>();

@@ -81,8 +81,8 @@ export interface TouchedTable {
 }
 
 /**
- * The database-specific parts of AT. Each installed table has two helper tables: an undo table with row images, and a
- * lock table.
+ * The database-specific parts of AT (automatic transactions), which undoes committed changes from recorded row images.
+ * Each installed table has two helper tables: an undo table with row images, and a lock table.
  */
 export interface Dialect {
   readonly name: SqlDialect;

@@ -17,7 +17,10 @@ export interface InstallerOptions extends LogOptions {
   readonly strict: boolean;
 }
 
-/** Replaces the stamp in the trigger bodies while the stamp is computed from them. */
+/**
+ * A stamp is a hash in each trigger's body that shows whether the trigger is up to date. This placeholder stands in for
+ * it while the hash is computed.
+ */
 const STAMP_PLACEHOLDER = 'quorate-stamp';
 
 const OTHER_LOG = `its changes are recorded in another ${LOG} than that of this connection, and `;
@@ -105,7 +108,9 @@ export class Installer {
     warn(this.#options, 'inexact-undo', message);
   }
 
-  /** Collects a table and all installable tables that its changes cascade to, with their warnings. */
+  /**
+   * Collects a table and all installable tables that its changes cascade to (`family`), with their warnings (`doubts`).
+   */
   async #collectCascade(query: Query, name: TableName): Promise<{ family: TableName[]; doubts: string[] }> {
     const dialect = this.#dialect;
     const [cascadeTables, warnings]: [TableName[], string[]] = [[name], []];
@@ -127,7 +132,7 @@ export class Installer {
 
   /**
    * Lists the tables that must be reinstalled for all changes to an installed table to be recorded, and the warnings
-   * that reinstalling would not fix.
+   * (`doubts`) that reinstalling would not fix.
    */
   async review(query: Query, name: TableName): Promise<{ outdated: TableName[]; doubts: string[] }> {
     const dialect = this.#dialect;

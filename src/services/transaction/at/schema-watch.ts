@@ -66,8 +66,8 @@ export class SchemaWatch {
   }
 
   /**
-   * Checks that the tables a branch wrote to are up to date. Call it after the branch's work, in its transaction,
-   * within {@link withCurrentTables}.
+   * Checks that the tables a branch wrote to are up to date, and reports each table's warning (`doubt`). Call it after
+   * the branch's work, in its transaction, within {@link withCurrentTables}.
    */
   async check(query: Query, names: BranchNames): Promise<void> {
     for (const touchedTable of await this.#dialect.touchedTables(query, names)) {

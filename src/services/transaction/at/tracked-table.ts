@@ -17,7 +17,8 @@ export interface TableDescription {
 const MAX_COLUMN_LENGTH = 59;
 
 /**
- * Looks up the columns of a table.
+ * Looks up the columns of a table. The undo table stores images of each column: its value before (`old_`) and after
+ * (`new_`) a change. A `had_` column marks the changes that were recorded after the column was added.
  *
  * @throws InvalidOptionError when the table is missing, or its changes cannot be undone; it says what to do
  */

@@ -45,7 +45,7 @@ export class BackgroundRetries {
       }
     };
     const report = (error: unknown): void => onFailure(error as Error, ++attempts);
-    // Rejects only on close.
+    // The retry loop rejects only when the node closes, so the rejection is ignored.
     await retryForever({ ...BACK_OFF, clock: this.#clock, signal }, attempt, report).catch(() => {});
   }
 

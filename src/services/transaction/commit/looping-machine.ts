@@ -12,7 +12,7 @@ interface RoundState {
   readonly coordinated: object;
   /** The transactions in which this node is a participant. */
   readonly joined: object;
-  /** `-Infinity` until the machine has started. */
+  /** When the next retry round is due. `-Infinity` until the machine has started. */
   readonly timers: { round: number };
 }
 
@@ -62,6 +62,7 @@ interface CoordinatorRole extends Role<unknown, unknown, never, never> {
 interface ParticipantRole extends Role<unknown, unknown, never, never> {
   voted(transaction: string, vote: Vote): void;
   ended(transaction: string, heuristic: HeuristicOutcome | null): void;
+  /** Handles a transaction that the local resource already had prepared at startup. */
   found(transaction: string): void;
 }
 

@@ -62,7 +62,7 @@ export type WithoutOptionalFields<Value> = Value extends unknown
   ? Omit<Value, 'journal' | 'journals' | 'usedLog' | 'asks' | 'aborted'>
   : never;
 
-// Parsers of the fields that the messages and records of all protocols have.
+// Parses a transaction name. This parser and those below cover the fields that all protocols share.
 export const transaction: Parse<string> = (input) => (isTransactionName(input) ? input : undefined);
 export const participants: Parse<NodeId[]> = (input) => parseList(input, nodeId, MAX_PARTICIPANTS);
 export const decision = /* @__PURE__ */ oneOf<CommitDecision>('committed', 'aborted');

@@ -3,8 +3,8 @@ import { causesOf, type ExecutedStep } from './step.js';
 
 /**
  * Compatibility: detects two ways in which a saga function can differ from the version that wrote its history. A saga
- * that branches on `step.version` needs neither check, so add no cases. Each method returns the problem, if there is
- * one.
+ * that branches on `step.version` needs neither check, so do not add further checks. Each method returns the problem,
+ * if there is one.
  */
 export class CodeChangeDetector {
   readonly #ledger: Ledger;
@@ -17,7 +17,7 @@ export class CodeChangeDetector {
 
   /**
    * Detects reordered steps. Steps with the same name are identified by call order, which a code change can alter in
-   * parallel chains.
+   * parallel chains. A step's `cause` is the step whose outcome led to it, which the history stores as `after`.
    */
   movedStep({ name, label, cause }: ExecutedStep): string | undefined {
     const { history } = this.#ledger;

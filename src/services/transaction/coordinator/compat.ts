@@ -1,7 +1,8 @@
 /*
- * Compatibility: sagas in the options `sagas` and `transactions` resume at once, perhaps before the program has set up
- * what they use. While it may be starting, errors that point to this are retried. A real bug still aborts its saga,
- * only later. `Coordinator.work` needs none of this, so add no cases.
+ * Compatibility: sagas that are listed in the options `sagas` and `transactions` resume at once, perhaps before the
+ * program has initialized the variables that they use. So during startup, errors that suggest an uninitialized variable
+ * are retried. A real bug still aborts its saga, only later. `Coordinator.work` needs none of this, so do not extend
+ * it.
  */
 import { isQuorateError } from '../../../base/core/errors.js';
 import { causesOf } from '../../../base/core/reason.js';
@@ -15,7 +16,8 @@ const STARTING_MS = 300_000;
 const ROUNDING_MS = 5;
 
 /**
- * Records a call of `start` or `run`. A reloaded module cannot list its saga again, so its definition takes over here.
+ * Records a call of `start` or `run` for a saga that was listed in an option. The definition passed to that call
+ * replaces the listed one, because a hot-reloaded module cannot list its saga again.
  */
 export function recordSagaStart(registration: Registration | undefined, definition: AnySaga, now: number): void {
   if (registration?.listedAt === undefined) return;

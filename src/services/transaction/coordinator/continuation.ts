@@ -9,7 +9,10 @@ import type { AnySaga } from './saga.js';
 /** How many event keys from earlier runs are kept to detect redeliveries. */
 const MAX_RECEIVED = 1000;
 
-/** The data that `continueAsNew` passes to the next run. */
+/**
+ * The data that `continueAsNew` passes to the next run. A run is one execution of the saga function, with its own
+ * history.
+ */
 export interface Continuation {
   /** The encoded input of the next run. */
   readonly input: string;

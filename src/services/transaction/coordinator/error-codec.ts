@@ -32,8 +32,8 @@ export interface SerializedStepError extends Omit<StoredValue, 'value'> {
   /** Whether some fields were omitted or truncated. */
   readonly isPartial?: boolean;
   /**
-   * Overrides `isPartial`, which is then set only for older releases, because they read `bigints` and `dates` as
-   * strings.
+   * Marks an error as complete even though `isPartial` is set. In that case `isPartial` is meant only for older
+   * releases, which read bigints and dates as strings.
    */
   readonly isWhole?: boolean;
 }
@@ -54,10 +54,12 @@ const MAX_CLASSES = 1000;
 const SENSITIVE =
   /^(_.*|config|options|request|req)$|auth(?!or(?!i[sz]))|cookie|header|password|secret|token|api.?key/i;
 
-/** Exceptions to `SENSITIVE`: string or number fields that are only descriptive, such as `tokenType` and `_tag`. */
+/**
+ * Exceptions to `SENSITIVE_FIELD`: string or number fields that are only descriptive, such as `tokenType` and `_tag`.
+ */
 const DESCRIPTIVE = /^_(id|code|_typename)$|(^|_)(tag|type|kind|status|reason|scheme|method|count|at)$/;
 
-/** Exceptions to `SENSITIVE`: fields in which a number is a quantity, not a secret. */
+/** Exceptions to `SENSITIVE_FIELD`: fields in which a number is a quantity, not a secret. */
 const AMOUNT = /tokens|(^|_)(attempts|length|limit|left|remaining|in|ms|seconds)$/;
 
 const codecs = new WeakMap<AnySaga, StepErrorCodec>();
@@ -200,7 +202,10 @@ export class StepErrorCodec {
   }
 }
 
-/** Compatibility: a class without a key has only its name, which the next build may give to another class. */
+/**
+ * Whether a class name looks minified. Compatibility: a class without a key is identified only by its name, and the
+ * next build may give a minified name to another class.
+ */
 function isMinified(name: string): boolean {
   return name.length <= 3;
 }

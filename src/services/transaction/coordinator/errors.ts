@@ -35,7 +35,7 @@ export function needsAttention(message: string): QuorateError {
   return new QuorateError('needs-attention', message, { outcome: 'unknown' });
 }
 
-/** Error codes that stop once a rolling release has reached all members. */
+/** The codes of errors that no longer occur once a rolling release has reached all members. */
 const ROLLOUT_CODES: readonly string[] = [
   'unknown-function',
   'unknown-command',
@@ -43,7 +43,10 @@ const ROLLOUT_CODES: readonly string[] = [
   'version-differs',
 ];
 
-/** Error codes that stop once capacity is available. An embedded engine sends them as a `RequestError`. */
+/**
+ * The codes of errors that no longer occur once capacity is available. An embedded engine sends them as a
+ * `RequestError`.
+ */
 const CAPACITY_CODES: readonly string[] = ['queue-full', 'stream-full', 'too-many-sessions'];
 
 /**

@@ -1,4 +1,7 @@
-/** Why the saga function was stopped before it returned. */
+/**
+ * Why the saga function was stopped before it returned. `overdue`: the saga timed out. `lost`: this process lost its
+ * claim on the transaction. `stop`: the coordinator is closing.
+ */
 export type Interruption =
   /** A step must be retried, and either its backoff is too long to wait in memory or it needs attention. */
   | {
@@ -9,7 +12,7 @@ export type Interruption =
       readonly isFinal?: boolean;
     }
   | { readonly type: 'threw'; readonly error: unknown }
-  /** Only sleeps and events are left. */
+  /** The saga function is waiting only for sleeps and events. */
   | { readonly type: 'wait' }
   | { readonly type: 'overdue' | 'lost' | 'stop' };
 

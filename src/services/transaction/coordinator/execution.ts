@@ -35,7 +35,7 @@ import type { ExecutionEnd, Interruption } from './execution-end.js';
 /** How long a saga function may take to replay its recorded steps. */
 const REPLAY_MS = 5000;
 
-/** The default of `maxHoldMs`. */
+/** The default of `maxHoldMs`: how long a held branch keeps its database transaction open. */
 const HELD_BRANCH_MS = 60_000;
 
 const ignore = (): void => {};

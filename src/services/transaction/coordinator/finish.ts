@@ -33,7 +33,7 @@ export const MAX_CONCURRENT_CONFIRMS = 8;
 interface FinishPlan {
   readonly cancel: readonly ExecutedStep[];
   readonly confirm: readonly ExecutedStep[];
-  /** Steps that cannot be undone, and should not have happened. */
+  /** Steps that may have taken effect and should be undone, but have no compensation. */
   readonly stranded: readonly ExecutedStep[];
 }
 
@@ -64,7 +64,8 @@ export async function finishSteps(
       code: `the ${operation === 'cancel' ? 'compensation' : 'confirmation'} of the step ${label} of ${settings.saga}`,
       item: `the saga ${ledger.id}`,
     });
-    // No other process can end a held branch, so it gets one attempt even during a shutdown.
+    // A held branch is an open database transaction that no other process can end, so it gets one attempt even during a
+    // shutdown.
     for (let attempt = 1; !signal.aborted || (attempt === 1 && isHeld(step)); attempt++) {
       try {
         if (branch[operation] === undefined) await requireNoEffect(step, context);

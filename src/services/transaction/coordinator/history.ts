@@ -6,7 +6,9 @@ import type { StepDuty, Effect, StepProgress } from './step.js';
 
 /** Metadata stored in both a step's begin record and its outcome. */
 export interface StepMetadata {
-  /** The token of the claim. */
+  /**
+   * The token of the claim that wrote the record. Each time a coordinator claims a transaction, the token increases.
+   */
   readonly claim?: number;
   readonly duties?: readonly StepDuty[];
   readonly kind?: BranchKind | undefined;
@@ -95,8 +97,8 @@ export class History {
   /** How many claims in a row ended without progress and without a pause, for example because of a crash. */
   readonly lostClaims: number;
   /**
-   * Whether so many claims in a row made no progress that further ones store no {@link PauseRecord}. Each of those
-   * counts as one attempt without an answer.
+   * Whether so many consecutive claims made no progress that later claims no longer store a {@link PauseRecord}. Each
+   * such claim counts as one unanswered attempt.
    */
   readonly isStalled: boolean;
   readonly #token: number;

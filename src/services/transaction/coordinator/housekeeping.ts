@@ -11,7 +11,7 @@ const CLEAN_BATCH_SIZE = 1000;
 
 /** Deletes old transactions, and reports those that no process runs. */
 export class Housekeeping {
-  /** See `CoordinatorStatus.missing`. */
+  /** The names of overdue sagas for which this process has no definition. */
   missing: readonly string[] = [];
   readonly #settings: CoordinatorSettings;
   readonly #sagas: Registrations;

@@ -2,7 +2,7 @@
  * Changes to a transaction by a process that has not claimed it.
  *
  * A request that wakes a transaction first stores a record, and then checks whether the claim was released. The owner
- * does the same in the opposite order (`Ledger.releaseClaim`), so at least one of the two sees the other.
+ * does the same in the opposite order (`SagaLedger.releaseClaim`), so at least one of the two sees the other.
  */
 import { QuorateError } from '../../../base/core/errors.js';
 import { PAUSE, RETRY } from '../records.js';
@@ -19,7 +19,7 @@ import type { CoordinatorSettings } from './options.js';
 
 /**
  * Stores a transaction for another process to run, with a record that no step has begun. Without that record a worker
- * must assume a crash, and could not abort after a refused pivot.
+ * must assume a crash, and could not abort after the pivot (the step that cannot be undone) is refused.
  *
  * @returns the transaction that already has this id, if there is one
  */

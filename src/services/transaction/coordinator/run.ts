@@ -47,7 +47,7 @@ const GRACE_MS = 5000;
 
 /**
  * Advances a claimed transaction as far as possible: runs its function, records the decision, and then confirms or
- * undoes its steps.
+ * undoes its steps. A pivot is a step that cannot be undone.
  */
 export class Run {
   readonly #definition: AnySaga;

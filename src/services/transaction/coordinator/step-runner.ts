@@ -34,7 +34,9 @@ export interface StepRunnerHost {
   mayAttempt(): boolean;
   /** Whether the saga function has ended, so that its steps may have been compensated. */
   hasEnded(): boolean;
-  /** The longest backoff that must be waited out in this process because of held branches, or 0. */
+  /**
+   * The longest backoff that must be waited out in this process because steps hold open database transactions, or 0.
+   */
   holdMs(): number;
   /** Whether the saga function is waiting for exactly one step. */
   hasOneStep(): boolean;

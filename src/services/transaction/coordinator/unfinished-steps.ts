@@ -50,7 +50,8 @@ export function strandedSteps(
 
 /**
  * Describes the confirmations and compensations that steps of an earlier release still need, but that the current
- * function cannot perform.
+ * function cannot perform. A step's stored duties say whether it had a confirmation or a compensation, or was a pivot,
+ * which cannot be undone.
  */
 export function missingHandlerProblems({ steps, unseen, history }: StepsToFinish, isCommit: boolean): string[] {
   const problemsOf = (label: string, step?: ExecutedStep): string[] => {

@@ -16,7 +16,10 @@ export async function collectVotes(transaction: string, steps: readonly Executed
   await Promise.all(steps.flatMap((step) => voterOf(step)?.vote(transaction, step.label) ?? []));
 }
 
-/** Lets the held branches time out again, after a pivot that had no effect. */
+/**
+ * Withdraws the votes, so that the held branches can time out again. Called when the step that would have committed the
+ * saga (its pivot) had no effect.
+ */
 export function withdrawVotes(transaction: string, steps: readonly ExecutedStep[]): void {
   for (const step of steps) voterOf(step)?.withdraw(transaction, step.label);
 }

@@ -43,7 +43,8 @@ export interface WaitCall extends Wait {
   readonly step: ExecutedStep;
   readonly promise: StepPromise;
   /**
-   * Set when the outcome is delivered. `isOvertaken` means that the saga function had already moved on to later calls.
+   * Set when the outcome is delivered. `readers` counts how often the promise had been awaited by then. `isOvertaken`
+   * means that the saga function had already moved on to later calls.
    */
   given?: { readonly readers: number; readonly isOvertaken: boolean };
 }
@@ -55,7 +56,9 @@ interface OpenWait extends WaitCall {
 /** Whether a wait lost its race, so that no code will ever receive its outcome. */
 const isAbandoned = ({ promise, step }: WaitCall): boolean => promise.hasLost && !step.hasFollower;
 
-/** The sleeps and events that one run of a function waits for. All times are ages of the transaction. */
+/**
+ * The sleeps and events that one run of a function waits for. All times are measured from the transaction's creation.
+ */
 export class Waits {
   readonly #ledger: Ledger;
   readonly #settings: CoordinatorSettings;

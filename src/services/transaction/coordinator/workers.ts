@@ -15,7 +15,7 @@ export interface Registration {
   definition: AnySaga;
   /** When the saga was registered through an option rather than `work`, if it was. See `compat.ts`. */
   readonly listedAt?: number;
-  /** When this process first started a transaction of a listed saga. */
+  /** When this process first started a transaction of this saga. Tracked only if `listedAt` is set. */
   startedAt?: number;
 }
 
@@ -23,8 +23,8 @@ export interface Registration {
 export class Registrations {
   #all: readonly Registration[] = [];
   /**
-   * Has each saga under the stored names of all versions up to its own. Replaced at each change, so a request to the
-   * store can keep the map that it began with.
+   * Maps stored names to sagas. A saga appears once for each version up to its own. The map is replaced on each change,
+   * so an in-flight store request can keep using the old map.
    */
   byName: ReadonlyMap<string, Registration> = new Map();
 

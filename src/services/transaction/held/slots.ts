@@ -13,14 +13,15 @@ interface Pool {
 interface Request {
   readonly pool: Pool;
   readonly transaction: string;
+  /** Resolves when the slot is granted. */
   readonly turn: Deferred;
 }
 
 const instances = new WeakMap<Clock, HeldSlots>();
 
 /**
- * Enforces `maxOpen`. It covers all databases, because a transaction holds a slot in one while it waits for a slot in
- * another.
+ * Limits how many held branches (open database transactions) exist at once: each needs one of `maxOpen` slots. One
+ * instance covers all databases, because a transaction holds a slot in one while it waits for a slot in another.
  */
 export class HeldSlots {
   readonly #clock: Clock;

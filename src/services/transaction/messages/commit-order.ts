@@ -4,7 +4,10 @@ import type { Query } from '../../../io/sql/query.js';
 import { statement, type Statement } from '../../../io/sql/statement.js';
 import type { BranchFence, FencedOperation } from '../fence.js';
 
-/** The branch name under which the fence records all half messages. */
+/**
+ * The branch name under which the fence records all half messages. A half message is stored first, and sent only if its
+ * local transaction commits.
+ */
 const BRANCH = 'half message';
 
 /** The fence operation that identifies a half message's local transaction. */

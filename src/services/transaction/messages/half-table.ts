@@ -6,8 +6,9 @@ import { COLUMNS, MessageTable, toMessage, type NewMessage, type StoredMessage }
 const PAGE_SIZE = 500;
 
 /**
- * The half messages of a producer. Calls with the same id share a row, whose `reason` column holds a reference count
- * until a failed check overwrites it. After that, only the fence determines whether the row can be deleted.
+ * A producer's half messages, which are stored but not sent until their local transactions commit. Calls with the same
+ * id share a row, whose `reason` column holds a reference count until a failed check overwrites it. After that, only
+ * the fence determines whether the row can be deleted.
  */
 export class HalfTable extends MessageTable {
   /** Adds a message, or increments its reference count. @returns whether the message is new */

@@ -42,7 +42,7 @@ export interface FailingMessage {
   readonly body?: unknown;
 }
 
-/** 128 random bits. */
+/** Returns a random 128-bit id in hexadecimal. */
 export function randomId(): string {
   const words = Array.from({ length: 4 }, () => Math.floor(systemRandom() * 2 ** 32));
   return words.map((word) => word.toString(16).padStart(8, '0')).join('');

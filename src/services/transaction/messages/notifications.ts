@@ -255,7 +255,8 @@ async function headersOf(
     'webhook-sequence': String(sequence),
   };
   if (sign === undefined) return headers;
-  // Compatibility: a function such as `(content, secret = KEY) => …` keeps its default.
+  // Compatibility: a one-parameter function does not get the notice, so that `(content, secret = KEY) => …` keeps its
+  // default.
   const noticeArgument = sign.length === 1 ? undefined : notice;
   return { ...headers, 'webhook-signature': await sign(`${id}.${seconds}.${text}`, noticeArgument!) };
 }

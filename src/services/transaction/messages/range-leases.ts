@@ -114,7 +114,7 @@ export class RangeLeases {
       (lease, range) => lease.owner === this.#owner && !isAssigned(range) && !isBusy(range),
     );
     const toAcquire = ranges.filter((lease, range) => isAssigned(range) && !this.#isAlive(lease, now));
-    // Before the write, in case its response is lost.
+    // Stop using these ranges before the write, in case its response is lost.
     this.#held = this.#held.filter(({ range }) => !toRelease.includes(ranges[range]!));
     await this.#transfer(query, toRelease, '');
     await this.#transfer(query, toAcquire, this.#owner);

@@ -15,7 +15,7 @@ export class Receivers {
   readonly #timeoutMs: number;
   /** The number of calls in progress, by receiver. */
   readonly #calls = new Map<string, number>();
-  /** `deferred` counts the messages that were delayed since the last call. */
+  /** The slow receivers, each with its last call. `deferred` counts the messages that were delayed since that call. */
   readonly #slow = new Map<string, LastCall & { deferred: number }>();
 
   constructor(concurrency: number, timeoutMs: number) {
@@ -32,7 +32,7 @@ export class Receivers {
     const slow = this.#slow.get(receiver);
     if (slow === undefined) return 0;
     if (slow.hasTimedOut) return takeRetrySlot() ? 0 : this.#timeoutMs;
-    // One share stays free for receivers that have no call in progress.
+    // Divide the slots evenly among the busy receivers, and keep one share free for the others.
     const share = Math.max(Math.floor(this.#concurrency / (this.#calls.size + 1)), 1);
     if ((this.#calls.get(receiver) ?? 0) < share) return 0;
     // Spread the backlog at the receiver's pace. If it all came due at once, the slots would be idle in between.

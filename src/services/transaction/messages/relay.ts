@@ -258,7 +258,7 @@ export class Relay implements AsyncDisposable {
       void this.#takeTurn(group);
   }
 
-  /** Sends a group's messages. After `TURN_MS`, the group yields its slot to waiting groups and is requeued. */
+  /** Sends a group's messages. After `TIME_SLICE_MS`, the group yields its slot to waiting groups and is requeued. */
   async #takeTurn(group: MessageGroup): Promise<void> {
     const { key, messages, read } = group;
     const finished: Promise<void>[] = [];

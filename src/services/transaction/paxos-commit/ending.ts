@@ -1,3 +1,8 @@
+/**
+ * The last phase of Paxos Commit: announcing the decision, carrying it out, and forgetting the transaction. In a
+ * transaction's state, `owing` lists the nodes that have not acknowledged the decision, `informant` is the node that
+ * sent the decision, and `asked` means that a local caller is waiting for it.
+ */
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { CommitDecision, HeuristicOutcome } from '../commit/participant.js';
 import {

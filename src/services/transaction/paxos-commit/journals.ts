@@ -78,7 +78,8 @@ function isReplaced(pc: PaxosCommit, { roles }: Transaction, acceptor: NodeId, j
 /** Records and reports an acceptor whose reply comes from a different journal than the transaction lists. */
 export function checkJournal(pc: PaxosCommit, tx: Transaction, acceptor: NodeId, journal: number | undefined): void {
   const { name: transaction, replaced = [], attempt } = tx;
-  // Before any node takes over, there is no promise to forget. The list may just have been out of date.
+  // No other node can take over before `unrivalledUntil`, so the acceptor cannot have lost a promise yet. The
+  // transaction's list of journals may just have been out of date.
   if (pc.now < (attempt?.unrivalledUntil ?? -Infinity)) return;
   if (!isReplaced(pc, tx, acceptor, journal) || replaced.includes(acceptor)) return;
   tx.replaced = [...replaced, acceptor];

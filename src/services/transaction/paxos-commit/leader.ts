@@ -1,3 +1,8 @@
+/**
+ * The leader role of Paxos Commit. In a transaction's state, `asked` means that a local caller awaits the decision,
+ * `outbid` is the highest competing ballot, and `owing` lists the nodes that have not acknowledged the decision. No
+ * other node takes over before `unrivalledUntil`.
+ */
 import type { NodeId } from '../../../base/core/node-id.js';
 import { majoritySize } from '../../../base/quorum/majority.js';
 import { ballotAbove, compareBallots } from '../../../replication/paxos/ballot.js';

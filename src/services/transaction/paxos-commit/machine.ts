@@ -62,6 +62,7 @@ export class PaxosCommitMachine implements Machine<
   }
 }
 
+/** Updates `state.away`, the list of unreachable acceptors. */
 function onPeerChange(pc: PaxosCommit, id: NodeId, up: boolean): void {
   const { state } = pc;
   forgetJournal(pc, id, up);

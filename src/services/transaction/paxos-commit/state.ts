@@ -94,8 +94,8 @@ export interface PaxosCommitState {
 }
 
 /**
- * The name in messages and records that are only about journals. Version 0.2.0 would end a transaction of this name, so
- * it has a random part.
+ * The placeholder transaction name in messages and records that concern no open transaction. Version 0.2.0 would end a
+ * real transaction with this name, so it includes a random part.
  */
 export const NO_TRANSACTION = '(journal-9c41e7b05d3a)';
 

@@ -6,7 +6,10 @@ const RECHECK_MS = 3_600_000;
 /** Limits the concurrent reads of {@link wokenByReads}, which could delay a lease renewal. */
 const MAX_CONCURRENT_READS = 20;
 
-/** `suspend` for a store that lacks it. This is not atomic, so the wait is capped at `RECHECK_MS`. */
+/**
+ * Emulates `suspend`, which releases a transaction until a record named in `wakeOn` exists. The emulation is not
+ * atomic, so the wait is capped at `RECHECK_MS`.
+ */
 export async function suspendByUpdates(
   store: TransactionStore,
   id: string,
@@ -19,12 +22,15 @@ export async function suspendByUpdates(
   return true;
 }
 
-/** Calls `woken`, or its fallback. */
+/**
+ * Returns the ids of the transactions for which an awaited record exists. Uses the store's `woken` method if it has
+ * one.
+ */
 export function wokenIn(store: TransactionStore, waits: AwaitedRecords): Promise<readonly string[]> {
   return store.woken?.(waits) ?? wokenByReads(store, waits);
 }
 
-/** `woken` for a store that lacks it. */
+/** Emulates `woken` by reading each transaction. */
 export async function wokenByReads(store: TransactionStore, waits: AwaitedRecords): Promise<string[]> {
   const woken: string[] = [];
   const read = async ({ id, wakeOn }: AwaitedRecords[number]): Promise<void> => {
@@ -35,7 +41,7 @@ export async function wokenByReads(store: TransactionStore, waits: AwaitedRecord
   return woken;
 }
 
-/** `overdueNames` for a store that lacks it. */
+/** Emulates `overdueNames` with the store's counts. */
 export async function overdueNamesByCount(store: TransactionStore, overdueMs: number): Promise<string[]> {
   return (await store.count()).filter((count) => count.overdueMs > overdueMs).map(({ name }) => name);
 }

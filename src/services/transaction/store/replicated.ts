@@ -18,7 +18,10 @@ import { overdueNamesByCount, suspendByUpdates, wokenByReads } from './fallbacks
 type AllCalls = Calls<typeof transactionState>;
 type NewerCall = 'claimable' | 'cleanable' | 'listIds' | 'overdueNames' | 'page' | 'suspend';
 
-/** A program that wraps the calls may have only those of release 0.2.0. */
+/**
+ * The calls of the replicated state. Those added after release 0.2.0 are optional, because a program's own wrapper may
+ * lack them.
+ */
 type StateCalls = Omit<AllCalls, NewerCall> &
   Partial<Pick<AllCalls, NewerCall>> &
   Pick<TransactionStore, 'restart' | 'woken'>;

@@ -72,7 +72,10 @@ export class TransactionTable implements TransactionStore {
   readonly #steps: SqlTable;
   readonly #columns: string;
   readonly #writes: SharedWrites;
-  /** A separate batch for unforced writes, because PostgreSQL's synchronous commit applies to a whole transaction. */
+  /**
+   * A separate batch for unforced writes, which do not wait for the disk. PostgreSQL's synchronous commit applies to a
+   * whole transaction.
+   */
   readonly #unforcedWrites: SharedWrites;
   readonly #bulk: BulkWrites;
 
@@ -302,7 +305,7 @@ export class TransactionTable implements TransactionStore {
     const { dialect } = this.database;
     const { state, steps = [] } = change;
     const { add, values } = new Parameters();
-    // Locks the row.
+    // Even with nothing to set, the update must lock the row.
     const set = assignments(dialect, change, (_, read) => add(read(change))).join(', ') || 'token = token';
     const update = `UPDATE ${this.#table.name} SET ${set} WHERE id = ${add(id)} AND token = ${add(token)} AND ${transitionCondition(state)}`;
     if (dialect === 'postgres' && steps.length > 0 && steps.length <= MAX_BULK_STEPS) {
@@ -388,7 +391,10 @@ export class TransactionTable implements TransactionStore {
     });
   }
 
-  /** Spares an idle coordinator a transaction, which in SQLite would take the write lock. */
+  /**
+   * Checks with a plain read whether any row matches. An idle coordinator thus avoids a transaction, which in SQLite
+   * would take the write lock.
+   */
   async #hasAny(condition: string, values: readonly unknown[]): Promise<boolean> {
     return (
       (await this.#read(`SELECT 1 AS found FROM ${this.#table.name} WHERE ${condition} LIMIT 1`, values)).length > 0

@@ -24,7 +24,10 @@ const [PROBE_BACKOFF, RETRY_BACKOFF] = [
   { backoffMs: 20, maxBackoffMs: 250 },
 ];
 
-/** The maximum number of transactions with a rank. Bounded because other processes may end them without notice. */
+/**
+ * The maximum number of transactions whose rank (their count of prepared branches) is tracked. It is bounded because
+ * other processes may end them without notice.
+ */
 const MAX_COUNTED = 10_000;
 
 /** A branch's request for a connection. */
@@ -166,7 +169,7 @@ export class Admission {
       const second = database.connection(async () => {
         this.#size = Math.max(this.#size, this.#holding + held + 1);
       });
-      // The server is at its connection limit.
+      // An error only means that the server is at its connection limit, so it is ignored.
       await waitAtMost({ clock: database.clock, timeoutMs: PROBE_MS }, second).catch(() => {});
       held = 0;
     });

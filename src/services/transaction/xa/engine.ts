@@ -29,6 +29,8 @@ export interface PreparedBranch extends BranchId {
 /** The database-specific statements for prepared transactions. */
 export interface XaEngine {
   /**
+   * Returns the functions that begin, prepare and roll back a branch's transaction.
+   *
    * @param lockTimeoutMs - how long its statements wait for locks
    * @throws InvalidOptionError when the names are too long for the database
    */

@@ -24,7 +24,7 @@ interface PinnedConnection {
   readonly cancelTimer: () => void;
 }
 
-/** Bounds whose connection can be used again once the branch has ended on it. */
+/** The functions that begin, prepare and roll back a branch's transaction, and restore its connection for reuse. */
 export interface BranchBounds extends TransactionBounds {
   /** Restores the connection settings that `begin` changed. */
   readonly restore?: (query: Query) => Promise<unknown>;

@@ -25,7 +25,10 @@ const allocators = new WeakMap<CoordinationStore, PositionAllocator>();
 
 /** Assigns FIFO positions to tasks that are due at the same time. A full millisecond overflows into the next. */
 export class PositionAllocator {
-  /** For each millisecond, the number of consecutive positions taken, starting at its first. */
+  /**
+   * For each millisecond, how many consecutive positions are taken, starting at its rank 0. The count can extend into
+   * later milliseconds.
+   */
   readonly #taken = new Map<number, number>();
 
   /** Returns the allocator that all queues on a store share. */

@@ -16,7 +16,7 @@ export class TaskQuota {
   /** How many tasks this process adds before it counts the queue again. */
   #untilCount: number;
   #fullUntil = -Infinity;
-  /** Calls that add at the same time share one count. */
+  /** The count in progress, which concurrent calls share. */
   #counting: Promise<void> | null = null;
   /** One promise for each call that has reserved a slot and may not have written its task yet. */
   readonly #adding = new Set<Promise<void>>();

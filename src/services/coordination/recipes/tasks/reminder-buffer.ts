@@ -1,3 +1,7 @@
+/**
+ * A reminder is an entry in the task queue's due-time index. It tells workers either to start a task, or to perform
+ * maintenance on it, such as checking that its worker is alive.
+ */
 import type { Reminder, TaskTable } from './table.js';
 import { TASKS_PER_MS } from './positions.js';
 
@@ -67,7 +71,7 @@ export class ReminderBuffer {
     return limit > MAX_SORTED ? listed : this.#list(limit + TASKS_PER_MS, signal);
   }
 
-  /** Removes and returns the next reminders, of which at most `free` start a task. */
+  /** Removes and returns the next reminders, of which at most `freeSlots` start a task. */
   take(free: number): readonly Reminder[] {
     let [starts, checks] = [0, 0];
     for (const { isStart } of this.#due) {

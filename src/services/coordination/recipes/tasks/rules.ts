@@ -1,3 +1,7 @@
+/**
+ * A reminder is an entry in the due-time index that tells workers when to start or check a task. A task can be split
+ * into parts (subtasks), and `partsOver` counts the leading parts that have finished.
+ */
 import { isQuorateError, QuorateError } from '../../../../base/core/errors.js';
 import { reasonOf } from '../../../../base/core/reason.js';
 import type { Report } from '../../../../base/core/report.js';
@@ -88,7 +92,8 @@ export class TaskRules {
   }
 
   /**
-   * Checks the workers of tasks whose reminders may come too late, and removes the marks of tasks that no longer run.
+   * Checks that the workers of tasks marked as late are alive. Such a task's next reminder may be far in the future, if
+   * a worker with a fast clock wrote it. Removes the marks of tasks that no longer run.
    */
   async checkLateTasks(signal: AbortSignal): Promise<void> {
     const table = this.#table;
@@ -297,7 +302,10 @@ export class TaskRules {
     }
   }
 
-  /** Continues past `parts` while more are found: an interrupted attempt may have added them. */
+  /**
+   * Removes a task's parts. It continues past the recorded count while more are found, since an interrupted attempt may
+   * have added them.
+   */
   async #removeParts(parentTask: TaskRecord, signal: AbortSignal): Promise<void> {
     const { id, parts = 0 } = parentTask;
     for (let first = 0, size = 1; ; first += size, size = Math.min(2 * size, BATCH)) {

@@ -32,8 +32,8 @@ export interface Reminder {
 
 /**
  * Marks a running task whose reminder was long overdue when a worker postponed it. Either the queue has a backlog, or
- * that worker's clock is ahead, and then the new reminder comes far too late. Other workers find a mark without a
- * clock.
+ * that worker's clock is ahead, and then the new reminder comes far too late. Other workers list the marks
+ * periodically, regardless of due times.
  */
 type LateMark = Pick<Entry, 'key' | 'revision'>;
 
@@ -74,8 +74,8 @@ export class TaskTable {
   }
 
   /**
-   * The prefix that workers watch for wake-ups. It also covers the key `bell`, which earlier versions write, except on
-   * NATS, where that would list the whole queue on each change.
+   * The prefix that workers watch for wake-ups, which are writes to the key `bell/ring`. Earlier versions write the key
+   * `bell`, so the prefix covers that too. On NATS it does not, because that would list the whole queue on each change.
    */
   get wakeUpPrefix(): string {
     return `${this.#prefix}${this.store.engine === 'NATS' ? 'bell/' : 'bell'}`;

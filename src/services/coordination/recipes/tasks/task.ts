@@ -149,7 +149,10 @@ export class RunningTask implements Task {
     throw this.#lost.signal.reason;
   }
 
-  /** A former attempt must not replace the parts of a later one. */
+  /**
+   * Throws unless this attempt still owns the task, so that it cannot replace the parts of a later attempt. `run`
+   * distinguishes tasks that reuse an id.
+   */
   async #requireHeld(): Promise<void> {
     const { run, worker, attempts } = this.#stored.record;
     const found = (await this.#read(this.id))?.record;

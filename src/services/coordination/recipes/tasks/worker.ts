@@ -45,7 +45,7 @@ const MAX_SLEEP_MS = 10_000;
 /** The backoff when other workers have claimed all due tasks. */
 const IDLE_BACKOFF = { backoffMs: 40, maxBackoffMs: 1000 };
 
-/** A task that waits for a worker, and the reminder that led to it. */
+/** A task that is ready to run, with its reminder: the entry in the due-time index that points to the task. */
 interface ReadyTask {
   readonly task: StoredTask;
   readonly reminder: Reminder;
@@ -296,7 +296,7 @@ export class TaskWorker {
         // Others take the task once the session has ended.
         if (stop.aborted && !isTemporary(storeError)) throw storeError;
       };
-      // The worker has stopped.
+      // This rejects only once the worker has stopped, so the error is ignored.
       await retryForever(backgroundRetryOptions(table.store, workerEnded), fail, onFailure).catch(() => {});
     } finally {
       task.end();

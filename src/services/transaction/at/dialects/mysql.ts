@@ -91,7 +91,10 @@ const EXACT_MODE = `sql_mode = CONCAT_WS(',', 'STRICT_ALL_TABLES,NO_AUTO_VALUE_O
  */
 const DELETE = '/*M! SET STATEMENT sql_safe_updates = 0 FOR */ DELETE';
 
-/** How often an installation tries to acquire its locks, and the backoff that lets other writers proceed. */
+/**
+ * The maximum attempts of an installation to acquire its locks, and the backoff between attempts, which lets other
+ * writers proceed.
+ */
 const [MAX_ATTEMPTS, BACK_OFF] = [10, { backoffMs: 50, maxBackoffMs: 750 }];
 
 const isTimestamp = ({ type }: Column): boolean => type.startsWith('timestamp');

@@ -36,6 +36,7 @@ const DEPENDENTS = `
     UNION SELECT inhrelid FROM pg_inherits JOIN pg_class c ON c.oid = inhrelid
       WHERE inhparent = to_regclass($1) AND NOT c.relispartition)`;
 
+/** Finds table settings that could make an undo inexact. The `doubt` column holds the warning text. */
 const WARNINGS = `
   SELECT 'its rule ' || rulename || ' replaces statements, also those of an undo; use a trigger instead' AS doubt
     FROM pg_rewrite WHERE ev_class = to_regclass($1) AND is_instead AND ev_type <> '1' AND ev_enabled <> 'D'

@@ -39,8 +39,9 @@ const DEPENDENTS = `
     AND (f.on_delete NOT IN ('NO ACTION', 'RESTRICT') OR f.on_update NOT IN ('NO ACTION', 'RESTRICT'))`;
 
 /**
- * Tables that may be installed. Includes tables that a migration rebuilt without their triggers, and therefore every
- * table whose name differs from its suffix.
+ * Lists the tables that may be installed. A table that a migration rebuilt has lost its triggers, so it is found
+ * through the name of its lock table. Long or unusual names are hashed there, so all tables with such names are listed
+ * too.
  */
 const INSTALLED = `
   SELECT tbl_name AS name FROM sqlite_master WHERE type = 'trigger' AND substr(name, 1, 10) = 'quorate_i_'

@@ -7,7 +7,7 @@ import type { ThreePhaseMessage, ThreePhaseRecord, ThreePhaseState } from './sta
 
 /**
  * The coordinator of three-phase commit. It persists nothing, because the participants can end a transaction without
- * it.
+ * it. An entry's `reached` lists the participants that have acknowledged the current phase.
  */
 export class ThreePhaseCoordinator extends Role<
   ThreePhaseState,
@@ -43,7 +43,10 @@ export class ThreePhaseCoordinator extends Role<
     this.#sendRequests(transaction);
   }
 
-  /** Handles a participant's phase report: it has pre-committed, or the participants have already decided. */
+  /**
+   * Handles a participant's phase report (a `standing` message): it has pre-committed, or the participants have already
+   * decided.
+   */
   onPhaseReport(from: NodeId, { transaction, attempt, standing }: ThreePhaseMessage & { type: 'standing' }): void {
     const entry = this.state.coordinated[transaction];
     if (entry === undefined) return;

@@ -19,6 +19,9 @@ import {
  * A participant of three-phase commit with quorums (Skeen 1982). When the coordinator is silent, each participant may
  * end the transaction: it polls the others for their phases, and gathers a commit or abort quorum. A participant joins
  * only one of the two quorums, permanently, and they overlap, so at most one can form.
+ *
+ * A `standing` message reports the sender's phase, and `standings` holds the last phase that each peer reported.
+ * `state.joined` holds the transactions in which this node participates.
  */
 export class ThreePhaseParticipant extends Role<
   ThreePhaseState,

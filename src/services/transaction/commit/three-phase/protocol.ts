@@ -27,6 +27,7 @@ const ATTEMPT = { transaction, attempt: count };
 
 const KEYS = 'prepareTimeoutMs retryMs maxTransactions';
 
+/** The message parsers. `pre` requests a pre-commit or pre-abort, and `standing` reports a participant's phase. */
 const MESSAGES: ParsersByType<ThreePhaseMessage> = {
   prepare: { ...ATTEMPT, participants },
   vote: { ...ATTEMPT, vote: /* @__PURE__ */ oneOf<'yes' | 'no'>('yes', 'no') },

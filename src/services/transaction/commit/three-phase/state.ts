@@ -10,8 +10,8 @@ import type { Attempt } from '../two-phase/messages.js';
 export type Phase = 'preparing' | 'prepared' | 'pre-committed' | 'pre-aborted' | CommitDecision;
 
 /**
- * The phase that a participant reports for a transaction. `unknown`: the participant has forgotten the transaction, or
- * never knew it.
+ * The phase that a participant reports for a transaction, in the `standing` field of a message. `unknown`: the
+ * participant has forgotten the transaction, or never knew it.
  */
 export type ReportedPhase = Exclude<Phase, 'preparing'> | 'unknown';
 

@@ -21,8 +21,8 @@ import {
 export class TwoPhaseCoordinator extends Role<TwoPhaseState, ResolvedTwoPhaseOptions, TwoPhaseMessage, TwoPhaseRecord> {
   #openCount = Object.keys(this.state.coordinated).length;
   /**
-   * True until the journal identity is durable. Marked attempts must not be sent before then, or a crash would look
-   * like a lost journal.
+   * True until the journal's random identity is durable. Attempt numbers embed that identity, so none may be sent
+   * before then, or a crash would look like a lost journal.
    */
   isStoringIdentity = false;
 

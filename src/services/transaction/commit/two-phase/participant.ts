@@ -6,7 +6,10 @@ import type { TwoPhaseMessage, TwoPhaseRecord } from './messages.js';
 import type { ResolvedTwoPhaseOptions } from './options.js';
 import { participantEntry, mayBeInLog, type TwoPhaseParticipantEntry, type TwoPhaseState } from './state.js';
 
-/** The maximum number of transactions in one `settle` message. */
+/**
+ * The maximum number of transactions in one `settle` message, which asks the coordinator which of them can be
+ * forgotten.
+ */
 export const MAX_SETTLED = 1000;
 
 /**
@@ -227,7 +230,8 @@ export class TwoPhaseParticipant extends Role<TwoPhaseState, ResolvedTwoPhaseOpt
     { attempt, coordinator, participants, rounds }: TwoPhaseParticipantEntry,
   ): void {
     const { maxRounds } = this.options;
-    // Version 0.3.0 would abort a marked attempt.
+    // A marked attempt is decided only in its own coordinator's journal. Do not ask other coordinators: version 0.3.0
+    // would abort it.
     const coordinators = isMarked(attempt) ? [] : this.options.coordinators;
     const others = rounds < maxRounds ? [] : [...participants, ...coordinators];
     const inquiry = { type: 'ask', transaction, attempt, coordinator } as const;
