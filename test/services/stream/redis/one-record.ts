@@ -1,4 +1,4 @@
-// Appexits a record, waits until a group has handled it, and ends without closing the connections.
+// Appends a record, waits until a group has handled it, and exits without closing the connections.
 import { deferred } from '../../../../src/base/waiting/index.js';
 import { connectRedisStreams } from '../../../../src/entries/stream/redis.js';
 
