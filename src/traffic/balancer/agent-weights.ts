@@ -92,7 +92,7 @@ const DEFAULT_SETTINGS: AgentSettings = {
 
 /** The largest factor that an agent may request: weight 1 then reaches HAProxy's maximum. */
 const MAX_WEIGHT_FACTOR = 256;
-/** How many removed servers keep their agent's last report. */
+/** The maximum number of removed servers whose agent settings are remembered, in case they are added again. */
 const MAX_REMOVED = 10_000;
 
 /**

@@ -14,7 +14,10 @@ export interface EarliestDeadlineFirstOptions {
   readonly random?: () => number;
 }
 
-/** The step of a server of weight 1. All whole numbers up to 22 divide it. */
+/**
+ * The step of a server of weight 1. A step is the virtual time between two picks of a server. This number is divisible
+ * by 1 to 22, so small weights give exact steps.
+ */
 const UNIT = 232_792_560;
 /** Virtual time is reset after this many steps of the heaviest server. */
 const HORIZON = 65_536;
@@ -35,7 +38,7 @@ export class EarliestDeadlineFirst extends UncountedMembers {
   #nodes: readonly UncountedMember[] = [];
   #steps = new Float64Array(0);
   #deadlines = new Float64Array(0);
-  /** When each server was last picked or added, as a counter. It breaks ties. */
+  /** The sequence number of each server's last pick, or of its addition. It breaks ties between equal deadlines. */
   #turns = new Float64Array(0);
   /**
    * A tournament tree: slot i holds the winner of slots 2i and 2i + 1. The leaves, in the second half, hold the nodes.

@@ -1,3 +1,7 @@
+/**
+ * Balancing by latency. Old measurements must decay over time. Instead of shrinking all old costs, each new cost is
+ * multiplied by a "growth factor" that rises exponentially with time.
+ */
 import { checkNumber, checkOptions } from '../../base/core/options.js';
 import { systemNow, systemRandom } from '../../base/core/system.js';
 import { readTime } from '../detector/times.js';
@@ -10,11 +14,11 @@ import { TwoChoices } from './power-of-two-choices.js';
 const MIN_LATENCY_MS = 0.001;
 /** The cost of a server that was never picked. It is below all other costs, so that server is tried first. */
 const UNTRIED = 1e-300;
-/** Keeps every measured cost above `UNTRIED`. */
+/** The lower bound of the growth factor. It keeps every measured cost above `UNTRIED`. */
 const MIN_GROWTH = 1e-290;
 /** The cost of a server whose first request is in flight. It is above all other costs. */
 const ON_TRIAL = 1e300;
-/** Costs are rescaled after this many times `decayMs`, so that they stay between `UNTRIED` and `ON_TRIAL`. */
+/** Costs are rescaled after this many periods of `decayMs`, so that they stay between `UNTRIED` and `ON_TRIAL`. */
 const RESCALE_AFTER_DECAYS = 300;
 
 /** Options of the strategies that pick by latency. */

@@ -13,6 +13,7 @@ export interface LatencyQuantileOptions extends LatencyOptions {
   readonly quantile?: number;
 }
 
+/** A server with a running estimate of its latency quantile. */
 class QuantileMember extends LatencyMember implements QuantileEstimate {
   requests = 0;
 }
@@ -47,7 +48,7 @@ export class LatencyQuantile extends LatencyChoices<QuantileMember> {
     return new QuantileMember(node, order, this);
   }
 
-  /** @internal */
+  /** Adds a latency sample. `remembered` is the weight of the old estimate, from 0 to 1. @internal */
   protected learn(member: QuantileMember, latency: number, remembered: number): void {
     updateQuantile(member, latency, remembered, this.#quantile);
   }

@@ -21,7 +21,7 @@ class QueuedMember extends IndexedMember {
 export class LeastConnections extends Members<QueuedMember> {
   #turn = 0;
   #servers: readonly QueuedMember[] = [];
-  /** The load and the tie-breaking timestamp of each active server, by index. */
+  /** The load of each active server, by index. */
   #loads = new Float64Array(0);
   #turns = new Float64Array(0);
   /**
@@ -52,7 +52,7 @@ export class LeastConnections extends Members<QueuedMember> {
     return member;
   }
 
-  /** @internal */
+  /** Rebuilds the tree after the server list changes, and stores each server's index in its `place` field. @internal */
   protected override changed(active: readonly QueuedMember[]): void {
     const { length } = active;
     this.#servers = active;

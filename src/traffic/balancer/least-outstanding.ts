@@ -55,7 +55,7 @@ export class LeastOutstanding extends Members<IndexedMember> {
     return new IndexedMember(node, order, this);
   }
 
-  /** @internal */
+  /** Rebuilds the tree after the server list changes, and stores each server's index in its `place` field. @internal */
   protected override changed(active: readonly IndexedMember[]): void {
     const { length } = active;
     this.#next = this.#lastOrder === -1 ? Math.floor(draw(this.#random) * length) : indexAfter(active, this.#lastOrder);

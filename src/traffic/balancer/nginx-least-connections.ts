@@ -42,7 +42,7 @@ export class NginxLeastConnections extends Members<SmoothMember> {
     return new SmoothMember(node, order);
   }
 
-  /** @internal */
+  /** Clamps the scores to the new total weight after the server list changes. @internal */
   protected override changed(active: readonly SmoothMember[]): void {
     const total = active.reduce((sum, { weight }) => sum + weight, 0);
     for (const member of active) member.current = Math.max(-total, Math.min(member.current, total));

@@ -29,7 +29,12 @@ export class PeakEwma extends LatencyChoices<LatencyMember> {
     return new LatencyMember(node, order, this);
   }
 
-  /** @internal */
+  /**
+   * Updates the average: it jumps up to a higher latency at once, and decays towards a lower one. `remembered` is the
+   * weight of the old average, from 0 to 1.
+   *
+   * @internal
+   */
   protected learn(member: LatencyMember, latency: number, remembered: number): void {
     member.latency = latency + Math.max(0, member.latency - latency) * remembered;
   }

@@ -69,7 +69,7 @@ export function replaceValidNodes(balancer: HasNodes, nodes: NodesLike, skipped?
   for (const node of leaving) balancer.remove(node);
 }
 
-/** Balancers have the two optional methods; `HealthChecks` and hashes do not. */
+/** An object with a list of servers. Balancers have the two optional methods; `HealthChecks` and hashes do not. */
 type HasNodes = Parameters<typeof replaceNodes>[0] & Partial<Pick<Balancer, 'setAvailable' | 'stateOf'>>;
 
 /** An undo record: a server that was added, changed or removed, with its previous state. */

@@ -40,6 +40,7 @@ interface Reporter {
   weight: number;
   /** The start of the server's current unbroken series of reports. */
   since: number;
+  /** When the last report arrived. */
   at: number;
 }
 

@@ -43,7 +43,11 @@ export class SmoothWeightedRoundRobin extends UncountedMembers {
     return active[picked]!.lease();
   }
 
-  /** @internal */
+  /**
+   * Carries each server's current weight over to the new server list, and rebalances them so that they sum to 0.
+   *
+   * @internal
+   */
   protected override changed(active: readonly UncountedMember[]): void {
     const previousCredits = new Map(this.#nodes.map((member, i) => [member, this.#currentWeights[i]! / this.#total]));
     const weights = Float64Array.from(active, ({ weight }) => weight);

@@ -11,9 +11,9 @@ export class Entry {
   freshUntil: number | null = null;
   /** A number for the eviction policy's own use. In a new entry it is 0. */
   mark = 0;
-  /** @internal */
+  /** The previous entry in the list. @internal */
   before: Entry = this;
-  /** @internal */
+  /** The next entry in the list. @internal */
   after: Entry = this;
   key: unknown;
   /** The size of the entry in bytes, which counts towards `maxBytes`. */

@@ -49,12 +49,16 @@ export class Bertier extends ExpectedArrival {
     this.put(BertierSlot.Deviation, intervalMs / phi);
   }
 
-  /** @internal */
+  /**
+   * The safety margin, from the mean prediction error and its deviation. `at` reads a state slot, and `put` writes one.
+   *
+   * @internal
+   */
   protected margin(): number {
     return this.beta * this.at(BertierSlot.Delay) + this.phi * this.at(BertierSlot.Deviation);
   }
 
-  /** @internal */
+  /** Updates the mean prediction error and its deviation from a heartbeat that arrived at time `at`. @internal */
   protected override learn(at: number, sequence: number): void {
     const delay = this.at(BertierSlot.Delay);
     const deviation = this.at(BertierSlot.Deviation);

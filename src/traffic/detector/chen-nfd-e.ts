@@ -40,7 +40,7 @@ export class ChenNfdE extends ExpectedArrival {
     this.marginMs = checkDuration('marginMs', options.marginMs ?? 1500);
   }
 
-  /** @internal */
+  /** How long after the expected arrival the process is suspected. @internal */
   protected margin(): number {
     return this.marginMs;
   }

@@ -60,7 +60,7 @@ export class ChenNfdS extends Detector {
     return this.at(Slot.LastArrival) > -Infinity ? freshness : Math.max(freshness, this.due());
   }
 
-  /** @internal */
+  /** The deadline, counted from the start of the wait. `at` reads a slot of the detector's state. @internal */
   protected due(): number {
     return this.at(Slot.WaitStart) + this.intervalMs + this.shiftMs;
   }

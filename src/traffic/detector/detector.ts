@@ -29,7 +29,7 @@ export const enum Slot {
  */
 export abstract class Detector implements FailureDetector {
   // These are not #private fields, which would make calls three times slower in a program with many kinds of detectors.
-  /** @internal */
+  /** The shared array that holds this detector's state slots. @internal */
   protected readonly memory: Float64Array;
   /** The index of this detector's first slot. @internal */
   protected readonly start: number;

@@ -25,7 +25,10 @@ export abstract class ExpectedArrival extends WindowedDetector {
   /** How many heartbeats in a row were off schedule. Only the warning depends on it. @internal */
   protected offSchedule = 0;
 
-  /** Each sample is an arrival time minus sequence * interval. */
+  /**
+   * Each sample is an arrival time minus sequence * interval. `own` is the number of state slots that the subclass
+   * needs.
+   */
   constructor(options: ExpectedArrivalOptions, windowSize: number, own: number) {
     super(windowSize, own);
     this.intervalMs = checkDuration('intervalMs', options.intervalMs ?? 1000);
@@ -52,7 +55,7 @@ export abstract class ExpectedArrival extends WindowedDetector {
     return linearSuspicion(this.readNow(now), this.deadline(), this.intervalMs + this.margin());
   }
 
-  /** @internal */
+  /** Records a heartbeat that arrived at time `at`, and warns if many in a row are off schedule. @internal */
   protected override learn(at: number, sequence: number): void {
     const error = Math.abs(at - this.expected(sequence));
     this.offSchedule = error > Math.max(this.intervalMs, OFF_SCHEDULE_MS) ? this.offSchedule + 1 : 0;
@@ -60,7 +63,7 @@ export abstract class ExpectedArrival extends WindowedDetector {
     this.add(at - sequence * this.intervalMs);
   }
 
-  /** @internal */
+  /** The time at which the process becomes suspected: the next expected arrival plus the margin. @internal */
   protected due(): number {
     const next = this.expected(this.at(Slot.HighestSequence) + 1);
     if (this.at(Slot.LastArrival) > -Infinity) return next + this.margin();

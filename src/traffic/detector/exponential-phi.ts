@@ -28,7 +28,12 @@ export class ExponentialPhi extends PhiAccrual {
   protected readonly maxInterval: number;
   /** Whether the user set `maxIntervalMs`. If so, the detector never learns a longer interval. @internal */
   protected readonly isLimited: boolean;
-  /** Higher than in the other phi detectors, since random intervals are often long. @internal */
+  /**
+   * How many outliers in a row are ignored. It is higher than in the other phi detectors, since exponentially
+   * distributed intervals are often long.
+   *
+   * @internal
+   */
   protected readonly maxOutliers = 7;
 
   /** @throws InvalidOptionError */
@@ -41,23 +46,23 @@ export class ExponentialPhi extends PhiAccrual {
     this.assume(2 * checkDuration('intervalMs', intervalMs)); // as in Cassandra
   }
 
-  /** @internal */
+  /** Seeds the empty sample window with a guess of the interval. @internal */
   protected assume(interval: number): void {
     this.add(interval);
   }
 
-  /** @internal */
+  /** The longest interval that is not treated as an outlier. @internal */
   protected override longest(): number {
     return Math.max(super.longest(), this.maxInterval);
   }
 
-  /** @internal */
+  /** Adds an interval to the sample window, unless it is too long. @internal */
   protected override record(interval: number): void {
     const hasRelearned = !this.isLimited && this.mean() > this.maxInterval;
     if (hasRelearned || interval <= this.maxInterval) this.add(interval);
   }
 
-  /** @internal */
+  /** Restarts the estimate after repeated outliers, unless the user set `maxIntervalMs`. @internal */
   protected override relearn(interval: number): void {
     if (!this.isLimited) super.relearn(interval);
   }
@@ -67,7 +72,7 @@ export class ExponentialPhi extends PhiAccrual {
     return silence / (this.mean() * Math.LN10);
   }
 
-  /** @internal */
+  /** The time at which phi reaches the threshold. @internal */
   protected due(): number {
     return this.at(Slot.WaitStart) + this.threshold * this.mean() * Math.LN10;
   }

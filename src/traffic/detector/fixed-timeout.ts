@@ -40,7 +40,7 @@ export class FixedTimeout extends Detector {
     return linearSuspicion(this.readNow(now), this.deadline(), this.timeoutMs);
   }
 
-  /** @internal */
+  /** The time at which the process becomes suspected. `at` reads a slot of the detector's state. @internal */
   protected due(): number {
     return this.at(Slot.WaitStart) + this.timeoutMs;
   }

@@ -94,6 +94,7 @@ export interface UnsynchronisedLink {
 export interface Link {
   readonly loss: number;
   readonly delay: DelayDistribution;
+  /** Whether `delay` is a worst-case bound rather than the real distribution. */
   readonly worst: boolean;
 }
 

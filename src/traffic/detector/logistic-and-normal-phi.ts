@@ -24,7 +24,7 @@ export interface DeviationPhiOptions extends PhiAccrualOptions {
 
 /** The base class of detectors that measure silence in standard deviations of the interval. */
 abstract class DeviationPhi extends PhiAccrual {
-  /** @internal */
+  /** The value of `acceptablePauseMs`. @internal */
   protected readonly pause: number;
   /** @internal */
   protected readonly minDeviation: number;
@@ -66,7 +66,7 @@ abstract class DeviationPhi extends PhiAccrual {
     return this.phiAt((silence - this.mean() - this.pause) / this.scale());
   }
 
-  /** @internal */
+  /** The time at which phi reaches the threshold. @internal */
   protected due(): number {
     return this.at(Slot.WaitStart) + this.mean() + this.pause + this.at(Window.End) * this.scale();
   }

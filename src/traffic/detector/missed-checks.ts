@@ -48,7 +48,7 @@ export class MissedChecks extends Detector {
     return from === -Infinity ? 0 : Math.max(0, check - lastCheck(from, this.intervalMs) - 1);
   }
 
-  /** @internal */
+  /** The time at which the process becomes suspected. `at` reads a slot of the detector's state. @internal */
   protected due(): number {
     return (lastCheck(this.at(Slot.WaitStart), this.intervalMs) + this.misses + 1) * this.intervalMs;
   }

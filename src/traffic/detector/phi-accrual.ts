@@ -54,7 +54,7 @@ export abstract class PhiAccrual extends WindowedDetector {
   /** The phi after `silence` milliseconds without a heartbeat. @internal */
   protected abstract phi(silence: number): number;
 
-  /** @internal */
+  /** Records the interval since the previous heartbeat, given the arrival time `at`. @internal */
   protected override learn(at: number): void {
     const interval = at - this.at(Slot.LastArrival);
     if (interval < Infinity) {

@@ -1,6 +1,9 @@
 import { InvalidOptionError } from '../../base/core/errors.js';
 
-/** About 32 years: `Date.now()` is further than this from `performance.now()`. */
+/**
+ * Times that differ by more than this (about 32 years) must come from different clocks, such as `Date.now()` and
+ * `performance.now()`.
+ */
 export const CLOCKS_APART_MS = 1e12;
 
 /** Validates a time in milliseconds. Converts a `Date` or a numeric string. @throws InvalidOptionError */

@@ -43,7 +43,11 @@ export class TwoWindow extends ExpectedArrival {
     this.marginMs = checkDuration('marginMs', marginMs);
   }
 
-  /** @internal */
+  /**
+   * The estimated arrival time of heartbeat 0: the later of the estimates from the short and the long window.
+   *
+   * @internal
+   */
   protected override origin(): number {
     const count = Math.min(this.shortWindowSize, this.at(Window.Count));
     let sum = 0;

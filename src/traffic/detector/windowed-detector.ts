@@ -11,7 +11,7 @@ export const enum Window {
   Shift,
   Sum,
   Squares,
-  /** The sums over the current pass through the ring buffer. */
+  /** The sum over the current lap, which is one pass through the ring buffer. */
   LapSum,
   LapSquares,
   /** The first slot that subclasses may use. */
@@ -23,12 +23,13 @@ export const enum Window {
  * mean and standard deviation in constant time.
  *
  * Sums are taken relative to a value near the mean, to avoid cancellation. They are replaced by fresh sums after each
- * pass through the window, so rounding errors do not accumulate.
+ * pass through the window, so rounding errors do not accumulate. The constructor's `own` is the number of state slots
+ * that the subclass needs.
  */
 export abstract class WindowedDetector extends Detector {
-  /** @internal */
+  /** The index of the slot that holds the first sample. @internal */
   protected readonly samples: number;
-  /** @internal */
+  /** The capacity of the window. @internal */
   protected readonly size: number;
 
   constructor(size: number, own: number) {

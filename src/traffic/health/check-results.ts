@@ -29,8 +29,9 @@ export function failureIn(name: string, answer: unknown, warnOnce: WarnOnce): Er
 }
 
 /**
- * Reads the results of one `check`, for all its servers. Compatibility: `false` fails only after the check has passed
- * with another result, since `!response.ok && fail()` gives `false` for every healthy server.
+ * Creates a function that interprets the results of one `check` function, across all servers. Compatibility: `false`
+ * counts as a failure only after the check has passed with some other result, because a check written as
+ * `!response.ok && fail()` returns `false` for every healthy server.
  */
 export function resultReader(warnOnce: WarnOnce): (answer: unknown) => Error | null {
   let hasPassed = false;

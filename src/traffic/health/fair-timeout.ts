@@ -2,8 +2,9 @@ import type { Cancel, Clock } from '../../base/core/clock.js';
 import { onDeadline } from '../../base/waiting/index.js';
 
 /**
- * Like `onDeadline`, for an exchange that takes several turns of the event loop. A blocked turn counts as at most a
- * quarter of `ms`, so the other process is not blamed for our own pause.
+ * Calls `expire` after `ms`, not counting most of the time for which this process was blocked. The wait is split into
+ * short timers, and a late timer counts as at most a quarter of `ms`. So the remote process is not blamed for a local
+ * pause.
  */
 export function onFairTimeout(clock: Clock, ms: number, expire: () => void): Cancel {
   let left = ms;

@@ -372,7 +372,10 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
     if (success && server.successes === this.#settings.healthyThreshold) this.#recoveries.emit(server.node);
   }
 
-  /** Reports once per outage, even for a server that was never healthy. */
+  /**
+   * Reports once per outage, even for a server that was never healthy. A shortage of local resources, such as file
+   * descriptors, is reported every time.
+   */
   #reportIfDown(server: ServerState, wasHealthy: boolean): void {
     const { node, healthy, failures, error } = server;
     if (isShortage(error)) return this.#report(error, node);

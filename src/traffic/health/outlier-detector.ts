@@ -231,7 +231,7 @@ export class OutlierDetector {
       this.#intervalEnd = last + this.#intervalMs;
       this.#endExpiredEjections(ended);
       this.#ejectOutliers(ended);
-      // Later intervals had no requests.
+      // Several intervals may have passed. Those after the first had no requests, so they only decay the multipliers.
       for (const server of this.#nodes.values()) this.#decayMultiplier(server, ended, last);
     }
     this.#endExpiredEjections(now);
@@ -257,7 +257,10 @@ export class OutlierDetector {
     for (const server of nodes) server.requests = server.failures = 0;
   }
 
-  /** Lowers the multiplier by one for each interval without an ejection that ended from `first` to `last`. */
+  /**
+   * Lowers the multiplier by one for each interval in which the server was not ejected. `firstEnd` and `lastEnd` are
+   * the end times of the first and last elapsed intervals.
+   */
   #decayMultiplier(server: ServerStats, first: number, last: number): void {
     const intervals = Math.floor((last - Math.max(first - this.#intervalMs, server.until)) / this.#intervalMs);
     server.multiplier = Math.max(0, server.multiplier - Math.max(0, intervals));
@@ -289,7 +292,7 @@ export class OutlierDetector {
   }
 }
 
-/** Also reads `{ failed }`, the form that a balancer's `done` takes. */
+/** Reads a `failed` flag. It also accepts `{ failed }`, the form that a balancer's `done` takes. */
 function isFailure(value: unknown): boolean {
   if (typeof value !== 'object' || value === null) return Boolean(value);
   if (isPromise(value)) throw new InvalidOptionError('failed', value, 'true or false');

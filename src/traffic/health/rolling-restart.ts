@@ -243,7 +243,7 @@ class Restart {
     return this.#actions.startPrevious !== undefined;
   }
 
-  /** Restarts a node. @throws FailedStep, the reason of the signal */
+  /** Restarts a node. @throws StepError, the reason of the signal */
   async restartNode(node: string, done: number, total: number, rollingBack: boolean): Promise<void> {
     const actions = this.#actions;
     const signal = rollingBack ? undefined : this.#options.signal;

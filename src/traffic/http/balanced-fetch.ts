@@ -138,7 +138,7 @@ export class BalancedFetch implements AsyncDisposable {
         if (response.redirected && !attempt.isRedirected) this.#warnOfRedirect(request);
         if (response.status < 400) return this.#responses.watch(response, attempt);
         const errorField = response.headers.get(ERROR_FIELD);
-        // Callers often leave error bodies unread.
+        // Release the server now, because callers often leave error bodies unread.
         if (isFailure(response.status, errorField)) attempt.lease.done(FAILED);
         attempts ??= new Attempts(pool, request, deadline, attempt.lease);
         const mayHaveRun = response.redirected && !attempt.isOnlyMoved && !isRepeatable(request);
@@ -181,7 +181,8 @@ export class BalancedFetch implements AsyncDisposable {
     const { signal } = attempt.controller;
     const url = attempt.lease.server.url + path;
     const release = holdProcess(clock);
-    // An upload may turn out too large to send again, so its attempt gets all the remaining time.
+    // A body that is buffered for retries (`keptBody`) may turn out too large to resend, so its attempt gets all the
+    // remaining time.
     const ms = request.keptBody === undefined ? this.#pool.attemptMs(request, leftMs) : leftMs;
     this.#pending.set(attempt, ms);
     this.#deadlines.add(attempt, clock.now() + ms);

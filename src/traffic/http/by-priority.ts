@@ -2,7 +2,8 @@ import type { Balancer, Lease } from '../balancer/balancer.js';
 import { Grouped, type Group } from '../balancer/layers/grouped.js';
 
 /**
- * Uses a priority level only while the lower ones have no server for the request, as SRV records require (RFC 2782).
+ * A balancer that groups servers by priority, and prefers the lowest number. It uses a level only if all preferred
+ * levels have no usable server, as SRV records require (RFC 2782).
  */
 export class ByPriority<Context> extends Grouped<number, Context> {
   readonly #priorityOf: (node: string) => number;

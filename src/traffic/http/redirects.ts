@@ -23,7 +23,7 @@ export function followsRedirects({ init, original }: BalancedRequest): boolean {
 
 /**
  * Whether a request needs {@link fetchTrackingRedirect} and can use it. Browsers (detected by the global `origin`) hide
- * redirects.
+ * redirects. `canRepeat` means that the body can be sent again, and `isRepeatable` that the method is also idempotent.
  */
 export function mustTrackRedirect(request: BalancedRequest): boolean {
   const { canRepeat, init, original } = request;

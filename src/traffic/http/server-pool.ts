@@ -139,7 +139,7 @@ export class ServerPool<Context = HttpRequest> {
     this.#warnOnce = warner(options);
     this.#name = name;
     this.#parseName = parseName;
-    // A hash may depend on the order of the servers, so its list is not rotated.
+    // A hashing balancer (`placed`) may depend on the order of the servers, so its list is not rotated.
     this.#random = options.balancer?.weighting === 'placed' ? () => 0 : random;
     const priorityOf = (url: string): number => this.#priorities.get(url) ?? 0;
     let balancer = (options.balancer ?? new ByPriority(() => strategy(clock), priorityOf)) as Balancer<Context>;
@@ -333,7 +333,10 @@ export class ServerPool<Context = HttpRequest> {
   }
 }
 
-/** Places new sessions by a hash, so that all processes agree. Unlike a ring, rendezvous hashing takes any weights. */
+/**
+ * Creates the default balancer: least connections, or with sticky sessions a hash, so that all processes pick the same
+ * server for a new session. Unlike a ring, rendezvous hashing accepts any weights.
+ */
 function httpStrategy<Context>(key: ServerPoolConfig<Context>['stickyKey']): Balancer<Context> {
   const fallback: Balancer<Context> = new NginxLeastConnections();
   if (key === undefined) return fallback;

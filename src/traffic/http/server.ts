@@ -7,7 +7,7 @@ import type { HealthChecks } from '../health/health-checks.js';
 import { OpenList, type OpenListItem } from './node/open-list.js';
 import type { ListedServer } from './server-options.js';
 
-/** How many removed servers `drain` still accepts after their last request has ended. */
+/** The maximum number of removed servers whose URLs are remembered, so that `drain` still accepts them. */
 const MAX_REMOVED = 1000;
 
 /** The state and counters of one server. */

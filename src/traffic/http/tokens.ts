@@ -15,7 +15,7 @@ const MIN_LENGTH = 16;
 
 const HMAC = { name: 'HMAC', hash: 'SHA-256' };
 
-/** The bearer tokens that grant access to an inspection or a gateway. */
+/** The bearer tokens that grant access to the inspection endpoints or a gateway. */
 export class Tokens {
   readonly #byName: readonly (readonly [name: string, token: string])[];
   #key: Promise<CryptoKey> | null = null;

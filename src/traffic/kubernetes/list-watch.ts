@@ -42,7 +42,7 @@ const RESUMABLE = ['unreachable', 'connection-lost', 'rate-limited'];
 /** Keeps a cache of objects up to date: lists them, then watches from the list's `resourceVersion`. */
 export class ListWatch<Cache extends ObjectCache> {
   readonly #settings: ListWatchSettings<Cache>;
-  /** The cache and its `resourceVersion`; `undefined` if a new list is needed. */
+  /** The cache (`copy`) and its `resourceVersion`; `undefined` if a new list is needed. */
   #state: { readonly copy: Cache; version: string } | undefined;
   /** Rounds since the last stable watch. */
   #rounds = 0;

@@ -11,7 +11,7 @@ interface HttpResponse {
   readonly body?: { cancel?(): Promise<void>; destroy?(): void } | null;
 }
 
-/** What clients such as axios, got and ky add to their errors. */
+/** An error with the `response` field that HTTP clients such as axios, got and ky add. */
 interface HttpError extends Error {
   readonly response?: HttpResponse | null;
 }

@@ -39,6 +39,7 @@ const KEYS = 'maxConcurrent maxQueued queueTimeoutMs targetDelayMs intervalMs cl
 
 /** What {@link RequestScheduler.status} returns. */
 export interface RequestSchedulerStatus {
+  /** The number of requests in flight. */
   readonly underWay: number;
   readonly queued: number;
 }

@@ -10,14 +10,15 @@ export type Verdict = 'failed' | 'ignored';
 /** The HTTP statuses by which a server refuses the content of a request. */
 const REFUSED_INPUT: readonly (number | undefined)[] = [400, 413, 414, 415, 422];
 
-// The codes of the two error kinds that policies need. Importing the whole error table would add 6 kB to their bundles.
-// A test checks these lists against the table.
+// The error codes that mean the call itself is invalid. They are copied from the error table, because importing it
+// would add 6 kB to the bundles of policies. A test checks the copy.
 const WRONG_CALL_CODES = `already-served already-split async-function channel-in-use cross-site does-not-rest
   duplicate-key foreign-position foreign-token id-reused invalid-change invalid-config invalid-input invalid-key
   invalid-middleware invalid-option key-reused layer-order layout-differs malformed method-not-allowed
   missing-package no-fleet no-secret no-such-key not-encodable not-json not-plain-data not-symmetric policy-order
   quorums-disjoint read-only relay-conflict server-not-owned session-in-use too-deep too-large too-many-channels
   transaction-over unknown-option unsupported-type wrong-host wrong-method`;
+/** The error codes that mean a valid call was permanently refused. They are copied from the error table too. */
 const REFUSED_CODES = `aborted-by-operator already-answered already-exists branch-committed branch-ended
   branch-lost branch-prepared change-rejected checked-too-early command-unavailable decided empty ended erased
   exhausted failed-precondition final in-fleet job-failed journal-backup leadership-open lease-exists lock-timeout
@@ -33,12 +34,18 @@ export function quorateCauseOf(error: unknown): QuorateError | undefined {
   return causesOf(error).find((cause) => isQuorateError(cause));
 }
 
-/** A `MalformedError` is about data that this process received, not about its call. */
+/**
+ * Whether the call itself is invalid. A `MalformedError` does not count, since it is about data that this process
+ * received.
+ */
 function isWrongCall(quorateError: QuorateError): boolean {
   return parseKeys(WRONG_CALL_CODES).has(quorateError.code) && !hasBrand(quorateError, 'MalformedError');
 }
 
-/** The same as `isFinal`, without the error table. */
+/**
+ * Whether the error is permanent, so that a retry cannot help. Equivalent to `isFinal`, but does not import the error
+ * table.
+ */
 export function isFinalError(error: unknown): boolean {
   const quorateError = quorateCauseOf(error);
   return quorateError !== undefined && (isWrongCall(quorateError) || parseKeys(REFUSED_CODES).has(quorateError.code));

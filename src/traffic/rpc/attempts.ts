@@ -74,7 +74,8 @@ const BACKOFF = { backoffMs: 10, maxBackoffMs: 500 };
 
 /**
  * Runs the attempts of one call. Most calls need only one, so this object receives the first result directly, and retry
- * state is created only after a failure. Each extra promise or closure measurably lowers throughput.
+ * state is created only after a failure. Each extra promise or closure measurably lowers throughput. A streaming call
+ * is never retried once `isTaken` marks it as committed to its server.
  */
 export class Attempts implements Waiter {
   readonly #options: AttemptsOptions;

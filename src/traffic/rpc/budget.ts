@@ -1,7 +1,7 @@
 import type { Cancel, Clock } from '../../base/core/clock.js';
 import { onDeadline } from '../../base/waiting/index.js';
 
-/** The size of a server's budget for each direction. */
+/** The memory that a server may use for large messages, in each direction. */
 export const BUDGET_BYTES = 256 << 20;
 
 /** Messages up to this size are not counted: the limit on open calls bounds their memory. */
@@ -23,7 +23,7 @@ const PROGRESS_BYTES = 16 << 10;
  */
 const STARTS_PER_SECOND = 64;
 
-/** A call, which holds one message at a time. */
+/** A call that reserves memory from a budget, for one message at a time. */
 export interface BudgetHolder {
   /**
    * The call's connection, or the call itself if that is unknown. In that case all its bytes count against other calls.

@@ -14,7 +14,12 @@ export interface ResolvedClientOptions
   readonly codecs: readonly CallCodec[];
 }
 
-/** @param client - owns the default budget @throws InvalidOptionError */
+/**
+ * Validates the options that all load-balancing clients share.
+ *
+ * @param client - the object under which the default retry budget is cached
+ * @throws InvalidOptionError
+ */
 export function checkClientOptions(
   options: Omit<RpcClientOptions, 'transport' | 'servers'>,
   client: object,

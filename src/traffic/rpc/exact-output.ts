@@ -37,9 +37,9 @@ function valueOf(result: SchemaResult<unknown>): unknown {
 }
 
 /**
- * The client parses what it receives, so `parsed` can be sent only if parsing it again changes nothing. Otherwise the
- * schema transforms, and the client needs the original fields. A Standard Schema does not list its fields, so we record
- * which ones it reads.
+ * Removes the fields that the schema does not use. The client parses what it receives, so `parsed` can be sent only if
+ * parsing it again changes nothing. Otherwise the schema transforms, and the client needs the original fields. A
+ * Standard Schema does not list its fields, so we record which ones it reads.
  */
 async function strip(schema: AnySchema, output: unknown, parsed: unknown): Promise<unknown> {
   if (isPlain(parsed) && (await parsesTo(schema, parsed, parsed))) return parsed;
@@ -172,7 +172,10 @@ function isLiteral(value: unknown): value is Fields {
   return Array.isArray(value) || prototype === null || Reflect.getPrototypeOf(prototype) === null;
 }
 
-/** True for the entity of an ORM too, but not for an object that is sent as a string, such as a decimal. */
+/**
+ * Whether a value is sent as an object with fields. This includes ORM entities, but not objects that are sent as
+ * strings, such as decimals.
+ */
 function hasFields(value: unknown): value is Fields {
   if (typeOf(value) !== 'Object') return false;
   const { toJSON } = value as Fields;

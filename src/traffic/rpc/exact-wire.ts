@@ -1,6 +1,6 @@
-// Codecs encode `undefined` as `null`. An exact service distinguishes them above the codec, so that this works on every
-// transport: it wraps `undefined` in a marker object, a "box". The server does so only if the client announces support
-// in the metadata. Other peers see `null`.
+// Codecs encode `undefined` as `null`. A service defined with `exact: true` distinguishes them above the codec, so that
+// this works on every transport: it wraps `undefined` in a marker object, a "box". The server does so only if the
+// client announces support in the metadata. Other peers see `null`.
 import type { Call } from './middleware.js';
 
 /** The metadata key, and the only key of a box. */

@@ -137,6 +137,7 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
     return this.timeoutMs <= 0;
   }
 
+  /** Reserves memory for a response. Returns a promise only if the call must wait for it. */
   roomFor(bytes: number): Promise<void> | undefined {
     return this.isEnded ? undefined : this.#resources.memory.sending.reserve(this, bytes);
   }

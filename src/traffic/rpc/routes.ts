@@ -142,7 +142,8 @@ function codecsOf(codecs: readonly CallCodec[], service: string, method: string)
 }
 
 /**
- * Wraps a handler of an exact service in its middleware. Middleware sees outputs after `exactOutput` and before `box`.
+ * Wraps a handler of a service with `exact: true` in its middleware. Middleware sees outputs after `exactOutput` has
+ * removed unknown fields, and before `box` wraps `undefined` for the wire.
  */
 function exactHandler(
   method: Method,

@@ -70,7 +70,8 @@ function exactSend(
   name: string,
   { send, codecs = [] }: ClientSettings,
 ): ClientSettings['send'] {
-  // A codec with a schema of its own, such as Protobuf, cannot encode a box.
+  // `undefined` is sent in a marker object (a "box"), which a codec with its own schema, such as Protobuf, cannot
+  // encode.
   const readsBoxes = preferredCodecs(service.codec, codecs).every(
     (codec) => codec.type === JSON_TYPE || codec.of(service.name, name) === undefined,
   );

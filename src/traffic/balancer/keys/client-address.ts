@@ -143,6 +143,7 @@ interface Prefix {
   readonly bits: number;
 }
 
+/** The length of the `::ffff:0:0/96` prefix of IPv4-mapped IPv6 addresses. */
 const MAPPED_BITS = 96;
 
 /**

@@ -29,7 +29,7 @@ const V2_TCP4 = 0x11;
 const V2_TCP6 = 0x21;
 const MAX_PORT = 65_535;
 
-/** The address families of version 2: the sizes of an address and a port, and how to read them. */
+/** The IPv4 address family of version 2: the sizes of an address and a port, and how to read them. */
 const IPV4 = { addressBytes: 4, portBytes: 2, read: (b: Uint8Array, port: number) => ipEndpoint(b.join('.'), port) };
 const IPV6 = { addressBytes: 16, portBytes: 2, read: (b: Uint8Array, port: number) => ipEndpoint(formatIpv6(b), port) };
 const UNIX = { addressBytes: 108, portBytes: 0, read: unixEndpoint };

@@ -114,8 +114,8 @@ export interface AttemptRules {
   readonly budget: RetryBudget;
   readonly maxAttempts: number;
   /**
-   * While an untried server remains, these limits ignore attempts that reached no server. Dead servers look idle, so
-   * they are picked first, and trying them adds no load.
+   * Which limits the user left at their defaults. While an untried server remains, those limits ignore attempts that
+   * reached no server. Dead servers look idle, so they are picked first, and trying them adds no load.
    *
    * @defaultValue both limits count every attempt
    */

@@ -57,14 +57,14 @@ export class Backups<Context = void> extends Grouped<boolean, Context> {
     return lease ?? this.firstOf([backups, this.group(false)], context);
   }
 
-  /** @internal */
+  /** Returns the server's group key: `true` for backups, and `false` for primary servers. @internal */
   protected keyOf(node: string): boolean {
     const backup = this.#isBackup(node);
     if (typeof backup !== 'boolean') throw new InvalidOptionError(`isBackup of ${node}`, backup, 'true or false');
     return backup;
   }
 
-  /** This layer has no cached state to update. @internal */
+  /** Called when a group changes. This layer has no cached state to update. @internal */
   protected changed(): void {}
 }
 

@@ -1,3 +1,7 @@
+/**
+ * This layer uses the hooks of `Layer`: `given` wraps each lease before it is returned, `tell` pushes a server's state
+ * to the inner balancer, and `onTold` is called after such a push.
+ */
 import type { Clock } from '../../../base/core/clock.js';
 import { InvalidOptionError, isQuorateError, OverloadedError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';

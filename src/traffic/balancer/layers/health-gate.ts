@@ -1,3 +1,7 @@
+/**
+ * When a server's health changes, this layer calls `Layer.tell`, which re-evaluates `allows` and updates the inner
+ * balancer.
+ */
 import { checkBoolean, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { ignoreRejection, readFlag } from '../../../base/core/callback-results.js';
 import type { HealthSource } from '../../health/health-source.js';

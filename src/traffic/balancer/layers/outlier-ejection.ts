@@ -1,3 +1,7 @@
+/**
+ * Connects an `OutlierDetector` to the hooks of `Layer`: `given` wraps each lease to record its result, and `tell`
+ * pushes a server's availability to the inner balancer.
+ */
 import { OutlierDetector, type OutlierDetectorOptions, type OutlierStatus } from '../../health/outlier-detector.js';
 import { observeLease, type Balancer, type Lease } from '../balancer.js';
 import { Layer, forbidInside, walkLayers } from './layer.js';

@@ -102,8 +102,8 @@ export class PriorityLevels<Context = void> extends Grouped<number, Context> {
     return checkNumber(`priority of ${node}`, this.#priorityOf(node), { min: 0 });
   }
 
-  // Recompute now, not at the next pick: entering panic mode would re-enable servers that `pickExcept` disabled for
-  // that pick.
+  // Recomputes the loads as soon as a group changes. Deferring this to the next pick would be wrong: entering panic
+  // mode would re-enable the servers that `pickExcept` had disabled for that pick.
   /** @internal */
   protected changed(): void {
     this.#levels = Array.from(this.groups)

@@ -43,7 +43,8 @@ export function priorityLoads(healthShares: readonly number[], options: Priority
 
 /**
  * Computes each level's load and panic mode. A level panics if its available fraction is below `panicThreshold`, and
- * all levels together cannot take the load. If all levels panic, the load is divided by server count.
+ * all levels together cannot take the load. If all levels panic, the load is divided by server count. A level's `ready`
+ * is its number of available servers, where a server in slow start counts as less than one.
  */
 export function divideLoad(
   levels: readonly Pick<Group<number, never>, 'hosts' | 'available' | 'ready'>[],

@@ -74,8 +74,8 @@ export class ServerQueue {
   }
 
   /**
-   * Serves the queue in a microtask. A new server list is applied as many changes, and is rolled back if one is
-   * rejected.
+   * Serves the queue in a microtask, so that no request sees a half-applied server list, which may still be rolled
+   * back.
    */
   serveSoon(): void {
     if (this.outer !== this) this.outer?.serveSoon();

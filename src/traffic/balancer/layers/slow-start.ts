@@ -99,7 +99,7 @@ export class SlowStart<Context = void> extends Layer<Context> {
     return [...this.#starting.keys()];
   }
 
-  /** @internal */
+  /** Pushes the current weights of starting servers to the inner balancer, through `Layer.tell`. @internal */
   override update(): void {
     this.#inUse = true;
     if (this.#starting.size > 0) this.#updateWeights();

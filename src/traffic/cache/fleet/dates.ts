@@ -6,7 +6,8 @@ import { dateAt } from '../../../base/core/system.js';
 type Path = readonly (string | number)[];
 
 /**
- * Copies an answer for a codec without dates. Each date becomes its time as a string, and `dates` lists their paths.
+ * Copies a response so that a codec without `Date` support can send it. Each `Date` is replaced by its timestamp as a
+ * string, and the added `dates` field lists their paths.
  */
 export function packDates(answer: object): object {
   const dates: Path[] = [];
@@ -24,7 +25,7 @@ export function packDates(answer: object): object {
   return { ...(pack(answer, [], []) as object), dates };
 }
 
-/** Restores the dates of a received answer, in place. @throws MalformedError */
+/** Restores the dates of a received response, in place. @throws MalformedError */
 export function unpackDates(answer: { readonly dates?: unknown }): void {
   if (!Array.isArray(answer.dates)) return;
   for (const path of answer.dates as unknown[]) {

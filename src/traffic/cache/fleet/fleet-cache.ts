@@ -343,7 +343,8 @@ export class FleetCache<Value> implements AsyncDisposable {
     if (typeof ttlMs !== 'function') return { value };
     const entry = [this.#main.entryOf(key), before].find((item) => item?.value === value);
     const leftMs = (entry?.freshUntil ?? Infinity) + staleWhileRevalidateMs - this.#clock.now();
-    // Without a copy, each fetch would reach the failing source.
+    // If a stale value is served because its load failed, omit its lifetime so that the requester caches it. Otherwise
+    // each fetch would reach the failing source.
     const replacesError = leftMs <= 0 && staleIfErrorMs > 0;
     return Number.isFinite(leftMs) && !replacesError ? { value, leftMs } : { value };
   }

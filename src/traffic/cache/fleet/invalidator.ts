@@ -32,10 +32,10 @@ export class Invalidator {
   #members: ReadonlySet<NodeId> = new Set();
   /** Peers that sent a request but are not in this member's list. They may own keys according to their own lists. */
   readonly #unlistedPeers = new Set<NodeId>();
-  /** The keys that this member deleted most recently. `#count` is the total number of deletes. */
+  /** The keys that this member deleted most recently. */
   readonly #recent: string[] = [];
   #count = 0;
-  /** The value of `#count` when each former member left, if it had confirmed every delete. */
+  /** The value of `#deleteCount` when each former member left, if it had confirmed every delete. */
   readonly #countAtLeave = new Map<NodeId, number>();
   #cancel: Cancel | null = null;
   #closed = false;

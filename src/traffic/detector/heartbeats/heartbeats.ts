@@ -65,7 +65,10 @@ export interface HeartbeatsEvents {
   trusted: [peer: PeerTrusted];
   /** A peer may be gone: no heartbeat came for too long, or its connection was lost. */
   suspected: [peer: PeerSuspected];
-  /** A peer restarted its process or its `Heartbeats`, and may have lost its state. The new run is trusted. */
+  /**
+   * A peer restarted its process or its `Heartbeats`, and may have lost its state. Its new incarnation ("run") is
+   * trusted.
+   */
   restarted: [peer: PeerRestarted];
   /** A peer announced that it is stopping. It is not suspected. */
   stopped: [peer: PeerStopped];
@@ -141,7 +144,7 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
     this.#log = logIn(options);
     this.#report = reporter(options, 'heartbeats have too many peers');
     const run = new LocalIncarnation(options.gpid, JSON.stringify([transport.id, channelName]), this.#clock);
-    // Preserves inherited options.
+    // Use `Object.create`, because a spread would drop inherited options.
     const withRun = Object.create(options, { gpid: { value: run.gpid } }) as HeartbeatOptions;
     this.#machine = new HeartbeatMachine(withRun, initialState(options));
     this.#progressEveryMs = (progressTimeoutMs ?? Infinity) / 8;

@@ -1,3 +1,7 @@
+/**
+ * The wire messages of heartbeats. A "run" is one incarnation of a process, from start to exit. It is identified by a
+ * gpid (global process id).
+ */
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { isPlain } from '../../../base/core/is-plain.js';
 

@@ -12,12 +12,18 @@ const TICKS_PER_INTERVAL = 64;
 /** How long a guest (a peer watched only through `watchAll`) is remembered after it is gone: a day, as in serf. */
 const GUEST_RETENTION_MS = 86_400_000;
 
-/** Watches the heartbeats of peers, and reports suspicions, restarts and stops. */
+/**
+ * Watches the heartbeats of peers, and reports suspicions, restarts and stops. A "run" is one incarnation of a peer. A
+ * run that has ended is "retired", so that its late messages are recognised.
+ */
 export class Monitor {
   readonly #options: ResolvedHeartbeatOptions;
   readonly #counters: HeartbeatCounters;
   readonly #emit: (output: HeartbeatOutput) => void;
-  /** A guest moves to the end when it is gone, so that a restored monitor can rebuild the order of `#gone`. */
+  /**
+   * All watched peers. A guest is moved to the end when it is suspected or stops, so that a restored monitor can
+   * rebuild the order of `#gone`.
+   */
   readonly #peers = new Map<NodeId, Peer>();
   /** Guests that are suspected or stopped, in eviction order: oldest first. */
   readonly #gone = new LinkedMap<NodeId, Peer>();

@@ -8,7 +8,10 @@ import { MAX_INTERVAL_MS } from './messages.js';
 
 /** Options for sending and watching heartbeats, shared by `Heartbeats` and `HeartbeatMachine`. */
 export interface HeartbeatOptions {
-  /** Identifies this run of this process in each heartbeat. Use `localGpid()` from `quorate/id/node`. */
+  /**
+   * The global process id, which identifies this incarnation ("run") of the process in each heartbeat. Use
+   * `localGpid()` from `quorate/id/node`.
+   */
   readonly gpid: Gpid;
   /**
    * How often this process sends a heartbeat, in milliseconds, from 1 to a day. Heartbeat i is due i intervals after

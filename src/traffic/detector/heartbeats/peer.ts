@@ -112,7 +112,7 @@ export class Peer {
    */
   retire(now: number, certain: boolean): void {
     if (this.run === null || this.retired.some(({ run }) => run === this.run)) return;
-    // Infinity if the run sent no heartbeat.
+    // The highest sequence number that the incarnation can have sent; Infinity if it sent no heartbeat.
     const lastDue = certain ? this.last + Math.ceil((now - this.heardAt + MAX_SKEW_MS) / this.intervalMs) : -1;
     this.retired = [...this.retired.slice(1 - MAX_RETIRED), { run: this.run, lastDue }];
     this.detector = null;

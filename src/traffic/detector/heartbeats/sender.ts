@@ -5,7 +5,10 @@ import { checkLoad, checkMetadata, newHeartbeat, type HeartbeatMessage, type Hea
 import type { ResolvedHeartbeatOptions } from './options.js';
 import type { HeartbeatCounters, HeartbeatState } from './state.js';
 
-/** Sends heartbeats to all target peers on one schedule: heartbeat i is due i intervals after the start. */
+/**
+ * Sends heartbeats to all target peers on one schedule: heartbeat i is due i intervals after the start. Each message
+ * carries `run`, the id of this incarnation of the process. `left` means that the process has announced its stop.
+ */
 export class Sender {
   readonly #options: ResolvedHeartbeatOptions;
   readonly #counters: HeartbeatCounters;

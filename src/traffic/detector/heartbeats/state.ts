@@ -1,3 +1,7 @@
+/**
+ * The saved state of the heartbeat machine. A "run" is one incarnation of a process, identified by a gpid (global
+ * process id). A run is "retired" once it has stopped or a restart has replaced it.
+ */
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { WithGpidOrText } from '../../../base/id/gpid.js';
 import type { SuspicionReason } from './commands.js';
@@ -42,8 +46,9 @@ export interface PeerState {
   retired: RetiredRun[];
   /** The heartbeat interval that the peer announced in the first heartbeat of its run. */
   intervalMs: number;
-  /** The numbers of the first and the last heartbeat of this run; -1 before the first. */
+  /** The sequence number of the first heartbeat of this run; -1 until it arrives. */
   first: number;
+  /** The sequence number of the latest heartbeat of this run; -1 before the first. */
   last: number;
   /** How many heartbeats of this run have arrived. */
   heartbeats: number;
@@ -51,6 +56,7 @@ export interface PeerState {
    * When heartbeat 0 would have arrived, judging by the last heartbeat; `-Infinity` if no arrival time was reliable.
    */
   origin: number;
+  /** When the latest heartbeat arrived. */
   heardAt: number;
   sentAt: number;
   load: number | null;

@@ -12,7 +12,10 @@ export interface Target extends HostPort {
   readonly autoSelectFamilyAttemptTimeout: number;
 }
 
-/** The time to connect to one address of a name. The 250 ms of Node.js are too short for distant servers. */
+/**
+ * The timeout for connecting to each IP address of a host name. The Node.js default of 250 ms is too short for distant
+ * servers.
+ */
 const ATTEMPT_MS = 1000;
 
 /**

@@ -163,7 +163,8 @@ export interface DnsRoundOptions {
 }
 
 /**
- * The resolution delay of RFC 8305: how long to wait for the other queries after the first answer. Some never get one.
+ * The resolution delay of RFC 8305: how long to wait for the other queries after the first answer. Some queries are
+ * never answered.
  */
 const RESOLUTION_DELAY_MS = 50;
 

@@ -42,7 +42,10 @@ export async function sendResponse(response: Response, exchange: Exchange): Prom
   }
 }
 
-/** Does not await the sending, which would keep the first two chunks in memory for the life of a stream. */
+/**
+ * Sends the body whole if it is already complete, and otherwise streams it. It does not await the sending, because that
+ * would keep the first two chunks in memory for the life of the stream.
+ */
 async function sendBody(
   response: Response,
   reader: ReadableStreamDefaultReader<Uint8Array>,
@@ -86,7 +89,7 @@ async function sendStream(
   outgoing.flushHeaders();
   let drained: Deferred | undefined;
   outgoing.on('drain', () => drained?.resolve());
-  // Otherwise a client that stops reading would keep the buffers alive.
+  // Stop waiting for `drain` if the body fails. Otherwise a client that stops reading would keep the buffers alive.
   closed.catch((error: unknown) => drained?.reject(error));
   /** A separate function, so that an idle stream does not keep its last chunk. Resolves with false at the end. */
   const writeNext = async (): Promise<boolean> => {

@@ -48,9 +48,10 @@ export function restoreBody(incoming: ParsedRequest, headers: Headers): Uint8Arr
 function textOf({ body, _body: wasParsed }: ParsedRequest, type: string, length: number): string | undefined {
   if (typeof body === 'string') {
     if (Buffer.byteLength(body) === length) return body;
-    // Binary data that was decoded as text.
+    // A replacement character means that binary data was decoded as text, and cannot be restored.
     if (!JSON_TYPE.test(type)) return body.includes('\uFFFD') ? undefined : body;
-    // A parsed string is shorter than its JSON. Without the length, `1` may have been sent as 1 or as "1".
+    // The parser may have decoded a JSON string, so encode it again. If the length is unknown, a body such as `1` is
+    // ambiguous: it may have been sent as 1 or as "1".
     return Number.isNaN(length) && isJson(body) ? undefined : JSON.stringify(body);
   }
   const text = JSON_TYPE.test(type) ? jsonOf(body) : FORM_TYPE.test(type) ? formOf(body) : undefined;

@@ -40,7 +40,7 @@ export abstract class ProxiedRequest implements RetryableRequest, CallListener, 
   #attempts: Attempts | undefined;
   /** The deadline for the response to start, across all attempts. */
   #responseDeadline = 0;
-  /** A description of the current wait, for the timeout error. `#limitMs` is its timeout. */
+  /** A description of the current wait, for the timeout error. */
   #waitingFor = '';
   #limitMs = 0;
 

@@ -155,7 +155,10 @@ export class CircuitBreaker implements Policy {
   readonly #settings: BreakerSettings;
   readonly #clock: Clock;
   #state: BreakerState = 'closed';
-  /** Incremented on each state change. `enter` returns it, so that results from an earlier state can be ignored. */
+  /**
+   * Incremented on each state change. `enter` returns it as the call's `pass`, so that results from an earlier state
+   * can be ignored.
+   */
   #generation = 1;
   #forced = false;
   #refused = 0;
@@ -233,7 +236,7 @@ export class CircuitBreaker implements Policy {
 
   #createHandlers(pass: number, signal?: AbortSignal): ResultHandlers {
     const { slowCallMs, judge } = this.#settings;
-    // Reading the clock is the main cost of a call.
+    // Skip the clock if there is no slow-call limit, because reading it is the main cost of a call.
     const slowAt = slowCallMs === Infinity ? Infinity : this.#clock.now() + slowCallMs;
     const recordError = (error: unknown): void => {
       let verdict: Verdict = 'ignored';

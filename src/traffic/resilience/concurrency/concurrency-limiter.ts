@@ -57,7 +57,7 @@ export class ConcurrencyLimiter implements Policy {
   readonly #clock: Clock;
   #inFlight = 0;
   #refused = 0;
-  /** The state of the current window. */
+  /** When the current measurement window may end. */
   #windowEndsAt = -Infinity;
   #calls = 0;
   #sumMs = 0;

@@ -40,7 +40,10 @@ type Batch = readonly WaitingCharge[];
 const MAX_WAITING_CHARGES = 10_000;
 const MAX_RETRY_MS = 300_000;
 
-/** Batches the calls of one event loop turn into one store request, and tracks whether the store is unavailable. */
+/**
+ * Batches the calls of one event loop turn into one store request, and tracks whether the store is unavailable. A
+ * charge is `times` calls of one key, each with the same cost.
+ */
 export class ChargeBatcher {
   readonly #settings: Settings;
   /** The unsent charges, by key and cost. */
@@ -60,6 +63,7 @@ export class ChargeBatcher {
   #abortController = new AbortController();
   /** When the last request failed, or the last probe of an unavailable store began. */
   #triedAt = 0;
+  /** Whether the store is unavailable. */
   isAway = false;
   lastError: unknown;
 
@@ -130,7 +134,8 @@ export class ChargeBatcher {
       this.#isSendScheduled = false;
       this.#send();
     };
-    // A lone caller does not wait for the end of the turn. In a pool, its request would hold up the turn's other calls.
+    // Under light load, send without waiting for the end of the turn. A pooled store always waits, because it allows
+    // one request at a time, and an early request would delay the other calls of this turn.
     if (this.#wasAlone && this.#inFlight.size === 0 && !store.isPooled) void Promise.resolve().then(send);
     else soon(clock, send);
   }

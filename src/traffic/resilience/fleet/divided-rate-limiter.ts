@@ -69,7 +69,8 @@ export class DividedRateLimiter implements Policy {
   allow(key?: string, calls = 1, now?: number): boolean {
     const { limit, windowMs, burst } = this.#share;
     const allowed = this.#limiter.allow(key, calls, now);
-    // A call above the share leaves a debt of several windows, so keep its key that long even if it goes idle.
+    // A call that costs more than this member's share takes several windows to pay off, so keep its key that long even
+    // if it goes idle.
     if (allowed && calls > burst) this.#limiter.keepKeysFor((calls * windowMs) / limit);
     return allowed;
   }
@@ -107,7 +108,7 @@ export class DividedRateLimiter implements Policy {
     checkNumber('members', members, { min: 1, max: this.#maxMembers });
     const { limit, windowMs, burst } = this.#rule!;
     const share = { limit, windowMs: windowMs * members, burst: Math.max(1, Math.floor(burst / members)) };
-    // Otherwise calls that cost more than the share could never pass.
+    // Let a key go into debt. Otherwise a call that costs more than this member's share could never pass.
     return { ...share, ...gcraWithDebt(share, burst) };
   }
 

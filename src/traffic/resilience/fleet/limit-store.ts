@@ -7,7 +7,7 @@ import type { RateRule } from '../limits/algorithm.js';
  * within the capacity.
  */
 
-/** Calls of one key that cost the same. */
+/** A request to count `times` calls of one key, each with the same cost. */
 export interface Charge {
   readonly key: string;
   /** The cost of each call. 0 only reads the debt, and a negative cost is a refund. */

@@ -20,9 +20,11 @@ import { debtOf, DEFAULT_PREFIX, RedisStore } from './redis-store.js';
  * write it.
  */
 
-/** The roles of a key: a count that needs no marker, a count under a short key, and a copy. */
+/** The role of a key that holds a count and needs no marker. */
 const UNMARKED = '0';
+/** The role of a short key that holds the count itself. */
 const COUNT = '1';
+/** The role of a short key that mirrors the count of a long key. */
 const COPY = '2';
 
 /**

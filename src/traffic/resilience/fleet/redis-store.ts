@@ -24,7 +24,10 @@ for i = 1, #KEYS do
 end
 return debts[2] and debts or debts[1]`;
 
-/** The counts of a `RedisRateLimiter`. */
+/**
+ * Keeps the counts of a `RedisRateLimiter` in Redis. A key's "debt" is the time until its full limit is available
+ * again.
+ */
 export class RedisStore implements LimitStore {
   readonly name = 'Redis';
   readonly timeoutMs = 1000;

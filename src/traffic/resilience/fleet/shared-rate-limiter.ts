@@ -44,6 +44,7 @@ export const SHARED_KEYS = `${DIVIDED_KEYS} name timeoutMs retryMs whenAway` as 
 export interface SharedRateLimiterStatus {
   readonly allowed: number;
   readonly refused: number;
+  /** Whether the store is unavailable. */
   readonly isAway: boolean;
   /** The error from the store's most recent outage. */
   readonly lastError: unknown;
@@ -74,7 +75,10 @@ export abstract class SharedRateLimiter implements Policy {
   /** The prefix of this limiter's keys in the store. */
   readonly prefix: string;
   readonly #storeName: string;
-  /** The cost of one call and the maximum debt, in microseconds. */
+  /**
+   * The cost of one call, in microseconds. Each call adds it to the key's debt: the time until the full limit is
+   * available again.
+   */
   readonly #callCost: number;
   readonly #capacity: number;
   readonly #retryMs: number;

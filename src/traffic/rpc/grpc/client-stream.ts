@@ -39,7 +39,10 @@ export interface GrpcRequest {
 
 const REMEDY = 'request less data, or raise maxMessageBytes of the client';
 
-/** One attempt of a call on an HTTP/2 stream, from waiting for a connection to receiving the status. */
+/**
+ * One attempt of a call on an HTTP/2 stream, from waiting for a connection to receiving the status. Setting
+ * `call.isTaken` commits a streaming call to this server, so that it is not retried.
+ */
 export class ClientStream {
   readonly deadline: number;
   readonly #request: GrpcRequest;

@@ -33,7 +33,8 @@ const [MAX_RESETS, RESET_MS] = [900, 35];
 
 /**
  * One HTTP/2 connection to a server. Calls queue here until the server has sent its settings and has a free stream, so
- * a queued call is known to be unsent. The connection does not keep the process alive.
+ * a queued call is known to be unsent. A "retired" connection accepts no new calls. The connection does not keep the
+ * process alive.
  */
 export class Connection {
   readonly address: string;
@@ -71,7 +72,7 @@ export class Connection {
     const onLost = (cause?: unknown): void => this.#onLost(cause);
     socket.on('error', onLost).on('close', () => onLost());
     this.closed = new Promise((resolve) => socket.once('close', () => resolve()));
-    // Each call names the authority.
+    // The origin is a placeholder, because each call sends its own `:authority`.
     const origin = settings.secureContext === undefined ? 'http://server' : 'https://server';
     this.#session = connect(origin, { ...sessionOptions({ enablePush: false }), createConnection: () => socket })
       .on('error', onLost)

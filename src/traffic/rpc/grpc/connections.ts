@@ -100,8 +100,8 @@ export class Connections {
   }
 
   /**
-   * Updates a server's backoff. A connection that closes soon after opening counts as a failure, to prevent a reconnect
-   * storm.
+   * Updates a server's backoff when its connection stops accepting calls. A connection that closes soon after opening
+   * counts as a failure, to prevent a reconnect storm.
    */
   #onRetired(server: ServerState, { hasAnswered, readyAt }: Connection, error: QuorateError): void {
     const now = this.#options.clock.now();

@@ -6,7 +6,8 @@ const [MAX_BUFFERED_BYTES, ITEM_BYTES] = [256 << 10, 64];
 
 /**
  * The input stream of a call, shared by all its attempts. gRPC sends items before the server has accepted the call, so
- * the first items are buffered for retries. Once the buffer overflows, the call is no longer retried.
+ * the first items are buffered for retries. Once the buffer overflows, `call.isTaken` is set, which rules out further
+ * retries.
  */
 export class OutgoingItems {
   readonly #items: AsyncIterable<unknown> | Iterable<unknown>;

@@ -24,7 +24,8 @@ export const CONNECTION_WINDOW = 8 << 20;
 /** The HTTP/2 session options that servers and clients share, merged with one side's settings. */
 export function sessionOptions(settings: Settings): SessionOptions {
   return {
-    // In MB, so unlimited: Node.js never stops counting reset streams, so we track memory ourselves.
+    // Effectively unlimited (the unit is MB). Node.js keeps counting the memory of reset streams, so we enforce our own
+    // limit instead.
     maxSessionMemory: 2 ** 32 - 1,
     maxHeaderListPairs: 4096, // more than fit in 8 KiB of metadata
     settings: { initialWindowSize: 256 << 10, ...settings },

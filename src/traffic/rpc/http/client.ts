@@ -214,7 +214,7 @@ async function post(
   const path = `/${service}/${method}`;
   const response = await fetch(prefix + path, init);
   if (!response.ok) throw await errorOf(response, clock);
-  // Such as a login page.
+  // The request may have been redirected to an unrelated page, such as a login page.
   const isForeignRedirect = response.redirected && !new URL(response.url).pathname.endsWith(path);
   if (isForeignRedirect || typeOf(response) !== accept) throw notRpcError(response, clock);
   return response;

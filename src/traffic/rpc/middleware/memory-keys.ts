@@ -9,6 +9,7 @@ import { FOR_STREAM, freesKey, keyReused, resultNotKept, type KeyedCall } from '
 
 interface KeyEntry {
   readonly name: string;
+  /** A checksum of the input, to detect a key that is reused with different input. */
   readonly inputSum: number;
   readonly expiresAt: number;
   readonly answer: Promise<unknown>;
@@ -32,6 +33,7 @@ export class MemoryKeys {
     this.#maxKeys = maxKeys;
   }
 
+  /** Runs a call if it is the first with its key. Otherwise returns the result of that first call. */
   once({ name, inputSum, context, run }: KeyedCall): Promise<unknown> {
     const now = this.#clock.now();
     const existing = this.#calls.get(name);

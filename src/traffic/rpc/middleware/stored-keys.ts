@@ -65,8 +65,9 @@ const EXPIRY_PREFIX = 'idempotency/expiry/';
 const ALIVE_MS = 15_000;
 const BACK_OFF = { backoffMs: 20, maxBackoffMs: 1000 };
 
-/** How long a caller waits for its response to be stored, and how long its server keeps trying. */
+/** How long a caller waits for its response to be stored. */
 const SAVE_MS = 5000;
+/** How long the server keeps trying to store a response. */
 const MAX_SAVE_MS = 600_000;
 
 const SWEEP_BATCH_SIZE = 100;
@@ -78,7 +79,10 @@ export const keyReused = (): RequestError =>
 export const resultNotKept = (detail: string): RequestError =>
   new RequestError('result-not-kept', `this idempotency key was already used ${detail}`, { outcome: 'unknown' });
 
-/** Compatibility: a handler may throw a subclass of `RequestError` after an effect, unless it states the outcome. */
+/**
+ * Whether an error releases the idempotency key, so that a retry runs the handler again. Compatibility: a subclass of
+ * `RequestError` that does not state its outcome keeps the key, because the handler may have had an effect.
+ */
 export const freesKey = (callerError: QuorateError, hasBegun: boolean): boolean =>
   callerError.outcome === 'failed' && !(hasBegun && UNSTATED_OUTCOME in callerError);
 

@@ -25,7 +25,7 @@ export function isPlainValue(type: MessageType, value: unknown): boolean {
   return hasOtherKeys(type, value) && !items.some((item) => hasKind(itemType, item));
 }
 
-/** Whether a field of a `Value` is set, such as `stringValue`. Other keys beside it are extras, as in any message. */
+/** Whether one of the fields of a `google.protobuf.Value` is set, such as `stringValue`. */
 function hasKind(type: MessageType, value: unknown): boolean {
   return isObject(value) && layoutOf(type).slots.some(({ name }) => (value[name] ?? null) !== null);
 }

@@ -4,7 +4,10 @@ import { layoutOf, type Layout, type Slot } from './layout.js';
 import type { MessageType } from './reflected.js';
 import { DELIMITED, GROUP, malformed, WireReader } from './wire-reader.js';
 
-/** The key of the encoded fields that the `.proto` file lacks. A spread copies a symbol, and JSON cannot forge one. */
+/**
+ * The property under which a decoded message keeps the raw bytes of fields that are not in the `.proto` file. It is a
+ * symbol, so it survives an object spread, but untrusted JSON input cannot set it.
+ */
 export const UNKNOWN_FIELDS = /* @__PURE__ */ Symbol.for('quorate.unknownFields');
 
 /** A decoded message. */
@@ -27,7 +30,7 @@ export const EXACT: ValueForm = { int64: 'bigint' };
  * @throws MalformedError
  */
 export function readMessage(type: MessageType, bytes: Uint8Array, form: ValueForm): MessageValues {
-  // So that decoded bytes are not Buffers.
+  // Use a plain `Uint8Array` view, so that decoded bytes fields are not Buffers.
   const wire = new WireReader(new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length));
   return readFields(type, wire, form);
 }
@@ -108,7 +111,8 @@ function readField(layout: Layout, wire: WireReader, tag: number, values: Messag
   if (slot === undefined) return readUnknown(wire, tag, values, form);
   const { name } = slot;
   const wireType = tag & 7;
-  // A delimited field may also come with a length: grpcurl writes no groups in editions.
+  // Accept a group-encoded field in length-prefixed form too, because grpcurl does not write groups for files that use
+  // editions.
   const isOneValue =
     slot.key === undefined && (wireType === GROUP ? slot.field.delimited : wireType === wireTypeOf(slot));
   if (isOneValue && slot.repeated) (values[name] as unknown[]).push(readValue(slot, wire, tag, form));

@@ -54,7 +54,7 @@ export class Link implements ServedStreams {
   /** The total number of incoming items; `Infinity` until the stream ends. */
   #total = Infinity;
   #failure: { readonly reason: unknown } | null = null;
-  /** How many more bytes this end may send. `#peerCredit` is the same for the other end. One item may overshoot. */
+  /** How many more bytes this end may send. One item may overshoot. */
   #credit: number;
   #peerCredit: number;
   /** Bytes that were consumed but not yet returned to the sender as credit. */

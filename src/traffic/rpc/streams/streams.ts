@@ -43,7 +43,10 @@ function itemLimit(
   };
 }
 
-/** The streams of one transport. */
+/**
+ * The RPC streams of one transport. A "link" is this side's end of a stream. A call is "taken" once the server has
+ * accepted it, and can then no longer be retried.
+ */
 export class Streams {
   readonly #options: LinkOptions;
   readonly #links = new Map<number, Link>();

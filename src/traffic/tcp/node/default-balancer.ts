@@ -8,7 +8,7 @@ import { SmoothWeightedRoundRobin } from '../../balancer/smooth-weighted-round-r
 /** The result of a connection that the server ended before the client did. To other balancers it is a success. */
 export const CLOSED_BY_SERVER: RequestResult = { failed: false, aborted: false };
 
-/** A server has hung up if it ends a connection within this time. */
+/** A server counts as "hanging up" if it closes a connection within this time after it was picked. */
 const HANG_UP_MS = 1000;
 
 /**

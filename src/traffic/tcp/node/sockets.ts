@@ -2,7 +2,10 @@ import type { Socket } from 'node:net';
 import { canonicalIp } from '../../../base/id/ip.js';
 import { formatProxyHeader } from '../../balancer/keys/proxy-header.js';
 
-/** Shorter than the few minutes after which firewalls and NATs forget an idle connection. */
+/**
+ * The idle time before TCP keep-alive probes start. It is shorter than the few minutes after which firewalls and NATs
+ * drop an idle connection.
+ */
 const KEEP_ALIVE_MS = 60_000;
 
 /** Prepares either socket of a tunnel. */

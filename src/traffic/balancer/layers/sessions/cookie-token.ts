@@ -8,8 +8,9 @@ import type { Member, Members } from '../../members.js';
 export interface CookieToken {
   /** The id of the session's server. */
   readonly id: string;
-  /** When the session was last used and when it began, in seconds since the epoch. 0 where sessions have no expiry. */
+  /** When the session was last used, in seconds since the epoch; 0 if sessions never expire. */
   readonly lastUsed: number;
+  /** When the session began, in seconds since the epoch; 0 if sessions never expire. */
   readonly began: number;
 }
 
@@ -26,7 +27,7 @@ const SECONDS = '([0-9a-z]{1,9})';
 
 /** Formats and parses tokens: `id` or `id|lastUsed|began`, optionally followed by `|signature`. */
 export class CookieTokens {
-  /** Signed with each token, so that the signature is valid for no other use of the secret. */
+  /** A label that is included in the signed text, so that a signature is not valid for any other use of the secret. */
   readonly #purpose: string;
   /** Whether tokens include the session's timestamps. */
   readonly #hasTimestamps: boolean;

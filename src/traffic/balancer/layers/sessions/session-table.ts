@@ -62,7 +62,7 @@ export interface SessionTableStatus {
   readonly evicted: number;
 }
 
-/** A key that sticks to a node. */
+/** A session key, and the server that it is bound to. */
 interface Session {
   readonly key: string;
   node: string;
@@ -77,7 +77,9 @@ interface Session {
 /** Limits the memory that one client can consume. */
 const MAX_KEY_LENGTH = 1024;
 
-/** How many expired sessions a pick deletes. It adds at most one, so the table shrinks. */
+/**
+ * The maximum number of expired sessions that one pick deletes. A pick adds at most one session, so cleanup keeps up.
+ */
 const MAX_EXPIRED_PER_PICK = 2;
 
 /**
