@@ -57,7 +57,9 @@ interface PendingQuery {
   readonly done: () => void;
 }
 
-/** A query may take this many gossip rounds times log10 of the group size, as in Serf. */
+/**
+ * Gossip reaches all members within this many rounds, multiplied by log10 of the group size. Serf uses the same value.
+ */
 const QUERY_ROUNDS = 16;
 
 /** Application broadcasts and queries: encodes and decodes their values, and matches answers to queries. */
@@ -87,6 +89,8 @@ export class Broadcasts {
   }
 
   /**
+   * Sends an event to all members, with the machine's `tell` command. The event is a query if `relays` is set.
+   *
    * @throws InvalidOptionError if the event is too large, OverloadedError if the queue is full, QuorateError with code
    *   `not-encodable`
    */

@@ -23,8 +23,8 @@ export type MembershipOutput =
   /** Another live process has this member's name. This member stops taking part until that process is gone. */
   | { readonly type: 'conflict'; readonly member: Member }
   /**
-   * The process at `address` uses a name that a later run at another address has taken, so messages sent by name do not
-   * reach it. The host should send `message` to `address` if it can.
+   * A name conflict: the process at `address` uses a name that a newer process at another address has taken, so
+   * messages sent by name do not reach it. The host should send `message` to `address` if it can.
    */
   | { readonly type: 'namesake'; readonly name: NodeId; readonly address: string; readonly message: MembershipMessage }
   /** The member `peer` answered with its list of members. */

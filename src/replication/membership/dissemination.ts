@@ -107,7 +107,10 @@ export class Dissemination {
     this.#arm(now);
   }
 
-  /** Called when this member leaves: from now on it gossips only departures and its own updates and events. */
+  /**
+   * Called when this member's status (`standing`) becomes `leaving`: from now on it gossips only departures and its own
+   * updates and events.
+   */
   beginLeave(now: number): void {
     this.#relayRounds = 0;
     this.#updates.retain(({ member }) => this.#shouldGossip(member.name, member.state));

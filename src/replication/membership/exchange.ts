@@ -12,11 +12,15 @@ const SYNC_BYTES = 65_536;
 const SYNC_THRESHOLD = 32;
 /** The fraction of the sync interval to wait before the first sync, and after a sync that found a difference. */
 const EARLY_SYNC_FRACTION = 0.2;
-/** About one second of gossip. With more updates queued, two members that agree may both be out of date. */
+/**
+ * The number of updates that takes about one second to gossip. With more updates queued, two members that agree may
+ * both be out of date.
+ */
 const LARGE_BACKLOG = 128;
 
 /**
- * Anti-entropy: periodically syncs the member list with a random member, and retries failed members and missing seeds.
+ * Anti-entropy: the `sync` timer syncs the member list with a random member, and the `heal` timer retries failed
+ * members and missing seeds. This member's status (`standing`) is `displaced` while a newer process has its name.
  */
 export class Exchange {
   readonly #group: Group;

@@ -71,7 +71,7 @@ export class GossipQueue<Value> {
     if (entry !== undefined) this.#remove(entry);
   }
 
-  /** Removes the items for which `isKept` returns `false`. */
+  /** Removes the items for which `predicate` returns `false`. */
   retain(isKept: (value: Value, sent: number) => boolean): void {
     this.#byKey = null; // most entries are removed, so rebuilding the index is faster than deleting from it
     for (const { first } of this.#levels) {

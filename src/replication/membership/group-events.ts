@@ -7,7 +7,7 @@ import type { MembershipState } from './state.js';
 /** An event that was delivered. @group Machine */
 export interface SeenEvent {
   readonly key: string;
-  /** The run that sent the event. */
+  /** The id of the process that sent the event. A member gets a new `run` id each time it restarts. */
   readonly run: string;
   readonly time: number;
 }
@@ -21,7 +21,7 @@ export interface ForgottenEvents {
 
 /** How many events are remembered for deduplication: more than are in flight at any time. */
 const MAX_SEEN = 1024;
-/** For how many runs {@link ForgottenEvents} are kept. */
+/** The maximum number of sending processes for which {@link ForgottenEvents} are stored. */
 const MAX_RUNS = 1024;
 
 /** Delivers each broadcast or query once, and routes the answers to queries. */

@@ -18,6 +18,7 @@ export class Group {
   readonly random: RandomState;
   readonly counters: MembershipCounters;
   self: Member;
+  /** This member's status: in the group, leaving, left, or displaced by a newer process with its name. */
   standing: Standing;
   /** The logical clock of events. */
   time: number;

@@ -10,7 +10,10 @@ import { suspicionOf, suspicionTimes, type Suspicion } from './suspicion.js';
 /** About how many members notify the old address when a name moves to a new address. */
 const MOVE_NOTIFIERS = 8;
 
-/** Maintains the records of other members, from gossip, failed probes and timeouts. */
+/**
+ * Maintains the records of other members, from gossip, failed probes and timeouts. A record's `run` identifies the
+ * member's process and changes on each restart; its `incarnation` is the version of the record within that run.
+ */
 export class MemberUpdates {
   readonly #group: Group;
   readonly #gossip: Dissemination;
@@ -52,7 +55,10 @@ export class MemberUpdates {
     }
   }
 
-  /** Sends the current record of a name to a process that reported an outdated record of itself. */
+  /**
+   * Sends the current record of a name to a process that reported an outdated record of itself. If another process now
+   * has the name, the `namesake` output asks the host to deliver the record to the old address.
+   */
   #correct({ name, run, address }: Member, known: Member): void {
     const message = { type: 'gossip', updates: [this.#group.members.update(name)!], events: [] } as const;
     this.#group.send(name, message);

@@ -17,7 +17,10 @@ export type MemberMetadata = Readonly<Record<string, string>>;
 export interface Member {
   /** The id of the member's transport. It stays the same across restarts. */
   readonly name: NodeId;
-  /** The member's gpid as a string. It distinguishes this run from earlier runs with the same name. */
+  /**
+   * The member's global process id (gpid) as a string. It identifies one run of the process, from start to exit, and
+   * changes on each restart.
+   */
   readonly run: string;
   /** The address of the member's transport; `null` if others must not connect to the member. */
   readonly address: string | null;
@@ -31,7 +34,10 @@ export interface Member {
 export const MAX_METADATA_ENTRIES = 32;
 /** The maximum size of a member's metadata: all names and values together, in bytes of UTF-8. */
 export const MAX_METADATA_BYTES = 512;
-/** No member refutes this often. A higher incarnation is invalid, and could leave no number to refute it with. */
+/**
+ * The highest valid incarnation. Without a limit, a member might have no higher number with which to refute a
+ * suspicion.
+ */
 export const MAX_INCARNATION = 2 ** 40;
 
 const RANKS: Readonly<Record<MemberState, number>> = { alive: 0, suspect: 1, failed: 2, left: 3 };
@@ -82,7 +88,8 @@ export function isNewerRun(run: string, other: string): boolean {
 }
 
 /**
- * The latest valid start time, around the year 2250. It leaves enough safe integers to date a successor after any run.
+ * The latest valid start time, around the year 2250. It leaves enough safe integers to give a later start time to the
+ * successor of any run.
  */
 const LAST_START_US = 2 ** 53 - 2 ** 47;
 
@@ -101,7 +108,10 @@ const BYTE = '(?:25[0-5]|2[0-4]\\d|1\\d\\d|[1-9]?\\d)';
 const PORT = '(?:6[0-4]\\d{3}|[1-5]\\d{4}|[1-9]\\d{0,3}|0)';
 const START = '[1-7]\\d{15}';
 const NUMBER = '(?:[1-9]\\d{0,8}|[1-3]\\d{9})';
-/** Most runs: an IPv4 address, and numbers well within their limits. Matching one is cheaper than parsing it. */
+/**
+ * Matches the common form of a gpid: an IPv4 address, and numbers well within their limits. Matching is cheaper than
+ * parsing.
+ */
 const USUAL_RUN = /* @__PURE__ */ new RegExp(
   `^${BYTE}\\.${BYTE}\\.${BYTE}\\.${BYTE}:${PORT}:${START}:${NUMBER}(?:-${NUMBER})?$`,
 );

@@ -22,8 +22,9 @@ export type MembershipMessage = Ping | Ack | Nack | PingRequest | Gossip | Sync 
 export interface GroupEvent {
   readonly name: string;
   readonly body: Uint8Array;
-  /** The member that sent the event; `run` names its run. */
+  /** The member that sent the event. */
   readonly origin: NodeId;
+  /** The id of the sender's process. A run is one lifetime of a member's process, so the id changes on each restart. */
   readonly run: string;
   /** The Lamport time of the event (Lamport 1978): later than that of all events that its origin had received. */
   readonly time: number;
@@ -114,7 +115,7 @@ const TYPES: readonly MembershipMessage['type'][] = ['ping', 'ack', 'nack', 'pin
 
 /** How many bytes the name and the body of an event may have together. */
 export const MAX_EVENT_BYTES = 512;
-/** Logical time never gets this high. A later time is invalid, and could leave no numbers for later events. */
+/** The highest valid logical time. Without a limit, one bad message could leave no numbers for later events. */
 const MAX_TIME = 2 ** 48;
 /** How many relays an answer may have. */
 export const MAX_RELAYS = 8;

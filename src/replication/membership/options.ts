@@ -121,6 +121,7 @@ export interface MembershipMachineOptions extends MembershipProtocolOptions {
 
 /** {@link MembershipMachineOptions}, validated and with defaults applied. */
 export interface ResolvedOptions extends Required<Omit<MembershipMachineOptions, 'gpid' | 'preset'>> {
+  /** The `gpid` as a string. */
   readonly run: string;
 }
 

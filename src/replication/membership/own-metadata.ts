@@ -40,7 +40,12 @@ export class OwnMetadata {
 const bytesOf = (metadata: MemberMetadata): number => utf8Length(Object.entries(metadata).flat().join(''));
 const entriesOf = (metadata: MemberMetadata): number => Object.keys(metadata).length;
 
-/** @param unchanged - the part of `all` that the call does not set @throws InvalidOptionError */
+/**
+ * Checks that the metadata is within the size limits.
+ *
+ * @param unchanged - the part of `all` that the call does not set
+ * @throws InvalidOptionError
+ */
 function checkSize(all: MemberMetadata, unchanged: MemberMetadata, remark = ''): void {
   for (const [unit, sizeOf, limit] of [
     ['bytes', bytesOf, MAX_METADATA_BYTES],

@@ -14,7 +14,11 @@ export interface OwnRecordHost {
   refuted(): void;
 }
 
-/** Publishes this member's record, and responds to gossip about this member. */
+/**
+ * Publishes this member's record, and responds to gossip about this member. A record's `run` is the id of its process,
+ * which includes the start time. If a newer live process has the same name, this member's status (`standing`) becomes
+ * `displaced`.
+ */
 export class OwnRecord {
   readonly #group: Group;
   readonly #gossip: Dissemination;
@@ -66,8 +70,8 @@ export class OwnRecord {
   }
 
   /**
-   * Dates this run after another run of the same name, for example a predecessor that seems newer because the clock was
-   * set back.
+   * Changes the start time in this process's id to just after that of `run`, so that this member's record wins. Needed,
+   * for example, if a predecessor seems newer because the clock was set back.
    */
   #supersede({ run }: Member, now: number): void {
     if (this.#group.standing === 'displaced') {

@@ -9,6 +9,7 @@ import type { MembershipState } from './state.js';
 export interface Probe {
   readonly sequence: number;
   readonly target: NodeId;
+  /** The id of the target's process, which changes when the target restarts. */
   readonly run: string;
   readonly sentAt: number;
   /** The other members that were asked to ping the target. */
@@ -22,7 +23,7 @@ export interface RelayedPing {
   readonly sequence: number;
   readonly target: NodeId;
   readonly from: NodeId;
-  /** The ping's number at the member that requested it. */
+  /** The sequence number that the requesting member used in its ping request. */
   readonly theirs: number;
   /** When to tell the requesting member that the target did not answer. */
   readonly nackAt: number;

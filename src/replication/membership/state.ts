@@ -10,7 +10,7 @@ import { resolveOptions, type MembershipMachineOptions } from './options.js';
 import type { ProbingState } from './probing.js';
 
 /**
- * A member's standing in its group. `displaced`: another live process has its name. `leaving`: not enough members know
+ * A member's status in its group. `displaced`: another live process has its name. `leaving`: not enough members know
  * yet that it has left.
  */
 export type Standing = 'member' | 'leaving' | 'left' | 'displaced';
@@ -41,7 +41,7 @@ export interface MembershipState {
   readonly time: number;
   /** The most recently delivered events. */
   readonly seen: readonly SeenEvent[];
-  /** The events that were delivered and forgotten, by run. */
+  /** The events that were delivered and forgotten, for each run (one lifetime of a member's process). */
   readonly forgottenRuns: readonly ForgottenEvents[];
   /**
    * For runs that are not in `forgottenRuns`: events up to this time may have been delivered already, and are not

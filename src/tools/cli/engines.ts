@@ -39,7 +39,10 @@ export function engineLocationOf(values: Values, environment: NodeJS.ProcessEnv)
   return { database: values.database ?? environment['QUORATE_DATABASE']!, prefix: values.prefix };
 }
 
-/** Shorter than the command's timeout, so that the error says why the members do not answer. */
+/**
+ * The timeout of one call to the cluster members. It is shorter than the command's timeout, so that the error says why
+ * the members do not answer.
+ */
 const CALL_TIMEOUT_MS = 4000;
 
 type WithTimeout<Options> = Options & typeof COMMAND_TIMEOUT;

@@ -82,7 +82,8 @@ async function restore(command: RestoreCommand, print: Print, layer: FileLayer):
       await copyAttached(command.backup, `${directory}.unfinished`, layer);
       directories.push(directory);
     }
-    // All or none: members from two runs must not be mixed.
+    // Rename the directories only once all are complete, because journals from two different restores must not be
+    // mixed.
     for (const directory of directories) await rename(`${directory}.unfinished`, directory);
     for (const directory of [target, dirname(target)]) await layer.syncDirectory(directory, 'journal-parent');
   } catch (error) {

@@ -6,7 +6,8 @@
  */
 import { runCommand } from './run.js';
 
-// A member or an agent must outlive the reader of its log. So no error of these streams ends the process.
+// Aborts when standard output fails. Output errors never end the process, because a cluster member or an agent must
+// keep running after the reader of its log has exited.
 const closed = new AbortController();
 process.stderr.on('error', () => {});
 process.stdout.on('error', (error: NodeJS.ErrnoException) => {

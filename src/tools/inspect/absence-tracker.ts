@@ -25,8 +25,9 @@ export interface AbsenceSources {
 }
 
 interface Absence {
-  /** When the absence began, on the monotonic clock. `since` is the same time in ISO 8601. */
+  /** When the absence began, on the monotonic clock. */
   readonly began: number;
+  /** The same time as `began`, in ISO 8601. */
   readonly since: string;
   reason: MemberProblem['reason'];
   isReported: boolean;

@@ -50,7 +50,10 @@ const statusByOutcome = { done: 200, failed: 409, unknown: 504 } as const satisf
   number
 >;
 
-/** The JSON API, used by scripts, the status page and other members. */
+/**
+ * The JSON API, used by scripts, the status page and other members. It exposes the status and commands of each part: an
+ * inspected component, such as a store or a job queue.
+ */
 export class Api {
   readonly #deps: ApiDependencies;
 

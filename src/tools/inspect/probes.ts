@@ -15,8 +15,12 @@ export interface CheckResult {
   readonly problem: string | null;
 }
 
-/** Kubernetes probes time out after one second. A check is aborted slightly earlier, so that it can report a reason. */
+/**
+ * When a readiness check is aborted. Kubernetes probes time out after one second, so this leaves the check time to
+ * report a reason.
+ */
 const READY_TIMEOUT_MS = 800;
+/** When to stop waiting for a check that ignores the abort. */
 const HARD_TIMEOUT_MS = 900;
 
 /** Runs the health checks of all parts. Liveness and startup checks use only local state. */

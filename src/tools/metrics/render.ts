@@ -51,7 +51,7 @@ export function joinFamilies(families: Iterable<MetricFamily>): ReadonlyMap<stri
       let labelKey = '';
       for (const label in sample.labels)
         labelKey += `${labelKey === '' ? '' : ','}${labelText(label, sample.labels[label]!)}`;
-      // JSON turns Infinity into null.
+      // Skip `null` values, which appear if a sample of `Infinity` was sent from another process as JSON.
       if (!samples.has(labelKey) && (sample.value as unknown) !== null) samples.set(labelKey, sample);
     }
   }

@@ -10,8 +10,9 @@ interface Timer {
 const ANY_TIME = { min: -Number.MAX_SAFE_INTEGER, integer: false };
 const DURATION = { min: 0, integer: false };
 
-/** The minimum number of microtask turns between two timers, and after the last use of the clock. */
+/** The minimum number of microtask turns between two timers. */
 const MIN_TURNS = 32;
+/** How many microtask turns to wait after the last use of the clock. */
 const QUIET_TURNS = 256;
 
 /** Code that is busy for this many turns may be polling for a timer, so the rest of the `run` does not wait for it. */

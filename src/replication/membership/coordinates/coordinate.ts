@@ -1,4 +1,6 @@
-/** The dimensions of the Euclidean space. More barely improve the estimates (Ledlie, Gardner & Seltzer 2007). */
+/**
+ * The dimensions of the Euclidean space. More dimensions barely improve the estimates (Ledlie, Gardner & Seltzer 2007).
+ */
 export const DIMENSIONS = 8;
 
 /** Indexes of the fields that follow the Euclidean position in a coordinate. */

@@ -14,8 +14,9 @@ import {
   type Coordinate,
 } from './coordinate.js';
 
-/** The maximum weight of one measurement in the error and in the position, as in Serf and the Vivaldi paper. */
+/** The maximum weight of one measurement in the error estimate, as in Serf and the Vivaldi paper. */
 const ERROR_WEIGHT = 0.25;
+/** The maximum weight of one measurement in the position, as in Serf and the Vivaldi paper. */
 const POSITION_WEIGHT = 0.25;
 
 /** The number of recent residuals that are averaged into the adjustment. */
@@ -32,8 +33,9 @@ const MAX_PEERS = 1024;
  */
 const GRAVITY_MS = 500;
 
-/** Round-trip times outside this range are measurement errors or mismatched answers. */
+/** Shorter round-trip times are measurement errors, and are raised to this value. */
 const MIN_ROUND_TRIP_MS = 0.01;
+/** Longer round-trip times are ignored, as measurement errors or mismatched answers. */
 const MAX_ROUND_TRIP_MS = 10_000;
 
 /** Positions closer than this count as identical, with no direction between them. */

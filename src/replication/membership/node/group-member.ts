@@ -73,7 +73,9 @@ export class GroupMember extends Membership {
     return super.query(name, value, options);
   }
 
-  /** Seeds that do not answer are skipped, as failed members are. */
+  /**
+   * Waits for a seed before a key rotation. If no seed answers in time, logs a warning and lets the rotation proceed.
+   */
   async #waitForSeed(options?: QueryOptions): Promise<void> {
     const timeoutMs = checkNumber('timeoutMs', options?.timeoutMs ?? READY_MS, { min: 1, integer: false });
     if (await this.#seeds.ready(timeoutMs, checkSignal(options?.signal))) return;

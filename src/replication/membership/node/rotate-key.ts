@@ -8,9 +8,11 @@ import type { Secret } from '../../../io/transport/stream/prover.js';
 import { QUERY_KEYS, type QueryOptions } from '../broadcasts.js';
 import type { Membership } from '../membership.js';
 
-/** The names of the key rotation queries. */
+/** The query that adds a new key to each member's keyring. */
 const ADD = 'quorate/key/add';
+/** The query that makes each member switch to the new key. */
 const USE = 'quorate/key/use';
+/** The query that removes all keys except the new key. */
 const REMOVE = 'quorate/key/remove';
 
 /** The result of a key rotation. */

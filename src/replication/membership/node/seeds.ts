@@ -19,11 +19,13 @@ import type { Membership } from '../membership.js';
 import { isLiving } from '../member.js';
 
 /**
- * The backoff before checking whether a new process is at a lost seed's address: the initial value, the maximum for a
- * lone member, and the maximum otherwise. Each member multiplies it by the group size.
+ * The initial backoff before a lost seed's address is probed for a new process. All backoffs are multiplied by the
+ * group size.
  */
 const INITIAL_BACKOFF_MS = 500;
+/** The maximum backoff while this member knows no other live member. */
 const MAX_BACKOFF_ALONE_MS = 2000;
+/** The maximum backoff while this member knows other live members. */
 const MAX_BACKOFF_MS = 20_000;
 
 /** The timeout for probing a seed's address, and the delay before a failed join is retried. */
@@ -90,7 +92,10 @@ export class Seeds {
     void this.#reportIfAlone();
   }
 
-  /** With a wrong secret or address, a member whose program never calls `ready` would stay alone in silence. */
+  /**
+   * Reports an error if no seed answers and the program never calls `ready`. Otherwise a wrong secret or address would
+   * go unnoticed. `unheard` is the membership's handler for errors without a listener.
+   */
   async #reportIfAlone(): Promise<void> {
     const membership = this.#membership;
     await pauseInBackground(this.#platform.clock, READY_MS, membership.ended);

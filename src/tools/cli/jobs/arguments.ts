@@ -38,7 +38,10 @@ export type QueueAction =
 /** The read-only subcommands that apply to one queue or to all. */
 type Overview = 'queues' | 'check' | 'schedules';
 
-/** A parsed `quorate jobs` command. */
+/**
+ * A parsed `quorate jobs` command. `at` is the engine to connect to, and `mayBeNew` (`--create`) allows a queue that
+ * does not exist yet.
+ */
 export type JobsCommand = { readonly json: boolean; readonly at: EngineLocation } & (
   | { readonly type: Overview; readonly queue: string | undefined }
   | ({ readonly type: 'move'; readonly queue: string | undefined } & MoveTarget)

@@ -20,7 +20,9 @@ import type { JobsCommand, QueueAction } from './arguments.js';
 import { JOB_ENGINES } from './connect.js';
 import { jobRow, jobsText, jobText, problemsText, queuesText, schedulesText } from './text.js';
 
-/** A listing explains why jobs are waiting only for this many rows, since each key costs a request. */
+/**
+ * The maximum number of listed jobs for which the reason for waiting is looked up, since each job key costs a request.
+ */
 const MAX_EXPLAINED = 1000;
 
 /** Runs a command of `quorate jobs`, or prints its help for `null`. Returns the exit code. */
@@ -48,7 +50,7 @@ export async function runJobsCommand(command: JobsCommand | null, { out, error }
   });
 }
 
-/** Returns the exit code: 1 if anything is left on the old engine. */
+/** Moves jobs to another engine. Returns the exit code: 1 if anything is left on the old engine. */
 async function move(
   from: Jobs,
   to: Jobs,

@@ -58,8 +58,8 @@ export async function* moveJobs(
   const source = callsTo(from);
   const target = callsTo(to);
   if (queues[0] !== undefined) await requireDistinct(source, target, queues[0]);
-  // No token is ahead of its engine's clock in microseconds: only a restore or a move makes tokens jump, and to that
-  // clock.
+  // A fencing token never exceeds its engine's time in microseconds: tokens jump only on a restore or a move, and only
+  // to that time. So the source's time is a safe lower bound for the target's tokens.
   const { now } = await source((engine, options) => engine.schedules('any', 'any', options));
   await target(async (engine, options) => engine.raiseTokens?.(1000 * now, options));
   for (const queue of queues)
@@ -102,7 +102,7 @@ class QueueMove {
     this.#signal = signal;
   }
 
-  /** Pauses the old queue meanwhile, so that no worker starts a job that has been copied. */
+  /** Moves the queue. The old queue is paused meanwhile, so that no worker starts a job that has been copied. */
   async run(): Promise<MoveReport> {
     const queue = this.#queue;
     const { isPaused } = await this.#source((engine, options) => engine.counts(queue, options));
@@ -221,7 +221,10 @@ class QueueMove {
     return moved;
   }
 
-  /** A started job keeps its hold on its key, unless other jobs of that key are ahead of it on the new engine. */
+  /**
+   * Builds the jobs to add to the new engine. A job that has already started still blocks the other jobs with its key,
+   * unless the new engine has jobs with that key ahead of it.
+   */
   async #copiesOf(jobs: readonly StoredJob[]): Promise<NewJob[]> {
     if (!this.#takesHistory) return jobs.map((job) => newJobOf(job, job.runAt!));
     const copies: NewJob[] = [];

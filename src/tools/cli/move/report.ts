@@ -27,10 +27,11 @@ export interface MoveReport {
   readonly summary: string;
   /** The items that could not be transferred. */
   readonly left: Remarks;
+  /** Warnings that do not make the move fail. */
   readonly notes: Remarks;
 }
 
-/** Prints a report. Returns the exit code: 1 if anything is left. */
+/** Prints a report. Returns the exit code: 1 if any item could not be transferred. */
 export function printMoveReport({ counts, summary, left, notes }: MoveReport, json: boolean, streams: Streams): number {
   const ok = left.list().length === 0;
   const text = `${summary}\n${linesOf('NOTE', notes)}${linesOf('LEFT', left)}`;

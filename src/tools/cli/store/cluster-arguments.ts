@@ -44,6 +44,7 @@ export interface StartCommand {
   readonly type: 'start';
   readonly json: boolean;
   readonly store: StoreChoice;
+  /** The service that this member hosts: a store, an app, jobs or streams. */
   readonly keeps: 'store' | typeof APP | (typeof HOSTABLE_GROUPS)[number];
   /** The member's id. In a pod, the id and `store.members` are empty until `resolvePod` fills them in. */
   readonly id: string;

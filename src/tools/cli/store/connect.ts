@@ -98,7 +98,7 @@ export async function urlOf(scheme: string, address: string): Promise<StoreUrl> 
 export function natsOptions(url: StoreUrl): Pick<NatsOptions, 'servers' | 'replicas'> {
   const { hosts, username, password, tls } = url;
   const { token, credentials, nkey, replicas } = url.parameters;
-  // As in NATS's own tools.
+  // A user name without a password is treated as a token, as in NATS's own tools.
   const login = password === undefined ? { token: token ?? username } : { username, password, token };
   const count = replicas === undefined ? undefined : parseNumberOption('replicas in --store', replicas, 5, 1);
   return { servers: hosts, ...definedOnly({ ...login, credentials, nkey, tls, replicas: count }) };

@@ -85,7 +85,8 @@ async function runChild(
   const env = { ...process.env, QUORATE_LOCK: name, QUORATE_TOKEN: String(grant.token) };
   // A separate process group lets us kill the command's descendants too. But a terminal serves only one group.
   const ownGroup = process.stdin.isTTY !== true;
-  // A lock is renewed after a third of its TTL, so it outlives this process by more than half of that.
+  // The lock is renewed every third of its TTL, so it stays held for more than half of the TTL after this process dies.
+  // The watchdog must kill the command within that time.
   const watchdog = startWatchdog(Math.min(graceMs, ttlMs / 2), ({ message }) =>
     log(`WARNING: ${file} will keep running if this process is killed: ${message}`),
   );

@@ -140,8 +140,8 @@ function printChanges({ node }: Member, print: PrintEvent): void {
 }
 
 /**
- * Detects a member whose address differs from the one in the log. It works while it dials out, but is unreachable at
- * the next election.
+ * Reports a problem if this member's configured address differs from its address in the replicated log. Such a member
+ * works over its outgoing connections, but is unreachable at the next election.
  */
 function addressProblems({ node }: Member, configured: string | undefined): MemberProblem[] {
   const { id, addresses } = node.status();

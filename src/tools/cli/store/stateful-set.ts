@@ -13,6 +13,7 @@ const REPLACED = ['id', 'member', 'store', 'join', 'rejoin', 'moved'];
 
 /**
  * Parses `--stateful-set SERVICE[:PORT]`, or returns `null` if it is absent. A name with dots is a full domain name.
+ * `--founders` is the number of pods that bootstrap the cluster.
  *
  * @throws UsageError
  */

@@ -26,7 +26,7 @@ export interface TailAction {
   readonly partition: number | undefined;
 }
 
-/** An operation on one consumer group. */
+/** An operation on one consumer group. `mayBeNew` (`--create`) allows a group that does not exist yet. */
 export type GroupAction = { readonly stream: string; readonly group: string; readonly mayBeNew: boolean } & (
   | { readonly type: 'show' | 'pause' | 'resume' | 'drop' }
   | { readonly type: 'seek'; readonly to: From }
@@ -40,7 +40,7 @@ type Action =
   | { readonly type: 'trim'; readonly stream: string; readonly before: From }
   | GroupAction;
 
-/** A parsed `quorate stream` command. */
+/** A parsed `quorate stream` command. `at` is the engine to connect to. */
 export interface StreamCommand {
   readonly json: boolean;
   readonly at: EngineLocation;

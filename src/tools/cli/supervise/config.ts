@@ -38,8 +38,9 @@ export interface Configuration {
   readonly fleet: FleetChoice | null;
 }
 
-/** The keys of each part of a configuration. */
+/** The allowed top-level keys of a configuration. */
 const TOP_KEYS = `${AGENT_KEYS} fleet`;
+/** The allowed keys of each nested section. */
 const PARTS = {
   rollout: ROLLOUT_KEYS,
   waits: WAITS_KEYS,

@@ -34,8 +34,9 @@ const KILL_TREE_SCRIPT = `
   end "$1" "$2" TERM && sleep 1 && end "$1" "$2" KILL`;
 
 /**
- * Creates a gate from a command whose exit code rates a version: 0 good, 1 bad, 75 unknown. Any other code is an error.
- * The command's descendants are killed when it exits, when it times out, or when this process dies.
+ * Creates a gate (the check that a new version must pass during an upgrade) from a command whose exit code rates a
+ * version: 0 good, 1 bad, 75 unknown. Any other code is an error. The command's descendants are killed when it exits,
+ * when it times out, or when this process dies.
  *
  * @throws InvalidOptionError
  */

@@ -50,7 +50,10 @@ export interface NodeChoice {
   readonly secretFile: SecretFile;
 }
 
-/** A parsed command for atomic commit nodes. */
+/**
+ * A parsed command for atomic commit nodes: `waiting` lists their pending transactions, and `end` commits or aborts a
+ * transaction manually.
+ */
 export type NodeCommand = { readonly json: boolean; readonly at: NodeChoice } & (
   | { readonly type: 'waiting' }
   | { readonly type: 'end'; readonly id: string; readonly decision: CommitDecision; readonly reason: string }

@@ -8,9 +8,11 @@ import { table } from '../text.js';
 import type { NodeCommand } from './arguments.js';
 import { oneLine } from './text.js';
 
-/** The reports of the nodes that answered, and the errors of the rest. */
+/** The result of querying the nodes. */
 interface Reports {
+  /** The report of each node that answered. */
   readonly found: ReadonlyMap<string, CommitNodeReport>;
+  /** The error message for each node that did not answer. */
   readonly silent: ReadonlyMap<string, string>;
 }
 

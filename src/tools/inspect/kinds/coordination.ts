@@ -42,7 +42,10 @@ function lockViewsOf(entries: readonly Entry[]): LockView[] {
   });
 }
 
-/** Recipes percent-encode names in their keys. A key that was written by hand may not be encoded. */
+/**
+ * Decodes a name. Locks, elections and services percent-encode names in their keys, but a key that was written by hand
+ * may not be encoded.
+ */
 function decodeName(name: string): string {
   return tryOrUndefined(() => decodeURIComponent(name)) ?? name;
 }

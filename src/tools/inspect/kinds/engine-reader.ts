@@ -3,7 +3,10 @@ import { reasonOf } from '../../../base/core/reason.js';
 import { waitAtMost, withLimit } from '../../../base/waiting/index.js';
 import type { Verdict } from '../part.js';
 
-/** Below the 500 ms status timeout. A slower read continues in the background, and the next request gets its result. */
+/**
+ * How long `status()` waits for a read. It is below the API's 500 ms status timeout. A slower read continues in the
+ * background, and the next request gets its result.
+ */
 const WAIT_MS = 400;
 const READ_TIMEOUT_MS = 10_000;
 

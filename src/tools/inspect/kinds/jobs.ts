@@ -154,7 +154,7 @@ function scheduleOf(schedule: ScheduleInfo): QueueView['schedules'][number] {
   };
 }
 
-/** Leaves out input and result, which may be private. */
+/** Converts a job to a row for the page. Omits its input and result, which may be private. */
 function rowOf(job: ExplainedJob): NonNullable<QueueView['jobs']>[number] {
   const { id, state, key, attempts, runAt, finishedAt, progress, error } = job;
   const texts = {

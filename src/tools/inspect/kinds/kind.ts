@@ -9,8 +9,8 @@ export interface PartExtensions extends Partial<Omit<Part, 'kind'>> {
 }
 
 /**
- * Built-in support for one kind of part. Parts are recognised by duck typing, because an application may load two
- * copies of the package.
+ * Built-in support for one kind of part (a component shown on the status page). Parts are recognised by duck typing,
+ * because an application may load two copies of the package.
  */
 export interface Kind {
   readonly kind: string;

@@ -35,13 +35,16 @@ export interface OpenInspection extends AsyncDisposable {
   close(): Promise<void>;
 }
 
-/** Includes the unused `path`, so that an application can pass the same options to `inspect`. */
+/**
+ * The allowed option keys. They include the unused `path`, so that an application can pass the same options to
+ * `inspect`.
+ */
 const KEYS = `port host ${INSPECT_KEYS}` as const;
 
 /** The header size limit. The page sends no large headers, only a token. */
 const MAX_HEADER_BYTES = 8 * 1024;
 
-/** The only clients are operators and a few monitoring tools. */
+/** The connection limit. It is low because the only clients are operators and a few monitoring tools. */
 const MAX_CONNECTIONS = 128;
 
 /**

@@ -11,6 +11,7 @@ export interface GroupReading {
 
 const STATES = ['alive', 'suspect', 'failed', 'left'] as const satisfies readonly Member['state'][];
 
+/** The status fields that are exported as metrics. `queuedNews` is the length of the gossip queue. */
 type NumericField = 'slowness' | 'queuedNews' | 'accused' | 'refuted' | 'pauses' | 'refused' | 'dropped' | 'malformed';
 
 const readField = (field: NumericField) => (reading: GroupReading) => reading.status[field];

@@ -27,6 +27,7 @@ export interface ObservedMember {
 /** The data that the collector reads from a member at each scrape. */
 export interface MemberReading {
   readonly node: RaftNodeStatus | MultiPaxosNodeStatus;
+  /** The node's counters and histograms. */
   readonly measured: RaftNodeStatus['metrics'];
   readonly peers: readonly PeerStatus[];
   readonly syncSeconds: HistogramStatus | undefined;

@@ -60,7 +60,7 @@ export function callSpans(api: OpenTelemetryApi, options: CallSpansOptions): Com
     const settings = { kind: SPAN_KINDS[side], attributes };
     const span = tracer.startSpan(attributes['rpc.method'], settings, parent);
     const spanContext = trace.setSpan(parent, span);
-    propagation.inject(spanContext, call.metadata); // on a server, for its log line and for calls `within` this one
+    propagation.inject(spanContext, call.metadata); // A server injects the context too, so that its log line and its nested calls refer to this span.
     const start = clock.now();
     const onEnd: CallEndListener = (code, error) => {
       const result: Attributes = { 'rpc.status_code': code, ...(error !== undefined && { 'error.type': code }) };

@@ -31,7 +31,8 @@ export interface Assignment {
 
 /**
  * Tracks the version and options that each of an agent's programs should have now, including any upgrade or options
- * change in progress. Both are persisted before a program acts on them.
+ * change in progress. An options change is a rolling restart with new start options (`starts`), such as a new command.
+ * Both kinds of rollout are persisted before a program acts on them.
  */
 export class Assignments {
   readonly #path: string;
@@ -165,7 +166,7 @@ export class Assignments {
     rmSync(this.#path, { force: true });
   }
 
-  /** Stops polling the gate. */
+  /** Stops polling the gate, the user's check of a new version. */
   close(): void {
     this.#versions.close();
     this.#changes.close();

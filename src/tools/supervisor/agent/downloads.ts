@@ -67,7 +67,7 @@ export class Downloads {
 
 async function install(source: VersionSource, folder: string, scratch: string, signal: AbortSignal): Promise<void> {
   const archive = join(scratch, 'archive');
-  const files = join(scratch, randomUUID()); // so that no link can leave the folder and return by its name
+  const files = join(scratch, randomUUID()); // The name is random, so that a symlink in the archive cannot point outside the folder and back in by the folder's name.
   try {
     await remove(scratch);
     await mkdir(files, { recursive: true });

@@ -14,7 +14,7 @@ export interface VersionSource {
   readonly sha256: string;
 }
 
-/** A URL may hold a token, so errors do not show it. @throws InvalidOptionError */
+/** Validates a download source. Errors do not show the URL, which may contain a token. @throws InvalidOptionError */
 export function checkSource(source: Partial<VersionSource>): VersionSource {
   const { url, sha256 } = checkRedacted(source, () => checkOptions('source', source, 'an object with url and sha256'));
   const parsed = url !== undefined && URL.canParse(url) ? new URL(url) : null;

@@ -31,7 +31,10 @@ const UNREADY: Required<Notice> = { ready: false, leader: false, status: '' };
 /** The names of the files in a run's folder. */
 const FILES = { spec: 'started-as', notice: 'notice', ended: 'ended' } as const;
 
-/** One of an agent's programs: its run folders, its current run, and the status that the run reports. */
+/**
+ * One of an agent's programs. A run is one execution of the program, with its own folder. A notice is the status that
+ * the program reports through a file in that folder.
+ */
 export class SupervisedProgram {
   readonly #folders: RunFolders;
   readonly #clock: Clock;

@@ -30,7 +30,7 @@ export class Versions {
   /**
    * Resumes any upgrade that a previous agent started.
    *
-   * @param report - receives gate failures
+   * @param report - receives failures of the gate, the user's check of a new version
    */
   constructor(directory: string, settings: AgentSettings, clock: Clock, report: Report) {
     this.#report = report;

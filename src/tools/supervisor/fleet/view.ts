@@ -37,6 +37,7 @@ export interface HostProgram {
   readonly state: ProgramState;
   readonly version: string | null;
   readonly leader: boolean;
+  /** How many times in a row the program has exited by itself. */
   readonly ends: number;
   /** `true` if the program has exited with code 0 and will not restart. */
   readonly finished?: true;

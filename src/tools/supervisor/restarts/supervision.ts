@@ -33,6 +33,7 @@ export interface SupervisionAction {
 /** The restart rules shared by all programs. */
 export interface SupervisionRules {
   readonly strategy: RestartStrategy;
+  /** Returns the restart delay after a number of consecutive exits, in milliseconds. */
   readonly waits: (ends: number) => number;
   /** How long a program must run before its backoff resets, in milliseconds. */
   readonly resetMs: number;

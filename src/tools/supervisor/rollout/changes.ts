@@ -32,7 +32,10 @@ export interface ChangeRecord extends VersionRecord {
   readonly starts: Readonly<Record<string, StartSpecs>>;
 }
 
-/** A member as a change sees it. Its `version` is that of its program. */
+/**
+ * One instance of a program that takes part in an options change. Its `version` is the program's version, not a change
+ * number.
+ */
 export interface ChangeMember extends RolloutMember {
   readonly program: string;
   /** Whether the member has exited and will not restart. The rollout waits for it only if its options change. */

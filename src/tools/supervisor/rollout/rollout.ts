@@ -58,7 +58,7 @@ export interface RolloutRecord {
   readonly reason: string | null;
 }
 
-/** A member as an upgrade sees it. */
+/** One instance of a program that takes part in an upgrade. */
 export interface RolloutMember {
   readonly name: string;
   /** The version that the member is running or starting. */
@@ -103,8 +103,9 @@ export const GATE_WAIT_PREFIX = 'the gate, which';
 const MAX_EXITS = 1;
 
 /**
- * A rolling upgrade that rolls back automatically if the new version is bad. The caller polls `next`, which decides
- * from the members' current versions, so it can resume from its record after any interruption.
+ * A rolling upgrade that rolls back automatically if the new version is bad. An optional gate, a check that the user
+ * supplies, judges the version. The caller polls `next`, which decides from the members' current versions, so it can
+ * resume from its record after any interruption.
  */
 export class Rollout {
   readonly #rules: Required<RolloutOptions>;

@@ -74,7 +74,8 @@ export function withRollout(
 }
 
 /**
- * Completes an upgrade that is only being watched, so that the upgrade to `next` can begin, and rolls back no further.
+ * Completes an upgrade that is in its final watch period, so that the upgrade to `next` can begin. A rollback of `next`
+ * then returns to this upgrade's version.
  */
 export function endWatchPeriod(
   record: VersionRecord,

@@ -6,7 +6,7 @@ import { isArgumentOfAny, parseStat, readOrEmpty, type ProcessId } from './proce
 
 /** The parameters for starting a process. */
 export interface Launch {
-  /** The folder of the run. */
+  /** The folder for the files of this run (one execution of the program). */
   readonly directory: string;
   readonly command: readonly string[];
   readonly cwd: string;

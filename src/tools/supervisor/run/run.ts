@@ -11,8 +11,9 @@ import { isAlive, processTreeOf, signalAll, type ProcessId } from './processes.j
 /** The environment variable that names a run's folder. All descendants of the run inherit it. */
 const RUN_VARIABLE = 'QUORATE_RUN';
 
-/** The first and the maximum interval for polling processes that send no exit event, in milliseconds. */
+/** The initial interval for polling processes that send no exit event, in milliseconds. */
 const FIRST_POLL_MS = 5;
+/** The maximum polling interval, in milliseconds. */
 const POLL_MS = 100;
 
 const UNKNOWN: Exit = { code: null, signal: null };

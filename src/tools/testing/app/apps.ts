@@ -18,7 +18,10 @@ export function settingsOf(owner: SimulatedProcess, id: NodeId): AppSettings {
   return { ...pickOptions(options, SHARED_KEYS), clock, random, onError: world.reporterOf(id) };
 }
 
-/** Like `createApp`, but gives rate limiters a clock that includes skipped time, since they cache refusals by `now`. */
+/**
+ * Like `createApp`, but gives rate limiters a clock that includes skipped time, since they use the clock to decide when
+ * a cached refusal expires.
+ */
 export function createSimulatedApp(owner: SimulatedProcess, engine: AppEngine, settings: AppSettings): App {
   const clock = { ...owner.clock, hold: () => owner.world.hold() };
   return createApp({ ...engine, rateLimiter: (name, rule) => engine.rateLimiter(name, { ...rule, clock }) }, settings);

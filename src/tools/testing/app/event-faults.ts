@@ -13,7 +13,7 @@ export type PointFault = 'crash' | 'freeze';
 /** Decides whether a fault strikes at a point. */
 export type FaultPlan = (point: FaultPoint) => PointFault | undefined;
 
-/** Longer than the default leases of locks, jobs, partitions and sagas. */
+/** The maximum duration of a fault. It exceeds the default leases of locks, jobs, partitions and sagas. */
 const LONGEST_FAULT_MS = 25_000;
 const RESTART_MS = 1000;
 const WORKLOAD_MS = 30 * 60_000;
@@ -29,7 +29,10 @@ const [QUIET_MS, MAX_IDLE_WAIT_MS] = [10_000, 120_000];
  */
 const [MAX_BURST, BURST_MS] = [2, 180_000];
 
-/** As with TCP, only partitions and crashes lose messages. */
+/**
+ * The default network and disk delays. There is no random message loss: as with TCP, only partitions and crashes lose
+ * messages.
+ */
 const DISTURBANCES = { maxDelayMs: 10, maxWriteMs: 10 };
 
 /** Implements a test app's `withFaults`: injects faults at points in the user's code, until the app is idle. */

@@ -115,7 +115,10 @@ function rankFaults(visits: readonly Visit[]): string[] {
     .map(({ visit, fault }) => nameOf(fault, visit));
 }
 
-/** Runs the scenario once, with the named fault or with none. */
+/**
+ * Runs the scenario once, with the named fault or with none. `hasStruck` in the result is whether the fault was
+ * injected.
+ */
 async function runWith(
   scenario: () => unknown,
   name: string | undefined,

@@ -9,6 +9,7 @@ export type FaultPhase = 'start' | 'timer' | 'write' | 'committed' | 'end';
 
 /** A point in the user's code that a process has reached, and where a fault can be injected. */
 export interface FaultPoint {
+  /** The process that reached the point. */
   readonly owner: SimulatedProcess;
   readonly phase: FaultPhase;
   /** Identifies the point in the code. It is the same for every job and process that reaches the point. */

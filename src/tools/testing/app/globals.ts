@@ -16,7 +16,10 @@ import type { AppWorld } from './world.js';
 
 type PlatformFunction = (...args: unknown[]) => unknown;
 
-/** The open worlds. Code outside any simulated process belongs to the test process of the newest world. */
+/**
+ * The open worlds: one simulated environment per test app. Code outside any simulated process belongs to the test
+ * process of the newest world.
+ */
 const worlds: AppWorld[] = [];
 const replacements = new Replacements();
 
@@ -81,7 +84,8 @@ function replaceTimers(): void {
   );
   replace(promises.scheduler, 'yield', (owner) => sleep(owner, IMMEDIATE_MS));
   replace(AbortSignal, 'timeout', timeoutSignal);
-  // A crashed process never releases its holds, so they must not keep the real process alive.
+  // A hold keeps the process from exiting. A crashed simulated process never releases its holds, so they must not keep
+  // the real process alive.
   replacements.set(systemClock, 'hold', () => current()!.world.hold());
 }
 

@@ -3,8 +3,9 @@ import type { Clock } from '../../../base/core/clock.js';
 import { crc32 } from '../../../base/core/crc32.js';
 import type { FaultPoints } from './fault-points.js';
 
-/** How many events are kept, and how many of them an error shows. */
+/** The maximum number of events in the log. */
 const MAX_KEPT = 1000;
+/** How many of the latest events an error message shows. */
 const MAX_SHOWN = 30;
 
 /** How many repeated jobs and steps an error names. */

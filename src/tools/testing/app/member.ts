@@ -23,8 +23,9 @@ import { observeWrites } from './writes.js';
 /** The options of a test app that only members take. */
 export const MEMBER_KEYS = `${RAFT_TUNING_KEYS} maxBytes maxKeys segmentBytes onWarning` as const;
 
-/** The timeout for a program's start, and the delay before a restart after a failure, in milliseconds. */
+/** The timeout for a program's start, in milliseconds. */
 const START_MS = 120_000;
+/** The delay before a restart after a failure, in milliseconds. */
 const RESTART_MS = 1000;
 
 /** Heartbeats per election timeout. At the real rate, heartbeats would be half of all events in a quiet app. */

@@ -21,7 +21,10 @@ export class SimulatedProcess {
   readonly random: () => number;
   /** The clock behind the global timers and `Date`. */
   readonly clock: Clock;
-  /** The clock for the app's components. */
+  /**
+   * The clock for the app's components. Its `withLeaps` is the clock that also counts the time that the simulation
+   * skips.
+   */
   readonly appClock: SimulatedClock;
   #isAlive = true;
   #freezes = 0;

@@ -92,8 +92,8 @@ export class AppWorld extends World {
   }
 
   /**
-   * Advances the virtual clock while the test waits for something that would keep a real process alive. Holds by
-   * members are ignored.
+   * Takes a hold, the simulated equivalent of a handle that keeps a process alive. The virtual clock advances while the
+   * test has any hold. Holds by members are ignored.
    */
   hold(): Cancel {
     if ((processes.getStore() ?? this.test) !== this.test) return () => {};
@@ -105,7 +105,7 @@ export class AppWorld extends World {
     };
   }
 
-  /** Call this whenever the app of `owner` is used, to detect calls from other processes. */
+  /** Call this whenever the app of `simProcess` is used, to detect calls from other processes. */
   recordUse(owner: SimulatedProcess): void {
     if (owner === this.test) return;
     const caller = processes.getStore();
@@ -127,8 +127,8 @@ export class AppWorld extends World {
   }
 
   /**
-   * Drives the clock briefly after the test calls a member directly. A member's calls share one hold, so the test's
-   * call takes none if the member already has a pending call.
+   * Advances the clock briefly after the test calls a member directly. A member takes only one hold for all its pending
+   * calls, so the test's call may take no hold of its own, and the clock would otherwise stand still.
    */
   #onDirectCall(): void {
     queueMicrotask(() => this.#holds === 0 && this.timeline.clock.after(DIRECT_CALL_MS, this.hold()));

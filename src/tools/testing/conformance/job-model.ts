@@ -27,7 +27,9 @@ interface ModelJob {
   isDelayed: boolean;
   /** The job's latest claim, once it has started. */
   held?: ClaimedTestJob | undefined;
+  /** Whether the job's lease has expired. */
   isLost?: boolean;
+  /** The pending cancellation of a running job. */
   mark?: CancelMode | undefined;
   endedAs?: ChildOutcome['state'] | undefined;
 }

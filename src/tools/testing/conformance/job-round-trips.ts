@@ -72,7 +72,7 @@ function trees(test: TripTest): ConformanceCase[] {
   return [
     ...Object.entries(keys).map(([name, [key, middleKey]]) =>
       test(`runs a tree with ${name} bottom-up after retries in any order`, async (fixture, engine) => {
-        // A digit is a job, and a space separates calls.
+        // In each `order`, a digit is a job id, and a space separates the calls of `retry`.
         for (const [index, order] of ['012', '210', '201', '0 2 1', '1 0 2', '1 2 0', '0'].entries()) {
           const f = fixture.withQueue(String(index));
           await f.add({ ...parent(f, '2', { ...parent(f, '1', { id: '0', key }), key: middleKey }), key });

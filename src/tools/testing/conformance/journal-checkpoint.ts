@@ -14,7 +14,10 @@ import {
   type JournalTest,
 } from './journal-fixture.js';
 
-/** Cases for writing and reading checkpoints, and for the records that they replace. */
+/**
+ * Cases for writing and reading checkpoints, and for the records that they replace. A checkpoint keeps the log entries
+ * from index `keepFrom` on, and stores the unindexed records in `carry` with it.
+ */
 export function checkpointCases(test: JournalTest): ConformanceCase[] {
   return [
     ...compactionCases(test),

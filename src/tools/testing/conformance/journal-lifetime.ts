@@ -14,7 +14,10 @@ import {
   type JournalTest,
 } from './journal-fixture.js';
 
-/** Cases for closing, reopening, opening twice and power loss. */
+/**
+ * Cases for closing, reopening, opening twice and power loss. A checkpoint's `carry` lists the unindexed records that
+ * it preserves.
+ */
 export function lifetimeCases(test: JournalTest, supports: JournalSupports): ConformanceCase[] {
   return [
     ...closeCases(test, supports),

@@ -12,7 +12,7 @@ import {
   type JournalTest,
 } from './journal-fixture.js';
 
-/** Cases for `read` and `replay`. */
+/** Cases for `read` and `replay`. A checkpoint's `carry` lists the unindexed records that it preserves. */
 export function readCases(test: JournalTest): ConformanceCase[] {
   return [...rangeCases(test), ...edgeCases(test), ...replayCases(test)];
 }

@@ -1,3 +1,4 @@
+/** The journal conformance suite. Each case gets empty storage from `setup.place()`. */
 import { checkNumber } from '../../../base/core/options.js';
 import { runWithTimeout, type ConformanceCase } from './case.js';
 import { appendCases } from './journal-append.js';

@@ -1,3 +1,4 @@
+/** The store conformance suite. Each case gets empty storage from `setup.place()`. */
 import { checkNumber } from '../../../base/core/options.js';
 import { skippableCase, type ConformanceCase } from './case.js';
 import { StoreFixture, type StoreSetup, type StoreTest } from './store-fixture.js';

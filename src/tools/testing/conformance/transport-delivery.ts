@@ -5,8 +5,9 @@ import type { TransportFixture, TransportSupports, TransportTest } from './trans
 import { UNENCODABLE_VALUES, messageValues } from './values.js';
 import type { ChannelRecorder } from './channel-recorder.js';
 
-/** The total number of messages in the ordering case, and the size of each burst. */
+/** The total number of messages in the ordering case. */
 const MESSAGE_COUNT = 5000;
+/** How many messages the ordering case sends at once. */
 const BURST_SIZE = 100;
 
 /** Cases for message delivery. */

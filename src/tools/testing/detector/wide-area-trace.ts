@@ -18,8 +18,9 @@ const LOSS_RATE = 0.004;
 const LONGEST_BURST = 1093;
 /** The extra delay above the minimum is the sum of four uniform numbers, each up to one of these scales. */
 const [NORMAL, SLOW, VERY_SLOW] = [1.6, 24, 56];
-/** The fraction of messages that are slow or very slow, and the fraction of those that are very slow. */
+/** The fraction of messages that are slow or very slow. */
 const SLOW_SHARE = 0.068;
+/** The fraction of the slow messages that are very slow. */
 const VERY_SLOW_SHARE = 1 / 17;
 /** The mean length of a run of slow messages. */
 const MEAN_SLOW_RUN = 40;

@@ -8,7 +8,10 @@ import { clonePlain } from './plain.js';
 import { scriptedRandom } from './scripted-random.js';
 import { TupleTable } from './tuple-table.js';
 
-/** An input for one step of a node. */
+/**
+ * An input for one step of a node. `store` makes the oldest pending writes durable, and a crash's `keep` is the number
+ * of pending writes that survive it.
+ */
 export type NodeInput =
   | { readonly type: 'message'; readonly envelope: number }
   | { readonly type: 'command'; readonly command: number }

@@ -2,8 +2,9 @@ import { QuorateError } from '../../../base/core/errors.js';
 import { formatPath } from './format-path.js';
 import type { StateSpace } from './space.js';
 
-/** The first `ALWAYS_CHECKED` expanded states are all checked, and then one in every `SAMPLE_INTERVAL`. */
+/** Every expanded state is checked until this many have been checked. */
 const ALWAYS_CHECKED = 1000;
+/** After that, one state in this many is checked. */
 const SAMPLE_INTERVAL = 64;
 
 /** The part of {@link Renamings} that the check uses. */

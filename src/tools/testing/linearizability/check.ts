@@ -141,8 +141,8 @@ class Check<State, Input, Output> {
   }
 
   /**
-   * Runs a partition's first slice. Most partitions are decided here, so their searches never occupy memory at the same
-   * time.
+   * Runs the first slice of a partition's search, with the model's pruning hints (`hindsight`), if any. Most partitions
+   * are decided here, so their searches never occupy memory at the same time.
    */
   #begin(name: string, operations: readonly number[]): LinearizabilityResult | null {
     if (this.#steps >= this.#maxSteps) {

@@ -8,10 +8,11 @@ export interface ExplanationBudget {
 }
 
 /**
- * Locates the violation in a partition that failed a search with hindsight. Hindsight prunes early, so that search does
- * not show where the history goes wrong. This bisects for the shortest non-linearizable prefix, in which completed
- * operations are required and pending ones optional. Every extension of such a prefix fails too, so the result is
- * exact. Only if the budget runs out may a later operation be blamed.
+ * Locates the violation in a partition that failed a search with hindsight: pruning hints that the model derives from
+ * the whole history. Such a search stops early, so it does not show where the history goes wrong. This function bisects
+ * for the shortest non-linearizable prefix, in which completed operations are required and pending ones optional. Every
+ * extension of such a prefix fails too, so the result is exact. Only if the budget runs out may a later operation be
+ * blamed.
  */
 export function explain<State, Input, Output>(
   model: SequentialModel<State, Input, Output>,

@@ -45,8 +45,9 @@ export function keyOfValue({ found, value }: KeyValueState): string {
 
 /** The strings that reads returned. */
 class ObservedStrings {
-  /** The distinct strings, sorted. `#until` has the latest time at which each could have been read. */
+  /** The distinct strings, sorted. */
   readonly #texts: string[];
+  /** For each string, the latest time at which it could have been read. */
   readonly #until: number[];
 
   constructor(operations: readonly Operation[]) {

@@ -41,7 +41,7 @@ export interface Layout {
   readonly right: number;
 }
 
-/** Sizes in pixels: the gap between consecutive events, label padding, character width and badge width. */
+/** The gap between consecutive events, in pixels. */
 const GAP = 9;
 const PADDING = 8;
 const CHARACTER = 6.7;

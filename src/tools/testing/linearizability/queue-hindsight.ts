@@ -72,7 +72,7 @@ function windowsOf(lifetimes: readonly ValueLifetime[], operations: readonly Que
   return windows;
 }
 
-/** A value's name in state keys, and its lifetime (`lifetime`), if known. */
+/** A value's name in state keys, and its lifetime, if known. */
 interface ValueInfo {
   readonly name: string | number;
   readonly lifetime: ValueLifetime | undefined;

@@ -23,10 +23,9 @@ export interface ValueLifetime {
   readonly put: Span;
   /** When the value can be dequeued. The span ends at `Infinity` if the dequeue need not happen. */
   readonly taken: Span;
-  /**
-   * The indexes of the enqueue and dequeue operations. `takenBy` is {@link NONE} if the dequeue is unknown or absent.
-   */
+  /** The index of the enqueue operation. */
   readonly putBy: number;
+  /** The index of the dequeue operation; {@link NONE} if it is unknown or absent. */
   readonly takenBy: number;
   /** Whether some dequeue has this value as its output, even if that dequeue need not have happened. */
   readonly isSeen: boolean;

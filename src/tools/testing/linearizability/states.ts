@@ -3,8 +3,9 @@ import type { Hindsight, HindsightOperation } from './model.js';
 /** The result of a step that the model does not allow. */
 export const IMPOSSIBLE = -1;
 
-/** The approximate memory cost of a cached state (with its map entry and step table), and of a cached step. */
+/** The approximate memory cost of a cached state, with its map entry and step table. */
 const STATE_BYTES = 240;
+/** The approximate memory cost of a cached step. */
 const STEP_BYTES = 32;
 
 /** The input and output of an operation, as passed to a model. */
@@ -64,7 +65,7 @@ export class States<State, Input, Output> {
     const id = this.#states.push(state) - 1;
     this.#ids.set(key, id);
     this.#steps.push(new Map());
-    // The key, plus the same again for the state.
+    // Count two bytes per character of the key, and assume that the state is as large as its key.
     this.#bytes += STATE_BYTES + (typeof key === 'string' ? 4 * key.length : 0);
     return id;
   }

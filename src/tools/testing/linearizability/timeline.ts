@@ -20,8 +20,9 @@ export interface TimelineOptions<Input, Output> {
   readonly maxOperations?: number;
 }
 
-/** The maximum length of a bar's label, and of a state's description. */
+/** The maximum length of a bar's label. */
 const LABEL_LENGTH = 30;
+/** The maximum length of a state's description. */
 const STATE_LENGTH = 300;
 
 /** How many operations of the order are listed below the timeline. */

@@ -149,7 +149,10 @@ export class Expectations {
     return this.#rules.stream?.(message, channel, peer) ?? '';
   }
 
-  /** Neither channels nor ids hold spaces. */
+  /**
+   * The map key of a message's sequence. A space is a safe separator, because neither channel names nor ids contain
+   * spaces.
+   */
   #key(sent: Pick<SendEvent, 'channel' | 'peer' | 'message'>): string {
     return `${sent.channel} ${sent.peer} ${this.#stream(sent)}`;
   }

@@ -50,9 +50,9 @@ function followerRules(name: string, campaigns: readonly string[], unplayed: rea
 }
 
 /**
- * Normalizes a message for comparison, dropping timing-dependent fields. Campaigns are ignored, and so are
- * introductions, since a fresh server has a different journal. All other messages are compared, so a server that
- * becomes leader is detected.
+ * Normalizes a message for comparison, dropping timing-dependent fields. Election messages are ignored. So are
+ * `introduction` messages, which identify the sender's journal, since a fresh server has a different journal. All other
+ * messages are compared, so a server that becomes leader is detected.
  */
 function toComparable(message: RaftMessage, campaigns: readonly string[]): unknown {
   if (campaigns.includes(message.type) || message.type === 'introduction') return undefined;

@@ -7,8 +7,8 @@ import type { World } from './world.js';
 
 /**
  * How long members need, once they have a leader, to announce their state definition and set the session limits, in
- * milliseconds. A session that opens earlier sends keep-alives so rarely that the timeline would not treat them as
- * maintenance.
+ * milliseconds. A session that opened before then would use a keep-alive interval so long that the virtual clock would
+ * count each keep-alive as activity.
  */
 const ANNOUNCE_MS = 2000;
 

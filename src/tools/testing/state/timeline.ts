@@ -15,7 +15,10 @@ const MAINTENANCE_MS = 60_000;
  */
 const IDLE_AFTER = 5;
 
-/** A leap is at most this fraction of the preceding idle time, which bounds how late maintenance timers fire. */
+/**
+ * A leap (a jump of the clock over idle time) is at most this fraction of the preceding idle time, which bounds how
+ * late maintenance timers fire.
+ */
 const LEAP_SHARE = 1 / 16;
 
 /**

@@ -11,7 +11,7 @@ export class World {
   readonly driver: TimeDriver;
   readonly network: FaultyNetwork;
 
-  /** @param isApp - whether to simulate an app, which gets a TCP-like network and longer leaps */
+  /** @param isApp - whether to simulate an app, which gets a TCP-like network and skips idle time in larger steps */
   constructor(settings: Settings, isApp = false) {
     this.settings = settings;
     this.timeline = new Timeline(settings.wallMs, settings.electionTimeoutMs, isApp ? APP_LEAP_SHARE : undefined);

@@ -3,7 +3,7 @@ import type { Assignment, StreamEngine, StreamInfo } from '../../../../services/
 import { assert, rejects, same, type ConformanceCase } from '../case.js';
 import type { StreamFixture, StreamTest } from './fixture.js';
 
-/** The members of a group, each of which holds its partitions and does nothing else. */
+/** Test members of a consumer group, each of which holds its partitions and does nothing else. */
 class Members {
   /** The current assignment of each partition. */
   readonly held = new Map<number, Assignment & { readonly id: string }>();
@@ -74,6 +74,10 @@ export function groupCases(baseTest: StreamTest): ConformanceCase[] {
   return [...sharingCases(inGroup(baseTest)), ...operatorCases(inGroup(baseTest))];
 }
 
+/**
+ * Cases for handing partitions over between members. The second argument of `commit` is a flag that the next owner must
+ * receive as `isCopy`, along with the offset.
+ */
 function sharingCases(test: GroupTest): ConformanceCase[] {
   return [
     test('members share the partitions, and the next owner goes on at the last commit', async (members, offsets) => {
