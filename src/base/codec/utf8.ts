@@ -10,6 +10,7 @@ export const MIN_NATIVE_BYTES = 24;
  * strings.
  */
 const MAX_SURROGATE_TEXT = 50;
+/** The maximum encoded size of a string whose lone surrogates are preserved. */
 const MAX_SURROGATE_BYTES = 3 * MAX_SURROGATE_TEXT;
 
 const LONE_SURROGATE = /\p{Surrogate}/u;

@@ -33,8 +33,8 @@ export async function buildSettings<Value>(
   throwIfAny(problems);
   const names = new SchemaNames();
   await names.learn(schema, mergeLayers(copies));
-  // The names that a schema reads can depend on resolved references and coerced strings, as in a union. Repeat until no
-  // new name appears.
+  // The names that a schema reads can depend on resolved references and coerced strings, as in a union. `draft.read` is
+  // the schema's input after both steps. Repeat until no new name appears.
   let draft = await buildDraft(copies, schema, names);
   while (await names.learn(schema, draft.read)) draft = await buildDraft(copies, schema, names);
   const { layers, result, read, references, suspicions } = draft;
@@ -90,6 +90,7 @@ function pathsIn(group: unknown, depth = 5): Path[] {
 interface Draft<Value> extends CoercedResult<Value> {
   readonly layers: readonly NamedLayer[];
   readonly references: ReferenceResolver;
+  /** Likely mistakes, which are reported as warnings. */
   readonly suspicions: ConfigProblem[];
 }
 

@@ -70,9 +70,10 @@ function jsonOf(text: string): unknown[] {
   }
 }
 
-/** A schema's result. `read` is its input: the settings after coercion. */
+/** The result of validating the settings with coercion. */
 export interface CoercedResult<Output> {
   readonly result: SchemaResult<Output>;
+  /** The schema's input: the settings after coercion. */
   readonly read: unknown;
 }
 

@@ -54,7 +54,7 @@ export async function coerceBehindFallbacks<Value>(
     const result = await tryValidate(schema, read);
     if (result.issues === undefined) value = result.value;
   }
-  // Without an output, the schema may have moved the setting elsewhere.
+  // Do not report a setting that is absent from the output, because the schema may have renamed it.
   const lost = remaining.filter(
     ({ readings, output }) => output !== undefined && !readings.some((candidate) => isSame(candidate, output)),
   );

@@ -35,6 +35,7 @@ interface Origin {
 
 interface Expansion {
   readonly value: unknown;
+  /** The size of the expanded value, in characters and values. */
   readonly weight: number;
 }
 

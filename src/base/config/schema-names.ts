@@ -100,7 +100,7 @@ export class SchemaNames {
   }
 }
 
-/** Excludes the methods of arrays and objects, and `then`, which `await` reads. */
+/** Whether a property can be a setting. Built-in methods cannot, nor can the `then` that `await` looks up. */
 function isSetting(value: object, key: string): boolean {
   if (Array.isArray(value)) return /^\d/.test(key);
   return Object.hasOwn(value, key) || !(key in Object.prototype || key === 'then');

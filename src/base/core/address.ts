@@ -38,7 +38,8 @@ export function formatAddress(host: string, port: number): string {
 const LOOPBACK_NAME = /^localhost[46]?(\.localdomain[46]?)?\.?$/;
 
 /**
- * Includes short forms such as `127.1`. Excludes numbers above 255, because such a host would be resolved as a name.
+ * Matches IPv4 loopback addresses, including short forms such as `127.1`. A host with a number above 255 does not
+ * match, because it would be resolved as a name.
  */
 const LOOPBACK_IPV4 = /^127(\.(25[0-5]|2[0-4]\d|1\d\d|[1-9]\d|0*[0-7]|[89])){1,3}$/;
 

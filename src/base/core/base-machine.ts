@@ -7,7 +7,10 @@ interface BaseState {
   writeCount?: number;
 }
 
-/** An effect whose `after` is still mutable, so that `take` can fill it in. */
+/**
+ * An effect that `take` has not returned yet. Its `after`, the number of the write that must be durable first, is still
+ * mutable.
+ */
 type PendingEffect<Effect extends { readonly after: number }> = Omit<Effect, 'after'> & { after: number };
 
 /** A placeholder for `after`. `take` replaces it with the number of the last write, which is not known earlier. */

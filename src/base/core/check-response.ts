@@ -6,8 +6,8 @@ import { IS_FAILURE_STATUS, isErrorResponse } from './response.js';
 const REPLICA_STATUSES: readonly number[] = [304, 404, 409, 410, 412];
 
 /**
- * Checks the result of a user's callback. Throws for an HTTP status that `part` treats as a failure. Warns of a
- * returned Error, or of an unexpected status that counts as a success.
+ * Checks the result of a user's callback. Throws for an HTTP status that the calling `component` treats as a failure.
+ * Warns of a returned Error, or of an unexpected status that counts as a success.
  *
  * @param name - the name of the callback, for messages
  * @throws QuorateError with code `not-received`, whose `cause` is the response

@@ -3,8 +3,8 @@ import type { Cancel } from './clock.js';
 
 /**
  * The listeners of a `subscribe` method. Every listener receives all changes in order, including changes that another
- * listener causes. If a listener throws, its error becomes an uncaught exception, and the other listeners are still
- * called.
+ * listener causes. If a listener throws, `tell` rethrows its error later as an uncaught exception, and the other
+ * listeners are still called.
  */
 export class Listeners<Change extends readonly unknown[]> {
   /** Each listener is wrapped in an object, so that the same function can be added twice. */

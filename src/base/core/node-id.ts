@@ -9,7 +9,7 @@ export type NodeId = string;
 /** The longest {@link NodeId} that is accepted, in characters. */
 export const MAX_NODE_ID_LENGTH = 128;
 
-/** The length limit must match {@link MAX_NODE_ID_LENGTH}. */
+/** Matches printable ASCII without spaces. Its length limit must equal {@link MAX_NODE_ID_LENGTH}. */
 const PRINTABLE = /^[\x21-\x7e]{1,128}$/;
 
 /**

@@ -18,7 +18,7 @@ export function reasonOf(error: unknown): string {
   return parts.join(': ') || (typeof code === 'string' ? code : error.name);
 }
 
-/** `String` throws for an object without a prototype. */
+/** Like `String(value)`, but does not throw for an object without a prototype. */
 function safeString(value: unknown): string {
   try {
     return String(value);
@@ -27,7 +27,7 @@ function safeString(value: unknown): string {
   }
 }
 
-/** Longer than any real chain of causes. Guards against cycles. */
+/** The maximum number of causes to follow, as a guard against circular chains. */
 const MAX_CAUSES = 10;
 
 /** An error and its causes, outermost first, up to ten. Stops at the first cause that is not an `Error`. */

@@ -25,7 +25,7 @@ export type Report<Details extends readonly unknown[] = []> = (error: unknown, .
 
 /** The minimum interval between two warnings of the same kind. */
 const REPEAT_AFTER_MS = 60_000;
-/** How long suppressed reports of dead work are counted before a summary is printed. */
+/** How long throttled reports of permanent failures, such as dead jobs, are counted before a summary is printed. */
 const SUMMARY_AFTER_MS = 10_000;
 /** How many kinds of warnings are remembered. */
 const MAX_KINDS = 100;
@@ -91,9 +91,7 @@ export function forgetWarnings(): void {
   isNew = createThrottle(Infinity);
 }
 
-/**
- * Warns of an observed fact, such as an unknown option: through `log` if given, otherwise once as a process warning.
- */
+/** Warns of a problem, such as an unknown option: through `log` if given, otherwise once as a process warning. */
 export function warn(options: LogOptions, code: string, message: string): void {
   const log = logIn(options);
   if (log !== undefined) log('warn', message, { code });

@@ -32,7 +32,7 @@ export function isErrorResponse(value: unknown): value is Response {
   return response?.ok === false && typeof response.headers?.get === 'function';
 }
 
-/** Whether a user's function has returned a `Response` that this part counts as a failure. */
+/** Whether a user's function has returned a `Response` that the given component counts as a failure. */
 export function isFailedResponse(value: unknown, part: keyof typeof IS_FAILURE_STATUS): value is Response {
   return isErrorResponse(value) && IS_FAILURE_STATUS[part](value.status);
 }

@@ -1,3 +1,7 @@
+/**
+ * The base class maps buckets to nodes: `checked` validates the node list, and `name` and `nameAll` assign buckets to
+ * nodes.
+ */
 import { InvalidOptionError } from '../core/errors.js';
 import { checkNumber, checkFewKeys, checkOptions } from '../core/options.js';
 import { BucketHash, checkBucketState, type BucketState } from './bucket-hash.js';

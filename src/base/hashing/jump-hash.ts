@@ -31,7 +31,7 @@ export class JumpHash extends LayoutHash {
     this.addAll(nodes);
   }
 
-  /** @internal */
+  /** Rejects weights other than 1. @internal */
   protected override admit(node: string, weight: number): void {
     checkEqualWeight(node, weight, 'JumpHash');
   }

@@ -2,13 +2,16 @@ import { InvalidOptionError } from '../core/errors.js';
 import { checkNumber } from '../core/options.js';
 import { mix32 } from './mix.js';
 
-/** A shared constant, so that `jump` allocates nothing. */
+/** The valid bucket counts. It is a constant so that `jump` allocates nothing. */
 const BUCKET_RANGE = { min: 1, max: 0x7fff_ffff };
 
-/** The generator's multiplier, 2862933555777941757, in 32-bit halves, and its low half in 16-bit halves. */
+/** The high 32 bits of the generator's multiplier, 2862933555777941757. */
 const MULTIPLIER_HIGH = 0x27bb_2ee6;
+/** The low 32 bits of the multiplier. */
 const MULTIPLIER_LOW = 0x87b0_b0fd;
+/** The upper 16 bits of `MULTIPLIER_LOW`. */
 const LOW_1 = 0x87b0;
+/** The lower 16 bits of `MULTIPLIER_LOW`. */
 const LOW_0 = 0xb0fd;
 
 /** Salt that derives the high half of a 64-bit key from a 32-bit hash. */

@@ -45,12 +45,12 @@ export class KetamaRing extends Ring {
     this.#md5 = md5;
   }
 
-  /** @internal */
+  /** Rejects a node if the resulting node count (`takenWith`) would exceed the limit. @internal */
   protected override admit(node: string, weight: number): void {
     checkNumber('number of nodes', this.takenWith(node, weight), { min: 0, max: MAX_NODES });
   }
 
-  /** @internal */
+  /** Returns the number of MD5 digests for each node. Each digest yields four virtual nodes. @internal */
   protected override sizes(weights: readonly number[]): readonly number[] {
     const total = Math.fround(weights.reduce((sum, weight) => sum + weight, 0));
     return weights.map((weight) => {

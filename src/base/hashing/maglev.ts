@@ -64,7 +64,12 @@ export class Maglev extends LayoutHash {
     this.addAll(nodes);
   }
 
-  /** @internal */
+  /**
+   * Rejects a node if the resulting node count (`takenWith`) would exceed the table size, or if its permutation is
+   * invalid.
+   *
+   * @internal
+   */
   protected override admit(node: string, weight: number): void {
     const count = this.takenWith(node, weight);
     if (count > this.tableSize) {

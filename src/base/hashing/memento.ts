@@ -1,3 +1,7 @@
+/**
+ * The base class maps buckets to nodes: `checked` validates the node list, and `name` and `nameAll` assign buckets to
+ * nodes.
+ */
 import { checkFewKeys, checkOptions } from '../core/options.js';
 import { BucketHash, checkBucketState, type BucketState } from './bucket-hash.js';
 import type { NodesLike } from './consistent-hash.js';

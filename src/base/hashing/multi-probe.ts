@@ -44,7 +44,7 @@ export class MultiProbe extends LayoutHash {
     this.addAll(nodes);
   }
 
-  /** @internal */
+  /** Rejects weights other than 1. @internal */
   protected override admit(node: string, weight: number): void {
     checkEqualWeight(node, weight, 'MultiProbe');
   }

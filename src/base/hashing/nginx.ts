@@ -37,12 +37,12 @@ export class NginxRing extends Ring {
     return true;
   }
 
-  /** @internal */
+  /** How much a node counts towards the ring's size limit: its weight. @internal */
   protected override room(weight: number): number {
     return weight;
   }
 
-  /** @internal */
+  /** Rejects a node if its weight or the resulting total weight (`takenWith`) is too high. @internal */
   protected override admit(node: string, weight: number): void {
     checkNumber(`weight of ${node}`, weight, { min: 0, max: MAX_WEIGHT });
     const total = this.takenWith(node, weight);

@@ -7,7 +7,7 @@ import { LayoutHash, type Layout } from './layout-hash.js';
 import { hashSequence } from './hash-sequence.js';
 import { PointCache, type PointList, type Points } from './points.js';
 
-/** Limits a ring to half a gigabyte, or twice that while it is sorted. */
+/** The maximum number of points (virtual nodes). It limits a ring to half a gigabyte, or twice that during sorting. */
 export const MAX_POINTS = 2 ** 26;
 
 /**
@@ -144,7 +144,7 @@ export class HashRing extends Ring {
     this.addAll(nodes);
   }
 
-  /** @internal */
+  /** Rejects a node if the resulting node count (`takenWith`) would need too many virtual nodes. @internal */
   protected override admit(node: string, weight: number): void {
     const count = this.takenWith(node, weight);
     const max = Math.floor(MAX_POINTS / count);
@@ -152,7 +152,7 @@ export class HashRing extends Ring {
       throw new InvalidOptionError('pointsPerNode', this.#pointsPerNode, `at most ${max} for ${count} nodes`);
   }
 
-  /** @internal */
+  /** Returns the number of virtual nodes for each node. @internal */
   protected override sizes(weights: readonly number[]): readonly number[] {
     const counts = weights.map((weight) => Math.round(weight * this.#pointsPerNode));
     const unweightedTotal = weights.length * this.#pointsPerNode;

@@ -86,7 +86,10 @@ export function parseGpid(text: string): Gpid {
   return Object.defineProperty(parseGpidFields(text), 'toString', TO_STRING);
 }
 
-/** Not enumerable and not on a prototype, so that a gpid is still compared, copied and encoded as a plain object. */
+/**
+ * The `toString` property of parsed gpids. It is a non-enumerable own property, so that a gpid is still compared,
+ * copied and encoded as a plain object.
+ */
 const TO_STRING: PropertyDescriptor = {
   value(this: Gpid): string {
     return formatGpid(this);

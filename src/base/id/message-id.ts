@@ -1,3 +1,4 @@
+/** A message id is a gpid (global process id, which changes at every restart) followed by a counter. */
 import { MalformedError, QuorateError } from '../core/errors.js';
 import { checkNumber, checkFewKeys, checkOptions } from '../core/options.js';
 import { warnOnce } from '../core/report.js';

@@ -30,7 +30,10 @@ export interface LocalGpidOptions {
   readonly nonce?: number | boolean;
 }
 
-/** Linux gives lower pids only to the first processes of a machine or container. */
+/**
+ * Linux gives pids below this only to the first processes of a machine or container. They tend to repeat after a
+ * restart, so the gpid (global process id) gets a random nonce by default.
+ */
 const MIN_USUAL_PID = 300;
 
 let randomNonce: number | undefined;

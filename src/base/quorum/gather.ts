@@ -140,11 +140,14 @@ export const DEFAULT_TIMEOUT_MS = 5000;
 /** The range of delays that timers support. */
 const DELAY_RANGE = { min: 1, max: 0x7fff_ffff, integer: false };
 
-// The states of a member, ordered for `hasReached`. If a quorum reaches YES, the call succeeds. If a quorum reaches
-// PENDING, the members already asked may be enough. If it only reaches NOT_ASKED, more members must be asked.
+// The member has accepted. This and the following member states are ordered, so that `hasReached` can test for a quorum
+// at or above a state. If a quorum reaches YES, the call succeeds. If a quorum reaches PENDING, the members already
+// asked may be enough. If it only reaches NOT_ASKED, more members must be asked.
 const YES = 1;
+/** The member was asked, and has not responded yet. */
 const PENDING = 0;
 const NOT_ASKED = -1;
+/** The member refused or failed, or may not be asked. */
 const NOT_YES = -2;
 
 /** The state of one `gather` call: which members were asked, and how they responded. */
@@ -314,7 +317,7 @@ function lacksMembers(system: QuorumSystem): boolean {
   return hasReached(system, emptySet, YES) && !isVacuous(system);
 }
 
-/** Whether parts of the form `and()` are enough for a quorum. */
+/** Whether a system is satisfied by its empty `and()` parts alone, which require no member. */
 function isVacuous(part: Part): boolean {
   if (!isSystem(part)) return false;
   if (part.parts.length === 0) return part.isVacuous === true;

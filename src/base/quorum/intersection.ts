@@ -47,7 +47,10 @@ export function disjointQuorums(first: QuorumSystem, second: QuorumSystem): [Nod
   /** True for members assigned to the first quorum, false for the second. */
   const sides = new Map<NodeId, boolean>();
   const failed = new Set<string>();
-  /** A backtracking search that assigns each member to one side, until both sides have a quorum. */
+  /**
+   * A backtracking search that assigns each member to one side, until both sides have a quorum. A side's `key` is `+`
+   * once it has a quorum, and `-` once that is impossible.
+   */
   const assign = (from: number, firstState: PartialState, secondState: PartialState): boolean => {
     if (firstState.key === '-' || secondState.key === '-') return false;
     if (firstState.key === '+' && secondState.key === '+') return true;

@@ -1,9 +1,11 @@
 import type { NodeId } from '../core/node-id.js';
 import { isSystem, type QuorumSystem } from './system.js';
 
-/** Markers that replace the weight of a decided system, or of one nested in a decided system. */
+/** Replaces the weight of a system that has reached its threshold. */
 const WON = -1;
+/** Replaces the weight of a system that can no longer reach its threshold. */
 const LOST = -2;
+/** Replaces the weight of a system that no longer matters, because an enclosing system is decided. */
 const INSIDE = -3;
 
 /** Weights below this fit into one character of a key. */

@@ -1,3 +1,7 @@
+/**
+ * Evaluates a quorum system's `program`: its nested systems, flattened into numbers in postfix order. Each system is a
+ * four-number header, followed by its parts and their optional weights.
+ */
 import { InvalidOptionError } from '../core/errors.js';
 import { checkSystem, MAX_QUORUM_PARTS, type QuorumSystem } from './system.js';
 

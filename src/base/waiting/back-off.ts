@@ -27,7 +27,7 @@ export interface RetryOptions extends BackOff {
   readonly news?: (() => AbortSignal) | undefined;
 }
 
-/** Large enough to reach any limit, and small enough to keep the result finite. */
+/** The cap on the backoff exponent: large enough to reach any limit, and small enough to keep the result finite. */
 const MAX_DOUBLINGS = 52;
 
 /** Doubles `firstMs` `times` times, up to `maxMs`. Adds no jitter: for retries, use {@link backOffMs}. */

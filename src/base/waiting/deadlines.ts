@@ -16,7 +16,7 @@ export interface DeadlinesOptions<Call> {
   readonly expire: (call: Call) => void;
 }
 
-/** Times out many calls with a single timer, in O(log n) per call. */
+/** Times out many calls with a single timer. Each call costs amortized O(log n), however the other calls end. */
 export class Deadlines<Call> {
   readonly #options: DeadlinesOptions<Call>;
   /** The calls by deadline. Finished calls are removed lazily, once they outnumber the open calls. */

@@ -102,6 +102,7 @@ export function decideRetry(thrown: unknown, attempt: number, rules: RetryRules,
 interface RetryHints {
   readonly isFinal: boolean;
   readonly retryAfterMs?: number | undefined;
+  /** The delay that a {@link RetryLaterError} requested. */
   readonly laterMs?: number | undefined;
   /** Compatibility: whether the handler failed only because it called a component that was closed during shutdown. */
   readonly isCutOff?: boolean;

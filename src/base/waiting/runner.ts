@@ -15,7 +15,10 @@ export const GRACE_MS = 1000;
 /** How often a stuck handler is reported. */
 const REMINDER_MS = 60_000;
 
-/** Beyond this many, stuck handlers keep their concurrency slots, so their number stays bounded. */
+/**
+ * The maximum number of stuck handlers that give up their concurrency slots. Further stuck handlers keep their slots,
+ * so that the total stays bounded.
+ */
 const MAX_STUCK = 1000;
 
 /**
@@ -24,7 +27,7 @@ const MAX_STUCK = 1000;
  */
 const TURN_BUDGET_MS = 10;
 
-/** Checks the option `maxStuckMs`, or returns its default (decision 30). @throws InvalidOptionError */
+/** Checks the option `maxStuckMs`, or returns its default, as set by design decision 30. @throws InvalidOptionError */
 export function checkMaxStuck(maxStuckMs: number | undefined, timeoutMs: number): number {
   const range = { min: 0, max: Infinity, integer: false };
   return checkNumber('maxStuckMs', maxStuckMs ?? Math.max(10 * timeoutMs, 600_000), range);

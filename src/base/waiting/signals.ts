@@ -9,7 +9,7 @@ export interface LastError {
 }
 
 const listeners = new WeakMap<AbortSignal, Set<() => void>>();
-/** Keyed by the wait's signal, because that signal is passed to every attempt. */
+/** The error holder of each wait. It is keyed by the wait's signal, because that signal is passed to every attempt. */
 const lastErrors = new WeakMap<AbortSignal, LastError>();
 
 /**

@@ -19,6 +19,7 @@ export interface DrainableWork {
   readonly kind: 'requests' | 'handlers' | 'background';
   /** The engine, store or coordinator that the work runs on. */
   readonly owner?: object;
+  /** The component whose metrics are exported for this work. */
   readonly measured?: MetricsTarget;
   /** Whether user code is running. Work without this method is drained only when its own app closes. */
   isBusy?(): boolean;
@@ -34,7 +35,9 @@ const registry = /* @__PURE__ */ new Set<WeakRef<DrainableWork>>();
 const drained = /* @__PURE__ */ new Set<DrainableWork>();
 /** The number of engines that are being closed from `stopOnSignals` callbacks. */
 let closingEngines = 0;
-/** Undefined until the first shutdown signal arrives. */
+/**
+ * Returns whether the caller runs inside a `stopOnSignals` callback. Undefined until the first shutdown signal arrives.
+ */
 let isInStopFunction: (() => boolean) | undefined;
 
 /**

@@ -21,7 +21,10 @@ export interface ServerSettings {
   /** If `null`, the address determines whether TLS is used. */
   readonly tls: EngineTls | null;
   readonly random?: (() => number) | undefined;
-  /** Reports driver errors that occur outside of calls, at most once a minute. Data loss is always reported. */
+  /**
+   * Reports driver errors that occur outside of calls, at most once a minute. Data loss (code `went-back`) is always
+   * reported.
+   */
   readonly report: Report;
 }
 

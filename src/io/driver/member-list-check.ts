@@ -52,12 +52,15 @@ export class MemberListCheck {
     warn(this.#node, 'invalid-option', `${problem}, so acknowledged writes can be lost; ${remedy}`);
   }
 
-  /** As the `gate` of a `ChannelDriver`: marks each message. */
+  /** Adds the checksum to an outgoing message. `ChannelDriver` calls this through its `gate` option. */
   stamp<Message>(_to: NodeId, message: Message): Message {
     return this.mark(message);
   }
 
-  /** As the `gate` of a `ChannelDriver`: compares each message, and lets it pass. */
+  /**
+   * Compares the checksum of an incoming message, and always accepts the message. `ChannelDriver` calls this through
+   * its `gate` option.
+   */
   admits(from: NodeId, _message: unknown, received: unknown): boolean {
     this.compare(received, from);
     return true;

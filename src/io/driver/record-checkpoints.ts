@@ -61,7 +61,8 @@ export class RecordCheckpoints {
       this.#isWriting = false;
       if (error !== undefined && !isRoutine(error)) this.#report(error);
     };
-    // After a failed checkpoint the journal is either unchanged or has failed too, which the next append reports.
+    // The checkpoint replaces all records, so none are kept or carried over. After a failed checkpoint the journal is
+    // either unchanged or has failed too, which the next append reports.
     checkpoint(journal, group, this.#chunks(), { keepFrom: Infinity, carry: [] }).then(() => onDone(), onDone);
   }
 

@@ -12,6 +12,7 @@ import { requirePrimary, Sentinels } from './sentinels.js';
 /** Options of {@link RedisConnections}. */
 export interface RedisConnectionsOptions extends DialOptions {
   readonly address: RedisAddress;
+  /** Called with each hint: a change notification that arrives through pub/sub. */
   readonly hint: (message: string) => void;
   /** Called when hints (pub/sub change notifications) may have been missed. */
   readonly onGap?: () => void;

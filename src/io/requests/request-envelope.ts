@@ -4,8 +4,8 @@ import { isCount } from '../../base/core/parsing.js';
 import { parseWaitMs } from '../../base/core/reason.js';
 
 /**
- * The format of requests on a channel. Each requester picks a random `run` when it opens, and numbers its requests with
- * `id`. A restarted requester thus ignores answers to its earlier run.
+ * The format of requests on a channel. `run` is a random incarnation id that a requester picks when it starts, and `id`
+ * numbers its requests. A restarted requester can thus ignore replies to its previous incarnation.
  */
 export type Envelope =
   | RequestEnvelope
@@ -41,13 +41,13 @@ export interface ErrorEnvelope {
 export interface CalledCluster {
   /** The id of the cluster to which a peer must belong, if that is known. */
   expected(to: NodeId): number | undefined;
-  /** Called with the id in each answer that has one. */
+  /** Called with the cluster id that a peer has reported in a reply. */
   told?(from: NodeId, id: number): void;
 }
 
 /** The cluster for which a node serves requests. */
 export interface ServedCluster {
-  /** The id to put into answers. */
+  /** Returns the cluster id to report in replies. */
   told(): number | undefined;
   /** Why a request for the cluster `expected` is refused; `null` if it is served. */
   refusal(expected: number): string | null;
@@ -59,7 +59,7 @@ export function addClusterId(envelope: object, id: number | undefined): object {
   return envelope;
 }
 
-/** Later versions of `traceparent` may be longer than the 55 characters of the first. */
+/** The longest accepted `traceparent`. Its first version has 55 characters, but later versions may be longer. */
 const MAX_TRACEPARENT_LENGTH = 128;
 
 /** Parses an untrusted message. Returns `null` if it is not a valid envelope. Unknown fields are ignored. */

@@ -207,13 +207,19 @@ interface PendingRequest {
   readonly holdsProcess: boolean;
 }
 
-/** The implementation behind {@link openRequests}. */
+/**
+ * The implementation behind {@link openRequests}. Each message carries `run`, the requester's random incarnation id, so
+ * that replies from before a restart are ignored.
+ */
 export class ChannelRequests implements Requests {
   /** Listeners called when a peer connects. */
   readonly onPeerUp = new Set<(id: NodeId) => void>();
   /** Listeners called on close. */
   readonly onClose = new Set<() => void>();
-  /** Set by the clients and members of a replicated log, so that no request crosses to another cluster. */
+  /**
+   * Set by the clients and members of a replicated log, so that no request crosses to another cluster. A server's
+   * `told` returns the cluster id for its replies, and a client's `told` receives that id.
+   */
   calledCluster: CalledCluster | null = null;
   servedCluster: ServedCluster | null = null;
   readonly #channel: Channel;

@@ -13,7 +13,7 @@ import { trace, traced, type TracedService } from './traced.js';
 export interface RequestContext {
   /** The node that sent the request. */
   readonly from: NodeId;
-  /** Identifies the requester's run. It changes each time the requester opens the channel. */
+  /** Identifies the requester's incarnation. It changes each time the requester opens the channel. */
   readonly run: number;
   /** The number of the request within the requester's run. A duplicate has the same number. */
   readonly id: number;

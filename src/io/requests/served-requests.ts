@@ -10,6 +10,7 @@ export interface Requester {
 /** An entry of {@link ServedRequests}. */
 interface ServedRequest {
   readonly requester: Requester;
+  /** The requester's incarnation id, which changes when the requester restarts. */
   readonly run: number;
   readonly id: number;
   /** The next request in the same hash bucket (`run + id`). Only the table modifies this field. */

@@ -79,7 +79,7 @@ export interface TransactionBounds {
   readonly indivisible?: boolean;
 }
 
-/** The bounds of a transaction that begins with this statement. */
+/** Returns the begin, commit and rollback steps of a transaction that starts with the given statement. */
 export const localBounds = (begin: string): TransactionBounds => ({
   begin: (query) => query(begin),
   end: (query) => query('COMMIT'),

@@ -52,8 +52,8 @@ export interface PostgresPool {
 const ignore = (): void => {};
 
 /**
- * `mysql2` only half-closes a discarded connection, and `pg` may wait for its statements. An unresponsive connection
- * would stay open.
+ * Destroys the socket of a discarded connection, which could otherwise stay open: `mysql2` only half-closes it, and
+ * `pg` may wait for its statements.
  */
 function destroySocket(client: object): void {
   const { connection } = client as { readonly connection?: { readonly stream?: { destroy?(): unknown } } };

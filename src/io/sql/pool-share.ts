@@ -15,11 +15,9 @@ import { RevocableConnection } from './revocable-connection.js';
 import { knownPoolOf, type Connect, type KnownPool } from './pools.js';
 import { Slots } from './slots.js';
 
-/**
- * The grace period before an aborted call loses its connection. Renewals get longer, since a late renewal is still
- * useful.
- */
+/** The grace period before an aborted call loses its connection. */
 const GRACE_MS = 250;
+/** The grace period for a session renewal. It is longer, because a late renewal is still useful. */
 const RENEWAL_GRACE_MS = 2000;
 
 /** How long a call without a signal may hold a connection. */
@@ -28,9 +26,11 @@ const MAX_HOLD_MS = 30_000;
 /** How long a renewal waits for the pool before it also opens a connection outside the pool. */
 const STARVED_MS = 100;
 
-/** Limits for killing a statement. After a failover, every idle connection in the pool may be unresponsive. */
+/** How long to wait for a connection on which to kill a statement. */
 const CONNECT_TIMEOUT_MS = 5000;
+/** The timeout of one attempt to kill a statement. */
 const KILL_TIMEOUT_MS = 1000;
+/** How many connections to try for a kill. After a failover, every idle connection in the pool may be unresponsive. */
 const MAX_KILL_ATTEMPTS = 20;
 
 /** The backoff between checks that a killed statement has stopped. */

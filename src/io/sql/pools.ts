@@ -30,7 +30,10 @@ export function poolOf(database: Database): object {
   return database.poolOrigin?.pool ?? database;
 }
 
-/** `undefined` for a user's wrapper of a database, since connecting through the pool would bypass its methods. */
+/**
+ * Returns the pool behind a database. Returns `undefined` for a user's wrapper of a database, since connecting through
+ * the pool would bypass the wrapper's methods.
+ */
 export function knownPoolOf(database: Database): KnownPool | undefined {
   return database.poolOrigin?.database === database ? knownPools.get(poolOf(database)) : undefined;
 }

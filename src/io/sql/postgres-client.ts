@@ -26,7 +26,9 @@ const TEXT = 25;
 const BYTEA = 17;
 const UNKNOWN = 705;
 
-/** URL parameters that version 3 would send to the server. */
+/**
+ * URL parameters that the `postgres` package understands only since version 4. Version 3 would send them to the server.
+ */
 const SINCE_VERSION_4 = /^(channel_binding|query_timeout|host|port|user|password|dbname)$/;
 
 /** Options of {@link PostgresClient}. */

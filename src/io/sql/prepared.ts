@@ -6,7 +6,10 @@ const SESSION_MISMATCH_CODES: readonly unknown[] = ['26000', '42P05'];
 
 const MARK = ' /* prepared */';
 
-/** Each prepared statement takes memory on the server until its connection ends. Further ones run unprepared. */
+/**
+ * The maximum number of prepared statements per connection, since each takes server memory until the connection ends.
+ * Further statements run unprepared.
+ */
 const MAX_PREPARED = 100;
 
 /** For each `pg` client, the names of its prepared statements, keyed by statement text. */
@@ -46,7 +49,10 @@ export function queryPg(pool: object, client: PgClient, text: string, values: un
   });
 }
 
-/** The name depends only on the text, so it means the same in all processes behind a pooler. */
+/**
+ * Returns the name under which to prepare a statement. It depends only on the text, so it means the same in all
+ * processes behind a pooler.
+ */
 function nameOf(client: PgClient, text: string): string | undefined {
   if (!namesByClient.has(client)) namesByClient.set(client, new Map());
   const names = namesByClient.get(client)!;

@@ -21,7 +21,7 @@ interface Summary {
 
 const SUMMARY = /* @__PURE__ */ Symbol.for('quorate.sql.summary');
 
-/** The field is not enumerable, so that the rows still equal a plain array. */
+/** Attaches the summary to the rows as a non-enumerable property, so that they still equal a plain array. */
 function withSummary(rows: readonly Row[], value: Summary): readonly Row[] {
   Reflect.defineProperty(rows, SUMMARY, { value, configurable: true });
   return rows;

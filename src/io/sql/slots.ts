@@ -2,7 +2,8 @@ import { systemRandomId } from '../../base/core/system.js';
 import { deferred, onAbort } from '../../base/waiting/index.js';
 
 /**
- * Limits how many connections are in use. Renewals have priority; with three or more slots, one is reserved for them.
+ * Limits how many connections are in use. Session renewals have priority; with three or more slots, one is reserved for
+ * them.
  */
 export class Slots {
   readonly #size: number;
@@ -18,7 +19,8 @@ export class Slots {
   }
 
   /**
-   * Waits for a slot, and resolves with a tag that no other slot has, in any process.
+   * Waits for a slot, and resolves with a tag that no other slot has, in any process. The tag marks the slot's
+   * statements, so that they can be found on the server.
    *
    * @throws the reason of the signal
    */

@@ -26,7 +26,10 @@ export interface SqliteHandle {
  */
 const MAX_PREPARED = 100;
 
-/** Only the errors of libsql have `rawCode`. */
+/**
+ * Whether an error left its statement active. That happens when libsql, recognized by `rawCode`, finds the database
+ * busy.
+ */
 const staysActive = (error: unknown): boolean => faultOf(error) === 'conflict' && 'rawCode' in Object(error);
 
 /** Creates the function that runs statements on a handle. */

@@ -53,7 +53,10 @@ export class Statements {
   /** The running and queued statements, in execution order. */
   readonly #running = new Set<Promise<unknown>>();
   #last: Promise<unknown> = Promise.resolve();
-  /** After a split: `closed` until the next part begins, or `locked` if BEGIN would release table locks. */
+  /**
+   * Whether a transaction is open. If a user statement ends it early, the state is `closed` until a new one begins, or
+   * `locked` if BEGIN would release table locks.
+   */
   #state: 'open' | 'closed' | 'locked' = 'open';
   /** The last error of a statement, and whether it has ended the transaction. */
   #failure: { readonly error: unknown; readonly isFinal: boolean } | null = null;

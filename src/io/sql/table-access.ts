@@ -22,7 +22,10 @@ export const SET_IDLE_TIMEOUT = `set_config('idle_in_transaction_session_timeout
 /** How long a user's transaction waits for a second connection to create the tables. */
 const CREATE_TIMEOUT_MS = 10_000;
 
-/** A MySQL statement holds up to 4 MiB of a call's strings, which may double in size, plus the call's names. */
+/**
+ * The smallest accepted `max_allowed_packet` for MySQL. A statement holds up to 4 MiB of strings, which may double when
+ * encoded, plus names.
+ */
 const MIN_PACKET_BYTES = 16 * 1024 ** 2;
 
 const RESET_MYSQL =

@@ -80,7 +80,7 @@ export function forcesVerification(url: string): boolean {
   return isStrict || tls === 'true' || sslrootcert === 'system' || [cafile, certfile, keyfile].some(isOn);
 }
 
-/** An unknown mode gets the strictest checks. */
+/** Returns the TLS mode that the URL or the environment selects. An unknown mode gets the strictest checks. */
 function modeOf(parameters: Parameters, isPostgres: boolean): string | undefined {
   const hasAny = (...names: string[]): boolean => names.some((name) => isOn(parameters[name]));
   const mode = [parameters['sslmode'], parameters['ssl'], parameters['tls']].find(Boolean);

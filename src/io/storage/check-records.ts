@@ -38,7 +38,11 @@ export function checkRecords(records: readonly JournalRecord[], stateOf: (group:
   }
 }
 
-/** Checks the arguments of a checkpoint. @throws InvalidOptionError naming what is wrong */
+/**
+ * Checks the arguments of a checkpoint, including `carry`: the records to carry over into it.
+ *
+ * @throws InvalidOptionError naming what is wrong
+ */
 export function checkCheckpoint(group: string, chunks: AsyncIterable<Uint8Array>, options: CheckpointOptions): void {
   const { keepFrom, carry } = checkOptionKeys('checkpoint', Object(options) as CheckpointOptions, 'keepFrom carry');
   checkGroup(group);

@@ -16,6 +16,7 @@ import { checkCheckpoint, checkCheckpointRead, checkRead, checkRecords, checkRep
 interface MemoryCheckpoint {
   readonly sequence: number;
   readonly data: Uint8Array;
+  /** The records, such as votes, that are carried over from before the checkpoint. */
   readonly carry: readonly JournalRecord[];
 }
 
@@ -30,6 +31,7 @@ interface MemoryGroup {
   entries: StoredRecord[];
   /** The live records with index 0. */
   loose: StoredRecord[];
+  /** The highest index allowed for the next entry. */
   next: number;
   proposedNext: number;
   checkpoint: MemoryCheckpoint | undefined;

@@ -32,8 +32,8 @@ export class CodecPort extends Port {
   }
 
   /**
-   * Ignores a suggested codec, and warns if that matters. For transports whose released versions also ignore it, and so
-   * could not decode its output.
+   * Ignores the `codec` option of a channel, and warns unless that codec is only an optimization. Used by transports
+   * whose released versions also ignore the option, and so could not decode its output.
    */
   decline(codec: Codec | undefined, options: LogOptions): void {
     if (this.#hasWarned || this.#channelCodec !== null || (codec ?? this.#defaultCodec) === this.#defaultCodec) return;

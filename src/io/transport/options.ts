@@ -59,10 +59,10 @@ export interface Reports<Problem = QuorateError> {
 }
 
 /**
- * A listener gets all problems with peers. Without one, expected problems go to `log` at the level `debug`, and the
- * others are reported as failures.
+ * Creates a transport's error callbacks. If the user passed a callback for peer problems, it receives all of them.
+ * Otherwise expected problems go to `log` at the level `debug`, and the others are reported as failures.
  *
- * @param name - the option that has the listener
+ * @param name - the name of the option that holds the callback
  * @throws InvalidOptionError
  */
 export function checkReports<Problem>(

@@ -83,7 +83,7 @@ export class Port implements Channel {
     };
   }
 
-  /** Hands a message to the listener. */
+  /** Hands a message to the listener. `tell` keeps an error in the listener from reaching the transport. */
   deliver(from: NodeId, message: unknown): void {
     const listener = this.#listener;
     if (listener !== null) tell(() => listener.message(from, message));

@@ -29,7 +29,10 @@ export async function openTcpTransport(
   return openTcpTransportIn(undefined, withClientId(options));
 }
 
-/** As {@link openTcpTransport}. With a domain, it refuses peers that have another one. */
+/**
+ * Like {@link openTcpTransport}. If `domain`, the DNS domain of a Kubernetes pod, is given, it refuses peers from
+ * another domain.
+ */
 export async function openTcpTransportIn(
   domain: string | undefined,
   options: TcpTransportOptions,

@@ -27,7 +27,12 @@ const NUMBER = 4;
 
 const writer = /* @__PURE__ */ new ByteWriter();
 
-/** Encodes a delta whose entries are sorted. @param mark - written as a first actor without entries */
+/**
+ * Encodes a delta whose entries are sorted.
+ *
+ * @param mark - an optional tag for a journal record. It is encoded as an extra actor without entries, which decoders
+ *   skip
+ */
 export function encodeDelta({ context, entries }: Delta, mark?: string): Uint8Array {
   writer.begin();
   writer.byte(VERSION);

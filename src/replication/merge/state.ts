@@ -33,7 +33,7 @@ export interface MergeStateOptions {
   readonly maxValueBytes?: number;
 }
 
-/** The length of the random suffix that distinguishes the runs of a replica: 41 bits. */
+/** The length of the random suffix that distinguishes the incarnations ("runs") of a replica: 41 bits. */
 const RUN_LENGTH = 8;
 
 /**
@@ -109,9 +109,9 @@ export class MergeState<Shape extends MergeShape> {
 const MAX_OFFSET_MS = 500;
 
 /**
- * A hybrid clock never goes back, so after one reading far ahead this replica would win against all others until that
- * time comes. Registers need the time only to choose between concurrent writes: they start a new clock when the
- * machine's clock was set back.
+ * Returns a getter for the hybrid clock that timestamps register writes. The clock is replaced when the machine's clock
+ * is set back. A hybrid clock never goes back, so one reading far in the future would otherwise let this replica win
+ * all conflicts until that time. Replacing it is safe, because timestamps only decide between concurrent writes.
  */
 function registerClock(clock: Clock, wentBack: (ms: number) => void): () => HybridClock {
   const start = (): HybridClock => new HybridClock({ clock, maxOffsetMs: MAX_OFFSET_MS });

@@ -64,7 +64,10 @@ export interface DeltaChunk {
   readonly rest: CausalContext;
 }
 
-/** Where runs record their end. No shape reaches it, since the names of a shape are strings. */
+/**
+ * The path at which each run (incarnation of a replica) records that it has ended. It cannot collide with user values,
+ * whose paths start with a string.
+ */
 const ENDED_RUNS: Path = [0, 'ended'];
 
 const NO_ENTRIES: readonly Entry[] = [];
@@ -82,7 +85,9 @@ export const MAX_FORGOTTEN = 10_000;
  */
 export class MergeStore {
   #context: CausalContext = emptyContext();
-  /** Seen events that are listed in retirements. They are not in the context. */
+  /**
+   * Seen events of runs that are being garbage-collected ("retired"; see `retired.ts`). They are not in the context.
+   */
   #retired: CausalContext = emptyContext();
   readonly #root: StoreNode = { key: '', parent: null, children: null, entries: NO_ENTRIES };
   readonly #byActor = new Map<NodeId, Map<number, Entry>>();

@@ -124,7 +124,7 @@ interface ParsedLayer extends ParsedFile, Pick<ConfigLayer, 'variables' | 'defin
 
 const PARSERS = { json: parseJson, yaml: parseYaml, toml: parseToml };
 
-/** `$$` and `$NAME`, which Compose would replace, before any comment. */
+/** Matches `$$` or `$NAME` outside a comment. Docker Compose would expand these, but this library does not. */
 const BARE_DOLLAR = /^(?!\s*\/\/)[^#]*\$(?:\$(?![${])|[A-Z][A-Z\d_]+\b)/;
 const BARE_DOLLAR_WARNING =
   'a $ without { is not replaced; write ${NAME} for a variable, and pass passwords in variables';

@@ -56,7 +56,7 @@ export function settingsOf(
   return { values, variableOf: (path) => variableByPath.get(pathKey(path)) };
 }
 
-/** Has no prototype, so that names such as `constructor` are ordinary keys. */
+/** Creates an object without a prototype, so that names such as `constructor` are ordinary keys. */
 function newGroup(): Record<string, unknown> {
   return Object.create(null) as Record<string, unknown>;
 }

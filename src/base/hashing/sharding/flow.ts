@@ -1,8 +1,8 @@
 /** The level of a vertex that is not in the level graph. */
 const NO_LEVEL = -1;
 
-// Each arc takes four consecutive array elements, and is identified by its offset. TWIN holds the offset of the reverse
-// arc. The arcs from one vertex are contiguous, so searches read memory sequentially.
+// Each arc takes four consecutive array elements, and is identified by its offset. REVERSE holds the offset of the
+// reverse arc. The arcs from one vertex are contiguous, so searches read memory sequentially.
 const ARC_SIZE = 4;
 const TO = 0;
 const TWIN = 1;

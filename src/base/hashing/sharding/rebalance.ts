@@ -216,7 +216,7 @@ function zonesOf(nodes: readonly TargetNode[], replicas: number): Zone[] {
   return members.map((inZone, i) => ({ places: inZone, ...limits[i]! }));
 }
 
-/** A claim to a share of some total: a weight relative to other claims, and the minimum and maximum share. */
+/** The constraints on one share of a total: its relative weight, its minimum and its maximum. */
 export interface Claim {
   readonly weight: number;
   readonly min: number;
@@ -227,8 +227,8 @@ export interface Claim {
 const TOLERANCE = 1e-6;
 
 /**
- * Divides an amount by weight, with each share clamped to its limits. The surplus or deficit goes to the other claims,
- * as in CSS flexbox. The limits must admit the amount. O(claims) for each of a few rounds.
+ * Divides an amount by weight, with each share clamped to its limits. The surplus or deficit goes to the other shares,
+ * as in CSS flexbox. The limits must admit the amount. O(shares) for each of a few rounds.
  */
 export function fairShares(amount: number, claims: readonly Claim[]): number[] {
   const shares = claims.map(() => 0);
@@ -242,7 +242,7 @@ export function fairShares(amount: number, claims: readonly Claim[]): number[] {
       shares[i] = Math.min(max, Math.max(min, weight * level));
       excess += shares[i] - weight * level;
     }
-    // If clamping added to the total, fix the claims at their minimum; otherwise those at their maximum.
+    // If clamping added to the total, fix the shares at their minimum; otherwise those at their maximum.
     open = open.filter((i) => {
       const over = shares[i]! - claims[i]!.weight * level;
       const settled = excess > TOLERANCE ? over > 0 : excess < -TOLERANCE ? over < 0 : true;

@@ -6,11 +6,16 @@ import { hasDisjointParts } from './failures.js';
 
 /** The maximum number of distinct states in one step of the dynamic program. */
 const MAX_STATES = 50_000;
-/** The work limit in copied numbers (a few seconds), and the fixed cost of a step. */
+/**
+ * The work limit of `measureAssignments`, which it reaches after a few seconds. Copying one number of a state is one
+ * unit of work.
+ */
 const MAX_COPIED = 300_000_000;
+/** The units of work that each step costs in addition to copying its state. */
 const STEP_COST = 50;
-/** Limits on the weight sums that `measureParts` visits in total, and holds in memory at once. */
+/** The maximum number of weight sums that `measureParts` visits in total. */
 const MAX_SUMS = 50_000_000;
+/** The maximum number of weight sums that `measureParts` holds in memory at once. */
 const MAX_SUMS_AT_ONCE = 1_000_000;
 
 /**

@@ -1,3 +1,7 @@
+/**
+ * `measureSets` combines a number over all ways in which members can be up or down. The `none` field of its result
+ * covers the cases that leave no quorum.
+ */
 import type { NodeId } from '../../core/node-id.js';
 import { checkNumber, checkRecord } from '../../core/options.js';
 import { isPair, type ReadWriteSystem } from '../pairs.js';

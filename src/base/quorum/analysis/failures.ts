@@ -12,7 +12,7 @@ export function hasDisjointParts(system: QuorumSystem): boolean {
  * Requires that each member appears only once. O(parts * maxFailures).
  */
 export function fatalFailures({ program }: QuorumSystem, values: ArrayLike<number>, maxFailures: number): number {
-  // The failures needed to stop each system, in the postfix order of `program`.
+  // The failures needed to stop each nested system. `program` is the system flattened into numbers, in postfix order.
   const needed: number[] = [];
   for (let at = 0; at < program.length;) {
     const threshold = program[at++]!;

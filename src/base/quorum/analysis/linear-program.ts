@@ -2,7 +2,7 @@ import { QuorateError } from '../../core/errors.js';
 import { loadYalps, type Yalps } from './load-yalps.js';
 
 /**
- * The solver's thresholds for zero, tried in turn until a result is proved. Too small a threshold pivots on rounding
+ * The solver's thresholds for zero, tried in turn until a result is verified. Too small a threshold pivots on rounding
  * errors, and too large a one stops early.
  */
 const PRECISIONS = [1e-9, 1e-8, 1e-10, 1e-7];

@@ -61,7 +61,7 @@ export interface PartialQuorums {
   readonly write: number;
 }
 
-/** Far above any real cluster, but small enough to compute with. */
+/** The maximum number of members: far above any real cluster, but small enough to compute with. */
 const MAX_MEMBERS = 1_000_000_000;
 
 /** The limit on trials times members. Sampling this many takes minutes. */

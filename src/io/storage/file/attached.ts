@@ -15,7 +15,10 @@ export interface SourceFile extends Pick<OpenFile, 'read'> {
   readonly bytes: number;
 }
 
-/** Opens the record files stored next to a frozen journal. */
+/**
+ * Opens the attached files in a point-in-time view of a journal. These hold stream records, and are stored next to the
+ * journal's own files.
+ */
 export async function openAttachedFiles({ layer, directory }: Store): Promise<SourceFile[]> {
   const openFile = async (name: string): Promise<SourceFile> => {
     const file = await layer.open(join(directory, name), 'read');

@@ -90,7 +90,9 @@ export async function backupSourceOf(store: Store): Promise<BackupSource> {
   return { metadata: store.finalMetadata(), files: [...files, ...(await openAttachedFiles(store))] };
 }
 
-/** Copies a backup's attached files into the directory of a journal that is bootstrapped from the backup. */
+/**
+ * Copies a backup's attached stream record files into the directory of a journal that is bootstrapped from the backup.
+ */
 export function copyAttached(backup: string, to: string, layer: FileLayer): Promise<void> {
   return withFrozenJournal(checkDirectory('directory', backup), async (store) => {
     const files = await openAttachedFiles(store);

@@ -145,7 +145,7 @@ export class BatchWriter {
     this.#running = undefined;
   }
 
-  /** A failure poisons the journal. */
+  /** Writes and syncs a batch. After a failure, the journal accepts no more writes. */
   async #commit(batch: Batch): Promise<void> {
     const { directory, segments } = this.#store;
     const last = segments.at(-1);
@@ -175,7 +175,7 @@ export class BatchWriter {
     const offset = segment.offsetOf(batch.start);
     const end = offset + batch.length;
     const freeBytes = this.#limits.segmentBytes - end;
-    // Only if a similar batch would fit.
+    // Preallocate zeros only if another batch of this size would fit into them.
     const shouldPad = end > segment.size && batch.length <= PREALLOCATED_BYTES && freeBytes > 0;
     const bytes = shouldPad ? batch.withZeros(Math.min(PREALLOCATED_BYTES, freeBytes)) : batch.bytes;
     segment.size = Math.max(segment.size, offset + bytes.length);

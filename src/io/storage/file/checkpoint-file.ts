@@ -34,7 +34,7 @@ export interface CheckpointFooter {
   readonly last: number;
   /** The highest index allowed for the next entry; null if any index is allowed. */
   readonly next: number | null;
-  /** The data of the carried records. */
+  /** The data of the records, such as votes, that are carried over from before the checkpoint. */
   readonly carry: readonly Uint8Array[];
   /** CRC-32 of each block of data. */
   readonly blocks: readonly number[];

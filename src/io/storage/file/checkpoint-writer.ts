@@ -141,7 +141,10 @@ export class CheckpointWriter {
   }
 }
 
-/** Builds the footer. It keeps the entries from `keepFrom` on that were appended before the call and still exist. */
+/**
+ * Builds the footer, including the records to carry over. It keeps the entries from `keepFrom` on that were appended
+ * before the call and still exist.
+ */
 function footerOf(plan: Plan): Omit<CheckpointFooter, 'size' | 'blocks'> {
   const { group, options, sequence, boundary } = plan;
   const { entries } = group;

@@ -8,7 +8,10 @@ import { readFully } from './node-file-layer.js';
 import { isAttached, isJournalFile } from './recovery.js';
 import { PREALLOCATED_BYTES } from './segment.js';
 
-/** Only a checkpoint forces a retry. Checkpoints are rare, so the second attempt nearly always succeeds. */
+/**
+ * How many times to try capturing the files. Only a concurrent checkpoint forces a retry, so the second attempt nearly
+ * always succeeds.
+ */
 const MAX_ATTEMPTS = 20;
 
 const PAGE_BYTES = 4096;
@@ -39,7 +42,7 @@ interface FrozenFile {
  * can run on it: truncations are recorded, and nothing is written.
  */
 export interface FrozenFiles {
-  /** The names of the journal's files, including the metadata file and attached files. */
+  /** The names of the journal's files, including the metadata file and attached stream record files. */
   readonly names: readonly string[];
   readonly layer: FileLayer;
   /** The ranges that recovery would truncate, left by a crash or by a write in progress. */

@@ -114,7 +114,10 @@ export async function listenFailure(directory: string, error: NodeJS.ErrnoExcept
   return isWritable ? unusableDirectory(directory, NO_SOCKETS, error) : openFailure(directory, error);
 }
 
-/** Checks whether a process listens on the socket. An inconclusive result, such as a full backlog, counts as yes. */
+/**
+ * Checks whether a process listens on the socket (`there`) or not (`gone`). Returns `hidden` if access is denied. Any
+ * other inconclusive result, such as a full backlog, counts as `there`.
+ */
 function probeLock(path: string): Promise<'there' | 'gone' | 'hidden'> {
   return new Promise((resolve) => {
     const socket = connect(path);

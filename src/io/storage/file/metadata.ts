@@ -94,7 +94,10 @@ export function checkOwner(path: string, { cluster, node }: Metadata, expected: 
   if (node !== expected.node) throw mismatch(path, 'node', node, expected.node);
 }
 
-/** Protects the salt: with a corrupt salt, all records would look like a torn write and be truncated. */
+/**
+ * The checksum of the metadata. It matters most for the salt: if that were corrupt, all records would look like a torn
+ * write and be truncated.
+ */
 function checksumOf(metadata: Metadata): number {
   return crc32(Buffer.from(JSON.stringify(metadata)));
 }

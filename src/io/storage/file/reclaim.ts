@@ -10,8 +10,8 @@ const SPARSE_SHARE = 1 / 4;
 const MIN_PINNED_SEGMENTS = 4;
 
 /**
- * Frees the segments that no group needs, by replacing each run of adjacent segments with one stub. The last segment is
- * kept, because it is still being appended to.
+ * Frees the segments that no group needs, by replacing each run of adjacent segments with one stub (a file with only a
+ * header). The last segment is kept, because it is still being appended to.
  *
  * Only durable records count: an entry in flight has not replaced anything yet.
  */

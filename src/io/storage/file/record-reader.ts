@@ -50,7 +50,7 @@ export async function* readRecordsAt(
   }
 }
 
-/** Groups nearby records into runs. */
+/** Groups nearby records into spans. */
 function* runsOf(segments: readonly Segment[], locations: Iterable<RecordLocation>): Generator<Run> {
   let run: Run | undefined;
   for (const location of locations) {

@@ -93,7 +93,8 @@ function requireCheckpoints(store: Store, newest: ReadonlyMap<string, { readonly
 }
 
 /**
- * Opens the segments, which must be contiguous. Returns the file names of segments that a stub has already replaced.
+ * Opens the segments, which must be contiguous. Returns the file names of segments that a stub (a header-only file that
+ * stands in for freed segments) has already replaced.
  */
 async function loadSegments(store: Store, names: readonly string[]): Promise<string[]> {
   const superseded: string[] = [];

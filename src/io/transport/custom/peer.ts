@@ -3,7 +3,10 @@ import type { PeerProblem } from '../../../base/core/transport.js';
 import { RECENT_MS, REMEMBERED_MS } from './dropped-packets.js';
 import type { SendFailure } from './send-failure.js';
 
-/** A 413 for a smaller message sets no limit, because half of that size would be too small for log entries. */
+/**
+ * An HTTP 413 (Content Too Large) for a message below this size sets no size limit, because half of that size would be
+ * too small for log entries.
+ */
 const MIN_REFUSED_BYTES = 10_000;
 
 /**

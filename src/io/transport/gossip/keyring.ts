@@ -58,7 +58,7 @@ export interface Keyring {
   remove(id: string): void;
 }
 
-/** A {@link Keyring} with its keys. */
+/** The implementation of {@link Keyring}, which also gives access to the key material. */
 export class Keys implements Keyring {
   #keys: Key[];
 

@@ -1,6 +1,6 @@
 import { CodecPort } from '../codec-port.js';
 
-/** Numbers have one byte, and 0 is for control. */
+/** The highest channel number. A number takes one byte, and 0 is reserved for control frames. */
 const MAX_NUMBER = 255;
 
 /** A channel that may have a number. */

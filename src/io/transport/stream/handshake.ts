@@ -20,11 +20,14 @@ import type { RefusalReason } from './refusal.js';
 export interface HandshakeSelf {
   readonly id: NodeId;
   readonly cluster: string;
-  /** Distinguishes pods from their clones, which have the same cluster, ids and secret. */
+  /**
+   * The DNS domain of a Kubernetes pod. It distinguishes a StatefulSet from a clone that has the same cluster name, ids
+   * and secret.
+   */
   readonly domain?: string | undefined;
   readonly incarnation: string;
   readonly maxFrameBytes: number;
-  /** `null`: this side has no secret, proves nothing and asks for no proof. */
+  /** Creates and verifies proofs of the shared secret; `null` if this side has no secret. */
   readonly prover: Prover | null;
 }
 

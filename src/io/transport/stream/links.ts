@@ -25,8 +25,9 @@ import { LogThrottle } from './log-throttle.js';
  */
 const PONGS_TO_REPLACE = 2;
 
-/** The connect timeout, as a multiple of the last connect time, and its lower bound. */
+/** The connect timeout, as a multiple of the time that the last successful connect took. */
 const CONNECT_TIMEOUT_FACTOR = 4;
+/** The lower bound of the connect timeout. */
 const MIN_CONNECT_TIMEOUT_MS = 250;
 
 /** Receives the events of {@link Links}. */

@@ -1,7 +1,8 @@
 import { TICK_MS, type TickListener, type Ticker } from './ticker.js';
 
-/** The ticks without incoming data before the peer is pinged, and before it counts as silent. */
+/** The number of ticks without incoming data before the peer is pinged. */
 const PING_TICKS = 2;
+/** The number of ticks without incoming data before the peer counts as silent. */
 const SILENT_TICKS = 4;
 
 /** The callbacks of the connection that a {@link Liveness} monitors. */

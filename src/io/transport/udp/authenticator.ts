@@ -6,7 +6,10 @@ import { TAG_BYTES } from './datagram.js';
 /** Domain separation for the key, so that these tags are useless in another protocol that shares the secret. */
 const PURPOSE = 'quorate/transport/udp 1';
 
-/** The minimum delay after an unsuccessful try of the secrets' variants, so that a flood stays cheap. */
+/**
+ * How long to wait before trying the secrets' variants again after none matched. This limits the CPU cost of a flood of
+ * invalid datagrams.
+ */
 const TRY_AGAIN_MS = 1000;
 
 /**

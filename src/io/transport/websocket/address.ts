@@ -1,6 +1,9 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
 
-/** Proxies close WebSockets that are idle for 30 to 60 s, and only Node.js detects a lost connection by itself. */
+/**
+ * The default ping interval. Pings are needed because proxies close WebSockets that are idle for 30 to 60 s, and only
+ * Node.js detects a lost connection by itself.
+ */
 export const PING_INTERVAL_MS = 25_000;
 
 /**

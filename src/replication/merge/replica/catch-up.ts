@@ -8,7 +8,10 @@ import type { MergeMessage, MergeStatement, TransferPart } from './messages.js';
 import type { MergeNode } from './protocol.js';
 import { IncomingTransfers } from './transfers.js';
 
-/** Merges the changes of peers in causal order, and fetches missing dependencies. */
+/**
+ * Merges the changes of peers in causal order, and fetches missing dependencies. The `after` field of a message lists
+ * the events that must be merged first.
+ */
 export class DeltaCatchUp {
   readonly #node: MergeNode;
   readonly #merge: (deltas: readonly Delta[]) => boolean;
@@ -42,7 +45,7 @@ export class DeltaCatchUp {
       state.catchingUp = { from, until: now + this.#node.compareEveryMs };
       return this.fetch(from);
     }
-    // The transfer may be meant for an earlier run of this replica, which had more events.
+    // The transfer may be meant for an earlier incarnation of this replica, which had more events.
     const isCaughtUp = part.isLast && isEmpty(this.#node.store.lackingOf(after));
     if (isCaughtUp) this.#mergeAndRelease(deltas.map(decodeDelta));
     this.#node.outputAtOnce({ type: 'compared', peer: from, phase: part.phase, events: after, isCaughtUp });

@@ -14,10 +14,15 @@ import { YoungRuns } from './young-runs.js';
 /** If two replicas differ by more events than this, they catch up first, and compare ranges for removals later. */
 const MAX_LAG_EVENTS = 1000;
 
-/** Anti-entropy: finds lost updates by comparing the events of two replicas, then the range hashes of their entries. */
+/**
+ * Anti-entropy: finds lost updates by comparing the events of two replicas, then the range hashes of their entries. A
+ * run is one incarnation of a replica. A question is a sequence number that a peer echoes in `answers`, to show that
+ * its report is recent.
+ */
 export class Comparisons {
   /** Whether any peer has reported having events of this run. */
   hasShared = false;
+  /** The runs that started too recently to have been garbage-collected. */
   readonly young: YoungRuns;
   readonly #node: MergeNode;
   readonly #catchUp: DeltaCatchUp;

@@ -4,8 +4,10 @@ import { pathOf, type Entry, type MergeStore, type StoreNode } from '../store.js
 import { markedRunOf, runsCountedIn } from '../types/counter.js';
 
 /**
- * Frees the marks (tombstones) of deleted counters. A mark is needed only while its run may have added concurrently.
- * The run itself knows that it has not, and so does every replica that has seen the run end.
+ * Garbage-collects the tombstones ("marks") of deleted counters. Each tombstone cancels the additions of one run, that
+ * is, one incarnation of a replica. It is needed only while concurrent additions of that run may still arrive. So the
+ * run itself can remove it, and so can any replica that has seen the run end. An entry's `place` is the tree node of
+ * its counter.
  */
 export class CounterMarks {
   readonly #store: MergeStore;

@@ -14,6 +14,7 @@ export const MAX_EARLY_RANGES = 1000;
 
 interface EarlyDelta {
   readonly from: NodeId;
+  /** The causal dependencies: the events that must be merged first. */
   readonly after: CausalContext;
   /** `null` if the entry only records that the peer has the events in `after`. */
   readonly delta: Delta | null;

@@ -11,7 +11,8 @@ const MAX_PENDING = 1000;
 const REQUIRED_REPORTS = 4;
 
 /**
- * Decides whether a run named by a session token was forgotten, or is just not known here yet.
+ * Decides whether a run (an incarnation of a replica) that a session token names was garbage-collected ("forgotten"),
+ * or is just not known here yet.
  *
  * Runs forgotten since this replica opened are remembered. Any other run counts as forgotten if it is still unknown
  * after this replica has caught up with all peers, as of a time after the session named it. To rule out delayed

@@ -37,6 +37,10 @@ const MAX_FORMER_PEERS = 10_000;
  *
  * Older versions send changes without dependencies, and these are merged on arrival. Range comparisons find any
  * differences that this leaves.
+ *
+ * A run is one incarnation of a replica. Older versions garbage-collect ("retire") ended runs, and replicas compare
+ * their counts of retirements to detect a missed one. A fresh replica has no data from such a version, and a young run
+ * is too recent to have been retired.
  */
 export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeOutput, Uint8Array, MergeMachineState> {
   readonly #store: MergeStore;

@@ -4,9 +4,12 @@ import { isCount } from '../../../base/core/parsing.js';
 
 /** A message between CRDT replicas. Event sets and deltas are in their encoded form. */
 export type MergeMessage = MergeStatement & {
-  /** The sender's retirement count: see `merge/retired.ts`. Older versions omit it. */
+  /**
+   * The sender's count of retirements, in which older versions garbage-collect past incarnations of replicas. See
+   * `merge/retired.ts`. The oldest versions omit it.
+   */
   readonly retirements?: number;
-  /** See `MergeMachineState.isFresh`. */
+  /** Set if none of the sender's values has passed through a version that performs retirements. */
   readonly isFresh?: true;
   readonly phase?: MergePhase;
 };
@@ -28,18 +31,20 @@ export type MergeStatement =
       readonly type: 'compare';
       readonly context: Uint8Array;
       readonly ranges: Uint8Array;
-      /** The sender's run and member list. Older versions omit them. */
+      /** The sender's incarnation id. Older versions omit it, along with the member list in `members`. */
       readonly run?: NodeId;
       readonly members?: string;
       /** The sender supports `fetch` and `part`. Older versions do not. */
       readonly fetches?: true;
       /** Asks for a comparison in return. */
       readonly wantsReply?: true;
-      /** The sender's run is too young to be forgotten. Older versions omit this field. */
+      /**
+       * The sender's incarnation started too recently to have been garbage-collected. Older versions omit this field.
+       */
       readonly isYoung?: true;
       /**
-       * The number of the sender's latest question, and the latest one that it got from the receiver: see
-       * `ForgottenRuns`.
+       * A sequence number that the receiver echoes in `answers` of its later comparisons, to show that they are recent.
+       * See `ForgottenRuns`.
        */
       readonly question?: number;
       readonly answers?: Question;
@@ -52,7 +57,7 @@ export type MergeStatement =
   | { readonly type: 'fetch'; readonly context: Uint8Array; readonly next?: PartId }
   | ({ readonly type: 'part' } & TransferPart);
 
-/** The run that asked, and the number of its question. */
+/** An echoed sequence number, with the incarnation that sent it. */
 export type Question = readonly [run: NodeId, number: number];
 
 /** Identifies a part of a transfer: see `transfers.ts`. */

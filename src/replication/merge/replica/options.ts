@@ -62,7 +62,7 @@ export interface ResolvedMergeOptions<Shape extends MergeShape> extends ReportOp
   readonly maxIncomingBytes: number;
 }
 
-/** Small enough not to delay other messages on the same connection for long. */
+/** The size limit of a message: small enough not to delay other messages on the same connection for long. */
 const MAX_MESSAGE_BYTES = 1024 * 1024;
 
 const KEYS = 'transport shape members journal group clock random compareEveryMs maxIncomingBytes onError log';

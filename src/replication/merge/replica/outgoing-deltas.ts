@@ -17,7 +17,9 @@ import type { MergeNode } from './protocol.js';
 /** Sends deltas to peers, each with its causal dependencies. */
 export class OutgoingDeltas {
   readonly #node: MergeNode;
-  /** The number of this run's last published event, and the events that were merged since. */
+  /**
+   * The number of the last event that this incarnation (`state.run`) published, and the events that were merged since.
+   */
   #published: { readonly causes: CausalContext; readonly count: number };
 
   constructor(node: MergeNode) {

@@ -5,12 +5,16 @@ import type { ForgottenRuns } from './forgotten-runs.js';
 
 type Token = Record<string, { epoch: number; index: number; isCovered?: true; isLost?: true }>;
 
-/** Less than half the size limit of a cookie, since a response also names the shards that the session can drop. */
+/**
+ * The target size limit of a token. It is under half the limit of a cookie, since a response also names the shards that
+ * the session can drop.
+ */
 const MAX_TOKEN_BYTES = 1500;
 
 /**
- * A replica's positions for session tokens: one shard for each run. Delivery is causal, so an event stands for all that
- * its writer had seen. When a token gets long, the replica writes an empty event, and omits the runs that it covers.
+ * Computes a replica's positions for session tokens. Each run (incarnation of a replica) appears as one shard, and a
+ * retired run is one that was garbage-collected. Delivery is causal, so an event implies all events that its writer had
+ * seen. When a token gets long, the replica writes an empty event, and omits the runs that this event covers.
  */
 export class Positions {
   readonly #store: MergeStore;

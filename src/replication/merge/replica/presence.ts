@@ -7,7 +7,10 @@ import { isEmpty, without } from '../events.js';
 import type { MergeStore } from '../store.js';
 import type { MergePhase } from './messages.js';
 
-/** How long a starting replica listens for a running peer, before it settles for its journal or for starting peers. */
+/**
+ * How long a starting replica waits for a running peer. After that, it starts with the values from its journal or from
+ * other starting peers.
+ */
 const COLD_START_MS = 5000;
 
 /** How long `close` waits for a peer to confirm. */
@@ -36,9 +39,9 @@ export class Presence {
   #askedAt = -Infinity;
   #isReady = false;
   #isEnded = false;
-  /** The newest event of this run that a peer has confirmed. */
+  /** The newest event of this incarnation that a peer has confirmed. */
   #confirmedCount = 0;
-  /** The latest range of this run's events that changed no value. */
+  /** The latest range of this incarnation's events that changed no value. */
   #housekeeping = { after: 0, upTo: 0 };
   /** The events that no remaining peer has confirmed yet; `null` until the replica closes. */
   #unconfirmed: CausalContext | null = null;

@@ -10,7 +10,10 @@ export type MergeCommand =
   | { readonly type: 'written' }
   /** Requests a `flushed` output once all earlier changes are durable. */
   | { readonly type: 'flush' }
-  /** Sets the question number, which distinguishes later peer reports from earlier ones. See `ForgottenRuns`. */
+  /**
+   * Sets the sequence number (the "question") that peers echo to show that their reports are recent. See
+   * `ForgottenRuns`.
+   */
   | { readonly type: 'question'; readonly number: number }
   /** Compares with all peers, to get their values or to hand over this replica's values. */
   | { readonly type: 'join' | 'leave' }
@@ -48,18 +51,20 @@ export type MergeOutput =
 
 /** The protocol state of a `MergeMachine`. Plain data. */
 export interface MergeMachineState {
-  /** The actor id of this run. */
+  /** The actor id of this incarnation of the replica. */
   readonly run: NodeId;
   /** The other replicas. */
   peers: readonly NodeId[];
   /**
-   * Whether none of this replica's values has passed through a version that retires runs. If so, it can join any group.
+   * Whether none of this replica's values has passed through a version that garbage-collects ("retires") past
+   * incarnations. If so, it can join any group.
    */
   isFresh?: boolean;
   /** The retirement count that each peer last reported. */
   retirements: Record<NodeId, number>;
-  /** This replica's latest question number; `questions` has those of the peers. See `ForgottenRuns`. */
+  /** This replica's latest question number. */
   question: number;
+  /** The latest question received from each peer, to be echoed back. */
   questions: Record<NodeId, Question>;
   timers: { compare: number };
   random: RandomState;

@@ -4,14 +4,17 @@ import type { Delta, MergeStore } from '../store.js';
 
 /*
  * Each journal record is a delta. The parts of a transfer must be replayed atomically, and a crash may leave only the
- * first few, so each part has a marker. A marker is encoded as an actor with no entries and a name that no run can
- * have, so older versions skip it.
+ * first few, so each part has a marker. A marker is encoded as an actor with no entries and a name that no real actor
+ * can have, so older versions skip it.
  */
 const FIRST_PART = '\u0001';
 const MIDDLE_PART = '\u0002';
 const LAST_PART = '\u0003';
 
-/** Marks the single-delta records of a fresh replica: see `MergeMachineState.isFresh`. */
+/**
+ * Marks the single-delta records of a fresh replica: one without data from the older versions that garbage-collect past
+ * incarnations.
+ */
 const FRESH = '\u0004';
 
 /** Encodes deltas that were merged together as journal records, one record for each delta. */

@@ -83,7 +83,10 @@ export interface MergeReplicaStatus extends Omit<NodeStatus, 'admitted'> {
 /** After how many bytes of records the journal is replaced by a checkpoint. */
 const CHECKPOINT_BYTES = 16 * 1024 * 1024;
 
-/** How long a replica runs unlisted before it is reported: longer than discovery lags, or a process drains. */
+/**
+ * How long a running replica may be missing from `members` before that is reported. It allows for slow service
+ * discovery and for draining processes.
+ */
 const UNLISTED_MS = 45_000;
 const MAX_UNLISTED = 1000;
 
@@ -123,7 +126,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
   #isClosing = false;
   #nextUnsentReportAt = -Infinity;
   #closed: Promise<void> | undefined;
-  /** When each unlisted replica's current run was first seen, or last reported as a problem. */
+  /** When each unlisted replica's current incarnation (`run`) was first seen, or last reported as a problem. */
   readonly #unlisted = new Map<NodeId, { readonly run: NodeId | undefined; readonly since: number }>();
   #malformed = 0;
   #droppedTransfers = 0;
@@ -146,7 +149,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
     );
     const sweep = (): void => this.#housekeep(() => this.#marks.sweep());
     const machine = new MergeMachine({ ...options, store, sweep }, this.#state);
-    // Not inside a write.
+    // Deferred, so that listeners do not run inside a write.
     replica.clockWentBack = (ms) => queueMicrotask(() => this.#report(clockWentBackError(transport.id, ms)));
     this.#checkClock = replica.checkClock;
     store.remover = replica.actor;
@@ -327,7 +330,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
 
   /** Called for the first local change of each delta. */
   #onWrite(): void {
-    // Not inside a write.
+    // Deferred, so that listeners do not run inside a write.
     if (!this.#isOpen) queueMicrotask(() => this.#report(lateWriteError(this.#options.transport.id)));
     this.#driver.command({ type: 'written' });
     this.#notifyListeners();

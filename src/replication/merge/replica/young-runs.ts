@@ -1,15 +1,15 @@
 import type { NodeId } from '../../../base/core/node-id.js';
 import { replicaOf } from '../state.js';
 
-/** Half of the hour after which versions up to 0.3.0 retire runs. */
+/** How long a run counts as young: half of the hour after which versions up to 0.3.0 may garbage-collect it. */
 const YOUTH_MS = 1_800_000;
 
 /**
  * Compatibility: for groups with members of 0.3.0.
  *
- * Runs that began too recently for a group to have listed, removed and forgotten them. New replicas may exchange values
- * before they reach the group, which must not make them outdated. For its first half hour, a run reports itself as
- * young and accepts the same claim from peers.
+ * Tracks the runs (incarnations of replicas) that started too recently for a group to have garbage-collected them. New
+ * replicas may exchange values before they reach the group, which must not make them outdated. For its first half hour,
+ * a run reports itself as young and accepts the same claim from peers.
  */
 export class YoungRuns {
   /** The young run of each replica, by replica id. */

@@ -96,13 +96,13 @@ function sinceShareOf(actor: NodeId, entries: readonly Entry[]): readonly Entry[
 /** The first byte of an array of three in MessagePack. */
 const THREE_ITEMS = 0x93;
 
-/** The run whose share an entry of a counter marks as removed; `undefined` if it is not a mark. */
+/** If the entry is a deletion mark, returns the actor whose share it removes; otherwise `undefined`. */
 export function markedRunOf(entry: Entry): NodeId | undefined {
   const part = entry.value[0] === THREE_ITEMS ? parse(entry) : null;
   return part?.run === null ? part.owner : undefined;
 }
 
-/** The runs that have a share in a counter. */
+/** The actors that have a share in a counter. */
 export function runsCountedIn(entries: readonly Entry[]): Set<NodeId> {
   const shares = Array.from(new CounterParts(entries).shares.values());
   return new Set(shares.flatMap(({ owner, taken }) => [owner, ...taken.map(([other]) => other)]));

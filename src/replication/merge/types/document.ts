@@ -15,6 +15,7 @@ const MAX_UPDATES = 16;
 
 /** A document of another library, such as Yjs or Automerge, stored as its updates. */
 export class MergedDocument {
+  /** The handle to this value's path in the replica's store. */
   readonly #site: Site;
   readonly #merge: MergeUpdates;
 
@@ -45,8 +46,8 @@ export class MergedDocument {
     const small = this.#site.entries.filter(({ value }) => 2 * value.length <= maxValueBytes);
     if (small.length < MAX_UPDATES) return null;
     let bytes = update.length;
-    // The result is sent again, so an update joins only others of a similar total size: each byte is resent O(log n)
-    // times.
+    // Merge only updates of similar size. The merged result is sent to peers again, and this way each byte is resent
+    // only O(log n) times.
     const fitting = small
       .sort((a, b) => a.value.length - b.value.length)
       .filter(({ value }) => value.length <= 2 * bytes && (bytes += value.length) <= maxValueBytes);

@@ -6,6 +6,7 @@ import type { MergeType, Site } from './type.js';
  * value. If one replica removes a key while another changes its value, the change is kept.
  */
 export class MergedMap<K extends Key, View> {
+  /** The handle to this value's path in the replica's store. */
   readonly #site: Site;
   readonly #type: MergeType<View>;
 

@@ -2,6 +2,7 @@ import { plainType, valueOf, type MergeType, type Site } from './type.js';
 
 /** A register that keeps all concurrent writes, until a later write replaces them. */
 export class MergedMultiRegister<Value> {
+  /** The handle to this value's path in the replica's store. */
   readonly #site: Site;
 
   /** @internal */

@@ -5,6 +5,7 @@ import { encodeWithPrefix, plainType, valueOf, type MergeType, type Site } from 
 
 /** A last-writer-wins register. Of two concurrent writes, the one with the later timestamp wins on all replicas. */
 export class MergedRegister<Value> {
+  /** The handle to this value's path in the replica's store. */
   readonly #site: Site;
 
   /** @internal */
@@ -66,7 +67,7 @@ function newest(entries: readonly Entry[]): RegisterWrite | undefined {
   return last;
 }
 
-/** An actor has several entries while the delta that replaced one of them is missing. */
+/** Returns each actor's newest entry. An actor can have several until the delta that removes the older ones arrives. */
 function lastOfEachActor(entries: readonly Entry[]): Iterable<Entry> {
   if (entries.length < 2) return entries;
   const last = new Map<string, Entry>();

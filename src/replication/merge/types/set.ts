@@ -7,6 +7,7 @@ import { hasEntries, plainType, type MergeType, type Site } from './type.js';
  * every element.
  */
 export class MergedSet<Element extends Key> implements Iterable<Element> {
+  /** The handle to this value's path in the replica's store. */
   readonly #site: Site;
 
   /** @internal */

@@ -10,12 +10,15 @@ import { entriesBelow, type Entry, type MergeStore, type Path } from '../store.j
 /** The context shared by all values of a merged state. */
 export interface Replica {
   readonly store: MergeStore;
-  /** The actor id of this run of the replica. */
+  /** The actor id of this incarnation of the replica. */
   readonly actor: NodeId;
   readonly clock: HybridClock;
   /** How large a value may be, encoded, in bytes. */
   readonly maxValueBytes: number;
-  /** Compatibility: for custom types. Its answers are constant, since no run is retired or taken over. */
+  /**
+   * Compatibility: queries about earlier incarnations, kept for custom types. The results are constant, because this
+   * version neither garbage-collects incarnations nor takes over their data.
+   */
   past: {
     readonly inherits: (run: NodeId, share?: Entry) => boolean;
     readonly isKnown: (run: NodeId) => boolean;
