@@ -272,17 +272,17 @@ it.each<[string, QuorumSystem]>([
 
 describe('arguments of the wrong type', () => {
   const refused: Record<string, () => unknown> = {
-    'a text for members': () => majority('abc' as unknown as string[]),
-    'a Set for a group': () => hierarchical([new Set(['a', 'b', 'c']), ['d']] as unknown as string[][]),
-    'a Map for a group': () => hierarchical([new Map([['a', 1]]), ['d']] as unknown as string[][]),
-    'a Map for weights': () => weighted(new Map([['a', 1]]) as unknown as Record<string, number>),
-    'a text for a row': () => grid(['abc', 'def'] as unknown as string[][]),
-    'a list for one part': () => choose(2, ['a', 'b', 'c'] as unknown as string),
+    'a string as members': () => majority('abc' as unknown as string[]),
+    'a Set as a group': () => hierarchical([new Set(['a', 'b', 'c']), ['d']] as unknown as string[][]),
+    'a Map as a group': () => hierarchical([new Map([['a', 1]]), ['d']] as unknown as string[][]),
+    'a Map as weights': () => weighted(new Map([['a', 1]]) as unknown as Record<string, number>),
+    'a string as a row': () => grid(['abc', 'def'] as unknown as string[][]),
+    'a list as one part': () => choose(2, ['a', 'b', 'c'] as unknown as string),
     'a Map of votes': () => tally(majority(['a']), new Map([['a', true]]) as unknown as Record<string, boolean>),
-    'a text for a set': () => isQuorum(majority(['a', 'b', 'c']), 'ab'),
-    'a list for a system to read with': () => readWrite({ read: ['a'] as unknown as QuorumSystem }),
-    'very many members': () => majority(Array.from({ length: budget(150_000, 1e6) }, (_, i) => `n${i}`)),
-    'very many members to choose counts of': () =>
+    'a string as a set': () => isQuorum(majority(['a', 'b', 'c']), 'ab'),
+    'a list as the read system': () => readWrite({ read: ['a'] as unknown as QuorumSystem }),
+    'too many members': () => majority(Array.from({ length: budget(150_000, 1e6) }, (_, i) => `n${i}`)),
+    'too many members for readWriteCounts': () =>
       readWriteCounts(
         Array.from({ length: budget(150_000, 1e6) }, (_, i) => `n${i}`),
         { read: 1, write: budget(150_000, 1e6) },

@@ -21,15 +21,15 @@ const plain = [...randomized, 'SmoothWeightedRoundRobin', 'LeastConnections', 'N
 function nodeMistakes(make: (nodes: all.NodesLike) => all.Balancer): Mistake[] {
   return [
     ['weights as an object', () => make({ a: 1, b: 2, c: 3 }).stateOf!('b')!.weight, { gives: 2 }],
-    ['a text for a weight', () => make({ a: untyped('2') }), { refused: 'weight of a' }],
+    ['a string as a weight', () => make({ a: untyped('2') }), { refused: 'weight of a' }],
     ['a weight of NaN', () => make(nodes).add('a', NaN), { refused: 'weight of a' }],
-    ['options for servers', () => make(untyped({ nodes })), { refused: 'weight of nodes' }],
+    ['options as servers', () => make(untyped({ nodes })), { refused: 'weight of nodes' }],
     ['a promise of servers', () => make(untyped(Promise.resolve(nodes))), { refused: 'nodes' }],
     ['a source of servers', () => make(untyped({ [Symbol.asyncIterator]: key })), { refused: 'nodes' }],
-    ['null for servers', () => make(untyped(null)), { refused: 'nodes' }],
+    ['null as servers', () => make(untyped(null)), { refused: 'nodes' }],
     ['no servers', () => make({}).pick(), { refused: 'no servers' }],
     [
-      'a promise for available',
+      'a promise as available',
       () => make(nodes).setAvailable('a', untyped(Promise.resolve(false))),
       { refused: 'available' },
     ],
@@ -53,8 +53,8 @@ function latencyMistakes(Strategy: Strategy): Mistake[] {
     ['done(error)', () => countsAsFailure(new Error('refused')), { gives: true }],
     ['done({ failed: error })', () => countsAsFailure({ failed: new Error('refused') }), { gives: true }],
     ['done(null)', () => countsAsFailure(null), { gives: false }],
-    ['done of an AbortError', () => countsAsFailure(AbortSignal.abort().reason), { gives: false }],
-    ['now without a result', () => new Strategy(nodes, { now: () => {} }).pick(), { refused: 'now()' }],
+    ['done() with an AbortError', () => countsAsFailure(AbortSignal.abort().reason), { gives: false }],
+    ['now() returns undefined', () => new Strategy(nodes, { now: () => {} }).pick(), { refused: 'now()' }],
     ['an async now', () => new Strategy(nodes, { now: async () => 1 }).pick(), { refused: 'now()' }],
   ];
 }
@@ -85,8 +85,8 @@ export default {
   ConsistentHashing: [
     ...nodeMistakes((list) => new all.ConsistentHashing<void>(list, { key })),
     ['numbers as keys', () => pickByKeys(0, 0, 42, 7n), { gives: pickByKeys('0', '0', '42', '7') }],
-    ['null for a key', () => pickByKeys(null, null, null), { gives: nodes }],
-    ['NaN for a key', () => pickByKeys(NaN), { refused: 'key' }],
+    ['null as a key', () => pickByKeys(null, null, null), { gives: nodes }],
+    ['NaN as a key', () => pickByKeys(NaN), { refused: 'key' }],
     ['an async key', () => pickByKeys(Promise.resolve('k')), { refused: 'key' }],
     [
       'an async hash',
@@ -96,7 +96,7 @@ export default {
   ],
   NginxIpHash: [
     ...nodeMistakes((list) => new all.NginxIpHash<void>(list, { address: key })),
-    ['null for an address', () => pickByAddress(null), { gives: pickByAddress(undefined) }],
+    ['null as an address', () => pickByAddress(null), { gives: pickByAddress(undefined) }],
     ['an async address', () => pickByAddress(Promise.resolve('10.0.0.1')), { refused: 'address' }],
   ],
   replaceNodes: [
@@ -111,26 +111,24 @@ export default {
   'requests of PeakEwma': latencyMistakes(all.PeakEwma),
   'requests of LatencyQuantile': latencyMistakes(all.LatencyQuantile),
   ReportedWeights: [
-    ['a text for a utilization', () => reportedWeight('0.5', 0, 0), { gives: 0.5 }],
+    ['a string as a utilization', () => reportedWeight('0.5', 0, 0), { gives: 0.5 }],
     ['a report without a time', () => reportedWeight(1, undefined, 0), { refused: 'now' }],
     ['an update without a time', () => reportedWeight(1, 0, undefined), { refused: 'now' }],
   ],
   AgentWeights: [
     ['a promise of a report', () => agents().report('a', untyped(Promise.resolve('up'))), { refused: 'report' }],
-    ['a promise for available', () => agents().setAvailable('a', untyped(Promise.resolve())), { refused: 'available' }],
+    ['a promise as available', () => agents().setAvailable('a', untyped(Promise.resolve())), { refused: 'available' }],
   ],
-  followEndpoints: [
-    ['a list for a source', () => all.followEndpoints(agents(), untyped(nodes)), { refused: 'source' }],
-  ],
+  followEndpoints: [['a list as a source', () => all.followEndpoints(agents(), untyped(nodes)), { refused: 'source' }]],
   deterministicAperture: [
     [
-      'a text for a number',
+      'a string as a number',
       () => all.deterministicAperture(nodes, { client: untyped('0'), clients: 3 }),
       { refused: 'client' },
     ],
     ['no servers', () => all.deterministicAperture([], { client: 0, clients: 3 }), { gives: [] }],
   ],
-  'keys of requests': [
+  'request keys': [
     [
       'an async trusted',
       () => all.clientAddress({ remoteAddress: '10.0.0.1' }, { trusted: untyped(async () => false) }),
@@ -141,7 +139,7 @@ export default {
     ['no header', () => all.headerKey(untyped(undefined)), { refused: 'header' }],
     ['no cookie', () => all.cookieKey(untyped(undefined)), { refused: 'cookie' }],
     ['no parameter', () => all.urlParameter(untyped(undefined)), { refused: 'parameter' }],
-    ['a text for a depth', () => all.uriKey({ depth: untyped('2') }), { refused: 'depth' }],
-    ['a text for a packet', () => all.rdpCookie(untyped('Cookie')), { refused: 'RDP' }],
+    ['a string as a depth', () => all.uriKey({ depth: untyped('2') }), { refused: 'depth' }],
+    ['a string as a packet', () => all.rdpCookie(untyped('Cookie')), { refused: 'RDP' }],
   ],
 } satisfies Mistakes;

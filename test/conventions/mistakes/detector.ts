@@ -51,15 +51,15 @@ function detectorMistakes(make: (intervalMs: number) => FailureDetector): Mistak
       { gives: afterHeartbeat(5).suspicion(3000) },
     ],
     [
-      'a text for a time',
+      'a string as a time',
       () => afterHeartbeat('5').suspicion(untyped('3000')),
       { gives: afterHeartbeat(5).suspicion(3000) },
     ],
-    ['only heartbeats by the wall clock', () => afterHeartbeat(WALL_CLOCK).isSuspect(5), { refused: 'now is 5' }],
+    ['wall-clock time for heartbeats only', () => afterHeartbeat(WALL_CLOCK).isSuspect(5), { refused: 'now is 5' }],
     ['a new state through JSON', () => restored(throughJson(make(1000).state())), { gives: make(1000).state() }],
     ['no state', () => restored(undefined), { refused: 'state' }],
     [
-      'a state of words',
+      'a state made of strings',
       () =>
         restored(
           afterHeartbeat(5)
@@ -109,7 +109,7 @@ const link = { loss: 0.01, intervalMs: 1000 };
 
 export default {
   ...Object.fromEntries(Object.entries(detectors).map(([name, make]) => [name, detectorMistakes(make)])),
-  'a schedule that is given': [
+  'a configured heartbeat interval': [
     ...['ChenNfdE', 'TwoWindow', 'Bertier'].flatMap((name): Mistake[] => [
       [`a slower sender for ${name}`, () => beatEvery(name, 10_000), { warns: 'intervalMs' }],
       [`a faster sender for ${name}`, () => beatEvery(name, 100), { warns: 'intervalMs' }],
@@ -118,7 +118,7 @@ export default {
   'links and their quality': [
     ['no sentAt', () => new LinkStatistics().heartbeat(1, 1, untyped(undefined)), { refused: 'sentAt' }],
     ['no samples', () => empiricalDelay([]), { refused: 'samples' }],
-    ['a text for a mean', () => exponentialDelay(untyped('20')), { refused: 'meanMs' }],
+    ['a string as a mean', () => exponentialDelay(untyped('20')), { refused: 'meanMs' }],
     [
       'an async distribution',
       () => qualityOfNfdS({ ...link, shiftMs: 1, delay: { exceeds: untyped(async () => 0) } }),
@@ -129,13 +129,13 @@ export default {
       () => qualityOfNfdE({ ...link, marginMs: 1, delay: { varianceMs2: NaN } }),
       { refused: 'varianceMs2' },
     ],
-    ['an estimate of nothing', () => configureNfdE(untyped(new LinkStatistics().estimate())), { refused: 'loss' }],
+    ['an estimate without samples', () => configureNfdE(untyped(new LinkStatistics().estimate())), { refused: 'loss' }],
     ['no requirements', () => configureNfdS(untyped(undefined)), { refused: 'requirements' }],
   ],
   heartbeats: [
     ['no peer to watch', () => callHeartbeats('watch', undefined), { refused: 'peer' }],
-    ['a list for a peer', () => callHeartbeats('beatTo', ['b']), { refused: 'peer' }],
-    ['a text for a load', () => callHeartbeats('report', { load: '1' }), { refused: 'load' }],
+    ['a list as a peer', () => callHeartbeats('beatTo', ['b']), { refused: 'peer' }],
+    ['a string as a load', () => callHeartbeats('report', { load: '1' }), { refused: 'load' }],
     ['no detector', () => createMonitor({ gpid, detector: untyped(() => {}) }), { refused: 'detector' }],
     ['an async detector', () => createMonitor({ gpid, detector: untyped(async () => {}) }), { refused: 'detector' }],
     [

@@ -31,8 +31,8 @@ function keyMistakes(locate: (key: KeyLike) => unknown): Mistake[] {
 
 function functionMistakes(use: (given: never) => unknown, refused: string): Mistake[] {
   return [
-    ['a text for the function', () => use(untyped('x')), { refused }],
-    ['a function without return', () => use(untyped(() => {})), { refused }],
+    ['a string as the function', () => use(untyped('x')), { refused }],
+    ['a function that returns undefined', () => use(untyped(() => {})), { refused }],
     ['a function that returns a bigint', () => use(untyped(() => 5n)), { refused }],
     ['an async function', () => use(untyped(async () => 1)), { refused }],
   ];
@@ -42,15 +42,19 @@ function placementMistakes(make: PlacementFactory): Mistake[] {
   return [
     ...keyMistakes((key) => [make(nodes).get(key), make(nodes).getN(key, 3)]),
     ['an object of weights', () => make({ c: 1, a: 1, b: 1 }).nodes, { gives: nodes }],
-    ['a text for a weight', () => make({ a: untyped('1') }), { refused: 'weight of a' }],
-    ['NaN for a weight', () => make(nodes).add('d', NaN), { refused: 'weight of d' }],
-    ['options for nodes', () => make(untyped({ nodes })), { refused: 'weight of nodes' }],
+    ['a string as a weight', () => make({ a: untyped('1') }), { refused: 'weight of a' }],
+    ['NaN as a weight', () => make(nodes).add('d', NaN), { refused: 'weight of d' }],
+    ['options as nodes', () => make(untyped({ nodes })), { refused: 'weight of nodes' }],
     ['a promise of nodes', () => make(untyped(Promise.resolve(nodes))), { refused: 'nodes is' }],
-    ['a text for nodes', () => make('abc'), { refused: 'nodes is' }],
+    ['a string as nodes', () => make('abc'), { refused: 'nodes is' }],
     ['no name', () => make(nodes).add(untyped(undefined)), { refused: 'node is' }],
     ['no count', () => make(nodes).getN('k', untyped(undefined)), { refused: 'count is' }],
     ['no nodes', () => make({}).getN('k', 3), { gives: [] }],
-    ['logged as it is', () => nodes.filter((node) => inspect(make(nodes)).includes(`'${node}'`)), { gives: nodes }],
+    [
+      'inspect() shows the nodes',
+      () => nodes.filter((node) => inspect(make(nodes)).includes(`'${node}'`)),
+      { gives: nodes },
+    ],
   ];
 }
 
@@ -69,19 +73,19 @@ function customHashMistakes(make: PlacementFactory): Mistake[] {
   return [
     ...placementMistakes(make),
     ...functionMistakes((hash) => make(nodes, { hash }).get('k'), 'hash is'),
-    ['a number for a hash of text', () => make(nodes, { hash: ofText }).get(42), { gives: make(nodes).get('42') }],
+    ['a number as a hash of text', () => make(nodes, { hash: ofText }).get(42), { gives: make(nodes).get('42') }],
     numericKeyCase((hash, key) => make(nodes, { hash }).get(key)),
-    ['a hash that gives NaN', () => make(nodes, { hash: () => NaN }).get('k'), { warns: 'hash is NaN' }],
-    ['a hash that gives a fraction', () => make(nodes, { hash: () => 0.3 }).get('k'), { warns: 'hash is 0.3' }],
+    ['a hash that returns NaN', () => make(nodes, { hash: () => NaN }).get('k'), { warns: 'hash is NaN' }],
+    ['a hash that returns a fraction', () => make(nodes, { hash: () => 0.3 }).get('k'), { warns: 'hash is 0.3' }],
   ];
 }
 
 function hashMistakes(hash: (key: KeyLike, seed?: number) => unknown): Mistake[] {
   return [
     ...keyMistakes(hash),
-    ['a word for a seed is reported', () => hash('k', untyped('x')), { warns: 'counts as 0' }],
-    ['a word for a seed moves no key', () => hash('k', untyped('x')), { gives: hash('k') }],
-    ['digits for a seed', () => hash('k', untyped('7')), { gives: hash('k', 7) }],
+    ['a string as a seed is reported', () => hash('k', untyped('x')), { warns: 'counts as 0' }],
+    ['a string as a seed moves no key', () => hash('k', untyped('x')), { gives: hash('k') }],
+    ['digits as a seed', () => hash('k', untyped('7')), { gives: hash('k', 7) }],
     ['a negative seed', () => hash('k', -1), { gives: hash('k', 2 ** 32 - 1) }],
     ...[NaN, 0.5, 2 ** 32].flatMap((seed): Mistake[] => [
       [`the seed ${seed} is reported`, () => hash('k', seed), { warns: `seed is ${seed}` }],
@@ -127,15 +131,15 @@ export default {
     ...functionMistakes((zoneOf) => spreadOverZones(ring, 'k', 3, zoneOf), 'zoneOf'),
   ],
   jump: [
-    ['a text for a key', () => jump(untyped('7'), 3), { refused: 'key is' }],
+    ['a string as a key', () => jump(untyped('7'), 3), { refused: 'key is' }],
     ['no buckets', () => jump(7, 0), { refused: 'buckets is' }],
   ],
   ShardMap: [
     ...keyMistakes((key) => map.locate(key).id),
     ...functionMistakes((nodesOf) => map.assignEach(nodesOf), 'nodes'),
     ['a number in a map by range', () => ShardMap.byRange(['5']).locate(10), { refused: 'pad numbers' }],
-    ['a text for a count', () => ShardMap.byHash(untyped('3')), { refused: 'count is' }],
-    ['a text for an id', () => map.assign(untyped('3'), nodes), { refused: 'id is' }],
+    ['a string as a count', () => ShardMap.byHash(untyped('3')), { refused: 'count is' }],
+    ['a string as an id', () => map.assign(untyped('3'), nodes), { refused: 'id is' }],
   ],
   rebalance: [
     ...functionMistakes((zoneOf) => rebalance(map, nodes, { zoneOf }), 'zoneOf'),

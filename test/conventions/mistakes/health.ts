@@ -43,7 +43,7 @@ const failures = Object.entries({
   'healthy: false': { healthy: false },
 });
 const ambiguousResults = Object.entries({
-  'only ever false': false,
+  'false on every check': false,
   'status 501': new Response(null, { status: 501 }),
   null: null,
   0: 0,
@@ -62,7 +62,7 @@ export default {
     ...failures.map(([what, answer]): Mistake => [`${what} fails`, () => passes(answer), { gives: false }]),
     ...passingResults.map(([what, answer]): Mistake => [`${what} passes`, () => passes(answer), { gives: true }]),
     ...ambiguousResults.map(([what, answer]): Mistake => [
-      `${what} is doubtful`,
+      `${what} is ambiguous`,
       () => passes(answer),
       { warns: 'check returned' },
     ]),
@@ -72,26 +72,26 @@ export default {
   ],
   rollingRestart: [
     ...failures.map(([what, answer]): Mistake => [
-      `isHealthy gives ${what}`,
+      `isHealthy returns ${what}`,
       () => restart({ isHealthy: () => answer }),
       { refused: 'b is not healthy' },
     ]),
-    ['isHealthy gives false', () => restart({ isHealthy: () => false }), { refused: 'b is not healthy' }],
-    ['isHealthy gives nothing', () => restart({ isHealthy() {} }), { refused: 'b is not healthy' }],
-    ['isHealthy gives a word', () => restart({ isHealthy: () => 'down' }), { warns: 'isHealthy returned' }],
-    ['inFlight gives a text', () => restart({ inFlight: () => '0\n' }), { gives: undefined }],
-    ['a promise for admit', () => restart({ admit: Promise.resolve() }), { refused: 'actions.admit is a value' }],
+    ['isHealthy returns false', () => restart({ isHealthy: () => false }), { refused: 'b is not healthy' }],
+    ['isHealthy returns nothing', () => restart({ isHealthy() {} }), { refused: 'b is not healthy' }],
+    ['isHealthy returns a string', () => restart({ isHealthy: () => 'down' }), { warns: 'isHealthy returned' }],
+    ['inFlight returns a string', () => restart({ inFlight: () => '0\n' }), { gives: undefined }],
+    ['a promise as admit', () => restart({ admit: Promise.resolve() }), { refused: 'actions.admit is a value' }],
     ['no servers', () => restart({}, []), { gives: undefined }],
   ],
   OutlierDetector: [
-    ['an error for failed', () => failuresAfter(new Error('down')), { gives: 1 }],
+    ['an error as failed', () => failuresAfter(new Error('down')), { gives: 1 }],
     [
       'the result of a lease for failed',
       () => [true, false].map((failed) => failuresAfter({ failed })),
       { gives: [1, 0] },
     ],
-    ['a promise for failed', () => failuresAfter(Promise.resolve(false)), { refused: 'failed' }],
-    ['a time for now', () => new OutlierDetector({ now: untyped(5) }), { refused: 'now' }],
+    ['a promise as failed', () => failuresAfter(Promise.resolve(false)), { refused: 'failed' }],
+    ['a time as now', () => new OutlierDetector({ now: untyped(5) }), { refused: 'now' }],
     ['now without a result', () => new OutlierDetector({ now: untyped(() => {}) }), { refused: 'now()' }],
   ],
   'sources of health': [
@@ -104,16 +104,12 @@ export default {
     ['no heartbeats', () => heartbeatHealth(untyped(undefined)), { refused: 'heartbeats' }],
   ],
   'httpCheck and tcpCheck': [
-    ['a text for an address', () => targetOf(untyped(() => 'a:81'))('b:80').port, { gives: 81 }],
+    ['a string as an address', () => targetOf(untyped(() => 'a:81'))('b:80').port, { gives: 81 }],
     ['an async address', () => targetOf(untyped(async () => ({})))('b:80'), { refused: 'address' }],
     ['no statuses', () => httpCheck({ expectedStatus: [] }), { refused: 'expectedStatus' }],
   ],
   dnsEndpoints: [
-    ['a text for a port', () => dnsEndpoints({ name: 'a.test', port: untyped('80') }), { refused: 'port' }],
-    [
-      'a number for random',
-      () => dnsEndpoints({ name: 'a.test', port: 80, random: untyped(1) }),
-      { refused: 'random' },
-    ],
+    ['a string as a port', () => dnsEndpoints({ name: 'a.test', port: untyped('80') }), { refused: 'port' }],
+    ['a number as random', () => dnsEndpoints({ name: 'a.test', port: 80, random: untyped(1) }), { refused: 'random' }],
   ],
 } satisfies Mistakes;

@@ -33,7 +33,7 @@ function invalidIdMistakes(use: (value: never) => unknown): Mistake[] {
 function invalidText(use: (text: string) => unknown): Mistake {
   const codeOf = (error: unknown): unknown => (error as { code: unknown }).code;
   return [
-    'the code for an invalid text',
+    'the code for an invalid string',
     () => Promise.resolve('x').then(use).catch(codeOf),
     { gives: 'invalid-option' },
   ];
@@ -44,7 +44,7 @@ function optionMistakes(Part: typeof Heartbeats | typeof Membership): Mistake[] 
     await using transport = new MemoryNetwork().transport('a');
     await new Part({ transport, gpid }).close();
   };
-  return [...invalidIdMistakes(use), invalidText(use), ['a text', () => use(last), { gives: undefined }]];
+  return [...invalidIdMistakes(use), invalidText(use), ['a string', () => use(last), { gives: undefined }]];
 }
 
 export default {
@@ -60,13 +60,13 @@ export default {
     ['a bare port', () => localGpid(untyped(80)), { refused: 'options is' }],
     ['a promise of options', () => localGpid(promise), { refused: 'options is' }],
     ['a promise of an address', () => localGpid({ ip: promise }), { refused: 'ip is' }],
-    ['a text for the port', () => localGpid({ port: untyped('80') }), { refused: 'port is' }],
+    ['a string as the port', () => localGpid({ port: untyped('80') }), { refused: 'port is' }],
   ],
   isRestartOf: [
     ...invalidIdMistakes((value) => id.isRestartOf(later, value)),
     ['texts', () => [early, later, last].map((run) => id.isRestartOf(later, run)), { gives: [true, false, false] }],
-    ['an object and a text', () => id.isRestartOf(id.parseGpid(later), early), { gives: true }],
-    ['an empty text', () => id.isRestartOf(later, ''), { gives: false }],
+    ['an object and a string', () => id.isRestartOf(id.parseGpid(later), early), { gives: true }],
+    ['an empty string', () => id.isRestartOf(later, ''), { gives: false }],
   ],
   compareGpids: [
     ...invalidIdMistakes((value) => id.compareGpids(value, early)),
@@ -75,18 +75,18 @@ export default {
   formatGpid: [
     ...invalidIdMistakes(id.formatGpid),
     invalidText(id.formatGpid),
-    ['a text', () => id.formatGpid(last), { gives: last }],
+    ['a string', () => id.formatGpid(last), { gives: last }],
   ],
   messageIds: [
     ...invalidIdMistakes(id.messageIds),
     invalidText(id.messageIds),
-    ['a text', () => id.messageIds(early).next(), { gives: `${early}/1` }],
+    ['a string', () => id.messageIds(early).next(), { gives: `${early}/1` }],
     ['a generator for each id', () => [1, 2, 3].map(() => id.messageIds(later).next()), { warns: 'same ids' }],
   ],
   formatMessageId: [
     ...invalidIdMistakes(id.formatMessageId),
     invalidText(id.formatMessageId),
-    ['a text for the gpid', () => id.formatMessageId({ gpid: early, counter: 3 }), { gives: `${early}/3` }],
+    ['a string as the gpid', () => id.formatMessageId({ gpid: early, counter: 3 }), { gives: `${early}/3` }],
   ],
   compareMessageIds: [
     ...invalidIdMistakes((value) => id.compareMessageIds(value, `${early}/1`)),

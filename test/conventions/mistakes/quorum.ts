@@ -43,7 +43,7 @@ function requestMistakes(
     ['status 404', () => counts(ask(http(404), system)), { gives: [3, 0, 0] }],
     ['status 500', () => counts(ask(http(500), system)), { gives: [0, 0, 3] }],
     [
-      'status 500 that accepts takes',
+      'status 500 allowed by accepts()',
       () => counts(ask(http(500), system, { accepts: () => true })),
       { gives: [3, 0, 0] },
     ],
@@ -56,7 +56,7 @@ function requestMistakes(
         ),
       { warns: 'throw it' },
     ],
-    ['a promise for the request', () => ask(promise, system), { refused: 'request is' }],
+    ['a promise as the request', () => ask(promise, system), { refused: 'request is' }],
     ['no members', () => ask(stored, majority([])), { refused: 'without members' }],
     ['an empty group as one choice', () => counts(ask(stored, quorum.or(system, majority([])))), { gives: [0, 0, 0] }],
     [
@@ -64,7 +64,7 @@ function requestMistakes(
       () => counts(ask(stored, quorum.joint(system, majority([])))),
       { gives: [3, 0, 0] },
     ],
-    ['a text for a time', () => ask(stored, system, { timeoutMs: untyped('5') }), { refused: 'timeoutMs is' }],
+    ['a string as a time', () => ask(stored, system, { timeoutMs: untyped('5') }), { refused: 'timeoutMs is' }],
   ];
 }
 
@@ -78,7 +78,7 @@ function valueMistakes(highest: typeof reached, missing: number): Mistake[] {
     ['digits', () => of('9', '10', '100'), { gives: 10 }],
     ['bigints', () => of(9n, 10n, 100n), { gives: 10n }],
     ['a promise', () => of(1, 2, promise), { refused: 'value of c' }],
-    ['a list for the system', () => highest(untyped(members), [1, 2, 3]), { refused: 'system is' }],
+    ['a list as the system', () => highest(untyped(members), [1, 2, 3]), { refused: 'system is' }],
   ];
 }
 
@@ -113,7 +113,7 @@ export default {
     ['a write with status 500', () => repair({ write: http(500) }), { refused: 'write was answered' }],
     ['no read', () => repair({ read: nothing }), { refused: 'read is' }],
     ['an async compare', () => repair({ compare: () => promise }), { refused: 'compare' }],
-    ['a compare that gives NaN', () => repair({ compare: () => NaN }), { refused: 'compare' }],
+    ['a compare that returns NaN', () => repair({ compare: () => NaN }), { refused: 'compare' }],
     ['one system for the pair', () => repair({ systems: untyped(system) }), { refused: 'systems.read is' }],
   ],
   Hints: [
@@ -126,7 +126,7 @@ export default {
     ['values by name', () => reached(system, untyped({ a: 1 })), { refused: 'values is' }],
   ],
   tally: [
-    ['a promise for a vote', () => quorum.tally(system, { a: promise }), { refused: 'vote of a' }],
+    ['a promise as a vote', () => quorum.tally(system, { a: promise }), { refused: 'vote of a' }],
     ['a promise of votes', () => quorum.tally(system, promise), { refused: 'votes is' }],
     ['no votes', () => quorum.tally(system, { a: nothing, b: nothing }), { gives: 'pending' }],
   ],
@@ -140,20 +140,20 @@ export default {
     ['digits', () => quorum.majoritySize(untyped('5')), { gives: 3 }],
   ],
   systems: [
-    ['majority of a text', () => majority(untyped('abc')), { refused: 'members' }],
-    ['choose with a text', () => quorum.choose(untyped('2'), ...members), { refused: 'threshold is' }],
+    ['majority of a string', () => majority(untyped('abc')), { refused: 'members' }],
+    ['choose with a string', () => quorum.choose(untyped('2'), ...members), { refused: 'threshold is' }],
     ['and of undefined', () => quorum.and('a', nothing), { refused: 'member is' }],
     ['joint of a promise', () => quorum.joint(system, promise), { refused: 'member is' }],
-    ['or of nobody', () => quorum.or(), { refused: 'parts is' }],
-    ['dual of nobody', () => quorum.dual(majority([])), { refused: 'system is' }],
-    ['weighted with a text', () => quorum.weighted({ a: untyped('2') }), { refused: 'weight of a' }],
+    ['or() without members', () => quorum.or(), { refused: 'parts is' }],
+    ['dual() of an empty system', () => quorum.dual(majority([])), { refused: 'system is' }],
+    ['weighted with a string', () => quorum.weighted({ a: untyped('2') }), { refused: 'weight of a' }],
     [
       'hierarchical with NaN',
       () => quorum.hierarchical([{ a: 1 }, { b: NaN }, { c: NaN }]),
       { refused: 'weight of b' },
     ],
     ...(['grid', 'wall', 'readWriteGrid', 'tree', 'hierarchical', 'fastPaxos'] as const).map((name): Mistake => [
-      `${name} of nobody`,
+      `${name} without members`,
       () => quorum[name]([]),
       { refused: 'at least' },
     ]),
@@ -166,19 +166,19 @@ export default {
       () => quorum.readWriteCounts(members, { read: NaN, write: 2 }),
       { refused: 'read is' },
     ],
-    ['disjointQuorums of one', () => quorum.disjointQuorums(system, nothing), { refused: 'second is' }],
+    ['disjointQuorums() with one system', () => quorum.disjointQuorums(system, nothing), { refused: 'second is' }],
   ],
   analysis: [
     ['resilience of a promise', () => analysis.resilience(promise), { refused: 'system is' }],
     ['minimalQuorums of undefined', () => analysis.minimalQuorums(nothing), { refused: 'system is' }],
     [
-      'a text for a probability',
+      'a string as a probability',
       () => analysis.failureProbability(system, untyped('0.1')),
       { refused: 'probability is' },
     ],
     ['no set for a latency', () => analysis.quorumLatencyMs(system, nothing, {}), { refused: 'set is' }],
     [
-      'random without return',
+      'random that returns undefined',
       () => analysis.uniformStrategy({ system }).pickRead(noReturn),
       { refused: 'result of random' },
     ],

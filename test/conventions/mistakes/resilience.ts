@@ -16,25 +16,25 @@ const degradation = (): Degradation => new Degradation({ levels: [1], features: 
 
 export default {
   idempotent: [
-    ['the text false', () => isSafeToRepeat(new Error('lost'), { idempotent: untyped('false') }), { gives: false }],
+    ['the string false', () => isSafeToRepeat(new Error('lost'), { idempotent: untyped('false') }), { gives: false }],
   ],
-  CircuitBreaker: [['undefined for force', () => new CircuitBreaker().force(untyped(undefined)), { refused: 'state' }]],
+  CircuitBreaker: [['undefined as force', () => new CircuitBreaker().force(untyped(undefined)), { refused: 'state' }]],
   'RateLimiter.allow': [
     [
-      'a text for calls',
+      'a string as calls',
       () => {
         const limiter = new RateLimiter({ ...rule, algorithm: slidingCounter });
         return ['2', '3', '4'].map((calls) => limiter.consume('ann', untyped(calls)).remaining);
       },
       { gives: [8, 5, 1] },
     ],
-    ['NaN for calls', () => new RateLimiter(rule).allow('ann', NaN), { refused: 'calls' }],
-    ['NaN for now', () => new RateLimiter(rule).allow('ann', 1, NaN), { refused: 'now' }],
+    ['NaN as calls', () => new RateLimiter(rule).allow('ann', NaN), { refused: 'calls' }],
+    ['NaN as now', () => new RateLimiter(rule).allow('ann', 1, NaN), { refused: 'now' }],
   ],
-  setMembers: [['a text', () => new DividedRateLimiter(rule).setMembers(untyped('3')), { refused: 'members' }]],
+  setMembers: [['a string', () => new DividedRateLimiter(rule).setMembers(untyped('3')), { refused: 'members' }]],
   Degradation: [
-    ['NaN for report', () => degradation().report(NaN), { refused: 'load' }],
-    ['a text for setLevel', () => degradation().setLevel(untyped('1')), { refused: 'level' }],
+    ['NaN as report', () => degradation().report(NaN), { refused: 'load' }],
+    ['a string as setLevel', () => degradation().setLevel(untyped('1')), { refused: 'level' }],
     ['no key', () => degradation().run(nothing), { refused: 'key' }],
   ],
   Failover: [['no targets', () => new Failover({ targets: [] }), { refused: 'targets' }]],

@@ -129,7 +129,7 @@ export default {
     ['returns bare bytes', storedBytes(() => bytes), { gives: 3 }],
     ['is async', storedBytes(() => Promise.resolve([bytes, bytes])), { gives: 6 }],
     ['returns undefined', storedBytes(() => undefined), { refused: 'snapshot must return' }],
-    ['promises a text', storedBytes(() => Promise.resolve('{}')), { refused: 'snapshot must return' }],
+    ['resolves to a string', storedBytes(() => Promise.resolve('{}')), { refused: 'snapshot must return' }],
     ['is a generator that returns its bytes', storedBytes(() => returning(bytes)), { refused: 'must yield' }],
     [
       'is an async generator that returns a list',
@@ -163,7 +163,7 @@ export default {
   ],
   firstCommand: [
     ['returns undefined', proposing({ firstCommand() {} }), { gives: 'done' }],
-    ['returns a text', proposing({ firstCommand: () => 'v1' }), { refused: 'firstCommand' }],
+    ['returns a string', proposing({ firstCommand: () => 'v1' }), { refused: 'firstCommand' }],
     ['is async', proposing({ firstCommand: () => Promise.resolve(bytes) }), { refused: 'firstCommand' }],
   ],
   'the command of propose': nonBytesMistakes(
@@ -174,9 +174,13 @@ export default {
   'the payload of plainCommand': nonBytesMistakes(plainCommand, 'Uint8Array'),
   'a journal': [
     ['replay without a result', replaying(() => {}), { refused: 'journal.replay' }],
-    ['replay promises a list', replaying(() => Promise.resolve([])), { refused: 'journal.replay' }],
-    ['replay gives bare records', replaying(() => [{ group: 'raft', data: bytes }]), { refused: 'journal.replay' }],
-    ['replay gives no chunks', replaying(() => [{ type: 'checkpoint', group: 'raft' }]), { refused: 'journal.replay' }],
+    ['replay resolves to a list', replaying(() => Promise.resolve([])), { refused: 'journal.replay' }],
+    ['replay returns bare records', replaying(() => [{ group: 'raft', data: bytes }]), { refused: 'journal.replay' }],
+    [
+      'replay returns no chunks',
+      replaying(() => [{ type: 'checkpoint', group: 'raft' }]),
+      { refused: 'journal.replay' },
+    ],
     ['append without a promise', withJournal({ append() {} }), { refused: 'journal.append' }],
     ['checkpoint without a promise', withJournal({ checkpoint() {} }), { refused: 'journal.checkpoint' }],
   ],
@@ -198,7 +202,7 @@ export default {
     ['changes bytes in place', changeInPlaceAndThrow, { gives: bytes }],
   ],
   'the arguments of RegisterNode.change': [
-    ['null for the key', () => change(() => 1, null), { refused: 'key' }],
+    ['null as the key', () => change(() => 1, null), { refused: 'key' }],
     ['NaN', () => change(() => 1, 'k', NaN), { refused: 'argument' }],
     ['a promise', () => change(() => 1, 'k', Promise.resolve(1)), { refused: 'argument' }],
   ],

@@ -329,7 +329,7 @@ it("measures `diskSilentMs` from the disk's last progress, even as more writes a
 describe('Driver failure', () => {
   const failures: readonly [string, (harness: Harness, error: Error) => Promise<void> | void][] = [
     [
-      'because a write did',
+      'because a write failed',
       async (harness, error) => {
         harness.command({ writes: ['one'] });
         await harness.settle();
@@ -373,7 +373,7 @@ describe('Driver failure', () => {
       },
     ],
     [
-      'because an output that waited could not be delivered',
+      'because a deferred output could not be delivered',
       async (harness, error) => {
         harness.onDeliver = () => {
           throw error;

@@ -39,7 +39,7 @@ const INVALID_CALLS: [string, string, (journal: UntypedJournal) => Promise<unkno
   ['no records', 'records', (journal) => journal.append()],
   ['a record that is null', 'group', (journal) => journal.append([null])],
   ['data that is text', 'data', (journal) => journal.append([{ group: 'g', index: 1, data: 'text' }])],
-  ['a read of no group', 'group', (journal) => journal.read(undefined, 1, 2)],
+  ['a read without a group', 'group', (journal) => journal.read(undefined, 1, 2)],
   ['a read with options that are null', 'options', (journal) => journal.read('g', 1, 2, null)],
   [
     'a replay of a group that is a number',
@@ -48,8 +48,8 @@ const INVALID_CALLS: [string, string, (journal: UntypedJournal) => Promise<unkno
   ],
   ['a replay with a name for options', 'options', (journal) => replayed({ replay: () => journal.replay('g') })],
   ['a checkpoint without options', 'keepFrom', (journal) => journal.checkpoint('g', source('x'))],
-  ['a checkpoint that carries nothing', 'carry', (journal) => journal.checkpoint('g', source('x'), { keepFrom: 1 })],
-  ['a checkpoint of no chunks', 'chunks', (journal) => journal.checkpoint('g', undefined, KEEP)],
+  ['a checkpoint with an invalid `carry`', 'carry', (journal) => journal.checkpoint('g', source('x'), { keepFrom: 1 })],
+  ['a checkpoint without chunks', 'chunks', (journal) => journal.checkpoint('g', undefined, KEEP)],
   ['a checkpoint of strings', 'a chunk', (journal) => journal.checkpoint('g', ['x'], KEEP)],
   ['a checkpoint chunk without a group', 'group', (journal) => journal.readCheckpoint(undefined, 0, 1)],
 ];

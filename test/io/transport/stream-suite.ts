@@ -166,7 +166,7 @@ export function streamSuite(name: string, kind: StreamKind): void {
       ['another cluster', { cluster: 'other' }, 'cluster'],
       ['another version', { version: 2 }, 'version'],
       ['the id of this node', { id: 'a' }, 'own-id'],
-      ['a wrong expectation', { to: 'b' }, 'unexpected-id'],
+      ['the wrong recipient id', { to: 'b' }, 'unexpected-id'],
       ['an invalid id', { id: 'with space' }, 'malformed'],
       ['a missing field', { incarnation: undefined }, 'malformed'],
     ];
@@ -249,8 +249,8 @@ export function streamSuite(name: string, kind: StreamKind): void {
       ['a channel with a bad name', frame(0, Uint8Array.of(1, 0x20)), 'malformed'],
       ['a name for channel 0', frame(0, Uint8Array.of(0, 0x61)), 'malformed'],
       ['an empty control frame', frame(0, Uint8Array.of()), 'malformed'],
-      ['a message that is no MessagePack', Buffer.concat([name, frame(1, Uint8Array.of(0xc1))]), 'malformed'],
-      ['a bomb', Buffer.concat([name, frame(1, Buffer.from('dd00ffffff'.repeat(10), 'hex'))]), 'malformed'],
+      ['invalid MessagePack', Buffer.concat([name, frame(1, Uint8Array.of(0xc1))]), 'malformed'],
+      ['an allocation bomb', Buffer.concat([name, frame(1, Buffer.from('dd00ffffff'.repeat(10), 'hex'))]), 'malformed'],
       ['an empty message', Buffer.concat([name, frame(1, Uint8Array.of())]), 'malformed'],
     ];
     it.each(cases)('closes only the connection that sends %s', async (_name, bytes, reason) => {

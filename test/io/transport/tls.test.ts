@@ -64,7 +64,7 @@ describe('a node with mutual TLS', () => {
     ['that names another node', () => authority.identity('y'), 'its certificate names "y", not x'],
     ['that has expired', () => authority.issue('x', { expired: true }), 'its certificate has expired'],
     ['that is not valid yet', () => authority.issue('x', { notYetValid: true }), 'its certificate is not valid yet'],
-    ['of a foreign authority', () => foreign.identity('x'), 'was not made by an authority in tls.ca'],
+    ['from an untrusted authority', () => foreign.identity('x'), 'was not made by an authority in tls.ca'],
     ['that is missing', async () => ({}), 'it has no certificate'],
   ];
   it.each(refused)('refuses a dialer with a certificate %s', async (_name, identity, message) => {
@@ -82,7 +82,7 @@ describe('a node with mutual TLS', () => {
 
   const impostors: readonly [string, () => Promise<object>, string][] = [
     ['has expired', () => authority.issue('a', { expired: true }), 'its certificate has expired'],
-    ['is of a foreign authority', () => foreign.identity('a'), 'was not made by an authority in tls.ca'],
+    ['is from an untrusted authority', () => foreign.identity('a'), 'was not made by an authority in tls.ca'],
   ];
   it.each(impostors)('rejects a server whose certificate %s', async (_name, identity, message) => {
     const { errors, onRefused } = collectRefusals();
@@ -124,11 +124,11 @@ describe('certificate name matching', () => {
   afterEach(bench.reset);
   const cases: readonly [string, CertificateOverrides, boolean][] = [
     ['by a DNS name', { names: [{ type: 'dns', value: 'x' }] }, true],
-    ['by a DNS name in other case', { names: [{ type: 'dns', value: 'X' }] }, true],
+    ['by a DNS name in a different case', { names: [{ type: 'dns', value: 'X' }] }, true],
     ['not by a URI in other case', { names: [{ type: 'url', value: 'quorate:X' }] }, false],
     ['by a URI', { names: [{ type: 'url', value: 'quorate:x' }] }, true],
     ['by one of several names', { names: ['y', 'x'].map((value) => ({ type: 'dns', value })) }, true],
-    ['by its common name, where it has no other', { names: [], commonName: 'x' }, true],
+    ['by the common name if there are no alternative names', { names: [], commonName: 'x' }, true],
     ['not by its common name, where it has another', { names: [{ type: 'dns', value: 'y' }], commonName: 'x' }, false],
     ['not by a URI of another form', { names: [{ type: 'url', value: 'https://x' }] }, false],
     ['not by a mail address', { names: [{ type: 'email', value: 'x' }] }, false],

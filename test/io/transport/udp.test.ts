@@ -74,20 +74,20 @@ describe('incoming datagram validation', () => {
   afterEach(reset);
 
   const plain: readonly [string, string, () => Buffer][] = [
-    ['for being malformed', 'malformed', () => Buffer.of(1, 0, 4)],
-    ['for a body that is no message', 'malformed', () => datagram({}, Uint8Array.of(0xc1))],
-    ['for another version', 'version', () => Buffer.of(9, 0, 0)],
-    ['for another cluster', 'cluster', () => datagram({ cluster: 'other' })],
+    ['that is malformed', 'malformed', () => Buffer.of(1, 0, 4)],
+    ['whose body cannot be decoded', 'malformed', () => datagram({}, Uint8Array.of(0xc1))],
+    ['with another protocol version', 'version', () => Buffer.of(9, 0, 0)],
+    ['from another cluster', 'cluster', () => datagram({ cluster: 'other' })],
     ['for another node', 'receiver', () => datagram({ to: 'b' })],
-    ['for the id of this node', 'own-id', () => datagram({ from: 'a' })],
+    ['that claims to come from this node', 'own-id', () => datagram({ from: 'a' })],
     ['for an unknown channel', 'unknown-channel', () => datagram({ channel: 'unknown' })],
     ['for a channel without a listener', 'no-listener', () => datagram({ channel: 'silent' })],
-    ['for an authentication tag that cannot be verified', 'unauthenticated', () => signed(SECRET)],
-    ['for one byte too many', 'too-large', () => datagram({}, new Uint8Array(1201 - 13))],
+    ['with an authentication tag that cannot be verified', 'unauthenticated', () => signed(SECRET)],
+    ['that is one byte too large', 'too-large', () => datagram({}, new Uint8Array(1201 - 13))],
   ];
   const withSecret: readonly [string, string, () => Buffer][] = [
-    ['for a missing tag', 'unauthenticated', () => datagram()],
-    ['for a tag by another secret', 'unauthenticated', () => signed('another secret of enough bytes')],
+    ['without an authentication tag', 'unauthenticated', () => datagram()],
+    ['signed with another secret', 'unauthenticated', () => signed('another secret of enough bytes')],
   ];
 
   const check = async (reason: string, bytes: Buffer, options: Partial<UdpTransportOptions>): Promise<void> => {

@@ -110,7 +110,7 @@ describe('a candidate (figure 2)', () => {
   const withoutEffect: readonly [string, string, RaftMessage][] = [
     ['a vote that was counted before', 'b', { type: 'requestVoteReply', term: 1, voteGranted: true }],
     ['a vote of an older term', 'c', { type: 'requestVoteReply', term: 0, voteGranted: true }],
-    ['the vote of a stranger', 'x', { type: 'requestVoteReply', term: 1, voteGranted: true }],
+    ['a vote from a non-member', 'x', { type: 'requestVoteReply', term: 1, voteGranted: true }],
     ['a vote in its own name', 'a', { type: 'requestVoteReply', term: 1, voteGranted: true }],
     ['a pre-vote', 'c', { type: 'preVoteReply', term: 1, campaignTerm: 2, granted: true }],
   ];

@@ -28,7 +28,7 @@ describe('a broken state machine', () => {
       'apply must return a list with one result for each command; it returned 0 results for 1 commands',
     ],
     [
-      'promises too many',
+      'resolves to too many results',
       (notebook) => (notebook.apply = async () => ['', '']),
       'apply must return a list with one result for each command; it returned 2 results for 1 commands',
     ],

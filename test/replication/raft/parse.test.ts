@@ -159,12 +159,12 @@ describe('parseMessage', () => {
 
 describe('parseMessage with an invalid append', () => {
   const cases: readonly [string, readonly unknown[]][] = [
-    ['whose first entry is not behind the previous one', [{ ...entries[0], index: 7 }]],
+    ['whose first entry does not directly follow `prevLogIndex`', [{ ...entries[0], index: 7 }]],
     ['with a gap between entries', [entries[0], { ...entries[1], index: 8 }]],
     ['with the same index twice', [entries[0], { ...entries[1], index: 6 }]],
     ['whose entries go backwards', [entries[1], entries[0]]],
     [
-      'whose terms fall',
+      'whose terms decrease',
       [
         { ...entries[0], term: 3 },
         { ...entries[1], term: 2 },
@@ -173,10 +173,10 @@ describe('parseMessage with an invalid append', () => {
     ['whose first term is below the previous one', [{ ...entries[0], term: 1 }]],
     ['with an entry of a term above that of the sender', [{ ...entries[0], term: 5 }]],
     ['with an entry of an unknown kind', [{ ...entries[0], type: 'commands' }]],
-    ['with a command that is no bytes', [{ ...entries[0], data: [1, 2] }]],
-    ['with a configuration that is none', [{ ...entries[2], index: 6, data: null }]],
-    ['with an entry that is no object', [6]],
-    ['with an entry that is nothing', [null]],
+    ['with a command that is not bytes', [{ ...entries[0], data: [1, 2] }]],
+    ['with a null configuration', [{ ...entries[2], index: 6, data: null }]],
+    ['with an entry that is not an object', [6]],
+    ['with a null entry', [null]],
     ['with a hole in the list', Array(1)],
   ];
 
@@ -216,7 +216,7 @@ describe('parseMessage with `installSnapshot`', () => {
   const many = Array.from({ length: 65 }, (_, i) => member(`n${String(i).padStart(2, '0')}`));
   const configurations: readonly [string, unknown][] = [
     ['no list of members', {}],
-    ['members that are no list', { voters: { length: 1, 0: member('a') } }],
+    ['a member list that is not an array', { voters: { length: 1, 0: member('a') } }],
     ['a member twice', { voters: [member('a'), member('a')] }],
     ['members out of order', { voters: [member('b'), member('a')] }],
     ['a member without a valid id', { voters: [member('a b')] }],
@@ -226,7 +226,7 @@ describe('parseMessage with `installSnapshot`', () => {
     ['an address that is missing', { voters: [{ id: 'a' }] }],
     ['an address that is too long', { voters: [member('a', 'x'.repeat(1025))] }],
     ['too many members', { voters: many }],
-    ['a member that is nothing', { voters: [null] }],
+    ['a null member', { voters: [null] }],
   ];
 
   it.each(configurations)('drops a snapshot whose configuration has %s', (_, configuration) => {

@@ -150,9 +150,9 @@ describe('repair of follower logs that differ (figure 7 of the Raft paper)', () 
     ['a: one entry is missing', [1, 1, 1, 4, 4, 5, 5, 6, 6]],
     ['b: many entries are missing', [1, 1, 1, 4]],
     ['c: one entry too many', [1, 1, 1, 4, 4, 5, 5, 6, 6, 6, 6]],
-    ['d: a whole term too many', [1, 1, 1, 4, 4, 5, 5, 6, 6, 6, 7, 7]],
-    ['e: entries are missing and others too many', [1, 1, 1, 4, 4, 4, 4]],
-    ['f: two whole terms of others', [1, 1, 1, 2, 2, 2, 3, 3, 3, 3, 3]],
+    ['d: extra entries from a later term', [1, 1, 1, 4, 4, 5, 5, 6, 6, 6, 7, 7]],
+    ['e: both missing and extra entries', [1, 1, 1, 4, 4, 4, 4]],
+    ['f: two terms of conflicting entries', [1, 1, 1, 2, 2, 2, 3, 3, 3, 3, 3]],
   ];
 
   it.each(followers)('repairs the log of follower %s', (_, log) => {
@@ -443,7 +443,7 @@ describe('entries that are no longer in memory', () => {
   const stale: readonly [string, (server: Server) => void, number[]][] = [
     ['that the follower does not need next', () => {}, [4, 5]],
     ['that were not requested', (server) => void server.command({ type: 'logRead', reader: 'b', entries: [] }), []],
-    ['of a term that the log does not have there', () => {}, [-1]],
+    ['whose term does not match the log', () => {}, [-1]],
   ];
 
   it.each(stale)('are not sent if the read returns entries %s', (_, prepare, which) => {

@@ -45,22 +45,22 @@ const zooKeeperBugs: readonly Mutant[] = [
       'reply);',
     ],
     [
-      'like ZOOKEEPER-4785: takes the writes of a history that was cut off for those of the new one',
+      'like ZOOKEEPER-4785: mistakes writes of a truncated history for writes of the new history',
       '    dropUnstoredFrom(state, index);\n',
       '',
     ],
     [
-      'like ZOOKEEPER-4394: takes a commit for a proposal that it does not have',
+      'like ZOOKEEPER-4394: commits a proposal that it does not have',
       'Math.min(message.leaderCommit, lastNew)',
       'message.leaderCommit',
     ],
     [
-      'like ZOOKEEPER-4925: takes entries behind a hole',
+      'like ZOOKEEPER-4925: accepts entries after a gap',
       'if (!containsEntry(state,',
       'if (message.prevLogIndex <= state.log.lastIndex && !containsEntry(state,',
     ],
     [
-      'like ZOOKEEPER-3642: takes a DIFF while a snapshot is not complete',
+      'like ZOOKEEPER-3642: accepts a DIFF while a snapshot is incomplete',
       'if (state.install?.finishing === true) {',
       'if (false) {',
     ],
@@ -77,14 +77,14 @@ const zooKeeperBugs: readonly Mutant[] = [
       'replyToLeader(server, install, install.finishing);',
     ],
     [
-      'like ZOOKEEPER-3642: takes the rest of a snapshot for the whole',
+      'like ZOOKEEPER-3642: treats the tail of a snapshot as the whole snapshot',
       'if (message.offset !== install.offset) return',
       'if (false) return',
     ],
   ]),
   ...planted(`${LOG}/replication`, 'synchronisation', [
     [
-      'ZOOKEEPER-2418: a DIFF skips what is on the disk only',
+      'ZOOKEEPER-2418: a DIFF skips entries that are only on disk',
       'if (peer.nextIndex < firstIndexInMemory(log)) return readLog(server, peer);',
       'peer.nextIndex = Math.max(peer.nextIndex, firstIndexInMemory(log));',
     ],
@@ -98,7 +98,7 @@ const zooKeeperBugs: readonly Mutant[] = [
   ]),
   ...planted(`${LOG}/applying`, 'synchronisation', [
     [
-      'like ZOOKEEPER-2845: has entries in its state that a later leader cuts off',
+      'like ZOOKEEPER-2845: applies entries that a later leader truncates',
       '?? server.state.commitIndex;',
       '?? server.state.storedIndex;',
     ],
@@ -120,17 +120,17 @@ const broadcastBugs: readonly Mutant[] = [
   ]),
   ...planted(`${LOG}/replication`, 'simulation.system', [
     [
-      'takes the update of an earlier epoch',
+      'accepts an update from an earlier epoch',
       '  if (order.term !== state.currentTerm) return refuse(server, id);\n',
       '',
     ],
     [
-      'takes an update without the one before it',
+      'accepts an update without its predecessor',
       '  if (order.after !== 0 && order.after !== state.lastInOrder) return refuse(server, id);\n',
       '',
     ],
     [
-      'goes on behind an update that it refused for overload',
+      'continues past an update that it refused under overload',
       'if (state.log.lastIndex > lastIndex) state.lastInOrder = id;',
       'state.lastInOrder = id;',
     ],
@@ -143,12 +143,12 @@ const discoveryBugs: readonly Mutant[] = [
   ]),
   ...planted('zab/discovery', 'discovery', [
     [
-      'takes the last epoch that it is told, not the greatest',
+      'uses the last reported epoch instead of the greatest',
       'Math.max(election.greatestEpoch, acceptedEpoch)',
       'acceptedEpoch',
     ],
     [
-      'proposes an epoch before a majority has told its own',
+      'proposes an epoch before a majority has reported its epochs',
       "if (tally(majorityOf(zab), votes) === 'won') proposeEpoch",
       'if (from !== zab.options.id) proposeEpoch',
     ],
@@ -157,7 +157,7 @@ const discoveryBugs: readonly Mutant[] = [
       '  state.votes = {};\n  state.election = { ...newElection(state.election.round), vote: ownVote',
       "  if (role === 'elected') state.votes = {};\n  state.election = { ...newElection(state.election.round), vote: ownVote",
     ],
-    ['proposes an epoch that no number holds', 'if (greatestEpoch >= Number.MAX_SAFE_INTEGER) return;', ''],
+    ['proposes an epoch above MAX_SAFE_INTEGER', 'if (greatestEpoch >= Number.MAX_SAFE_INTEGER) return;', ''],
     ['stays below the epoch of a latecomer', "role === 'prospective' && acceptedEpoch > currentTerm", 'false'],
     [
       'does not store to whom it has promised',
@@ -182,15 +182,15 @@ const discoveryBugs: readonly Mutant[] = [
     ['promises while a lease holds', '  if (leaderIsAlive(zab) && !isHandover) return;\n', ''],
     ['refuses a handover', 'leaderIsAlive(zab) && !isHandover', 'leaderIsAlive(zab)'],
     ['promises and keeps the duties of a leader', '    becomeFollower(zab, newEpoch, null);\n', ''],
-    ['looks again after its removal', 'if (state.timers.election !== Infinity) join', 'join'],
+    ['rejoins an election after its removal', 'if (state.timers.election !== Infinity) join', 'join'],
     [
       'answers with the history of the sender',
       "'ackEpoch', newEpoch, ...lastZxid(zab)",
       "'ackEpoch', newEpoch, epoch, index",
     ],
-    ['takes a promise in any role', "role !== 'prospective' || ", ''],
+    ['accepts a promise in any role', "role !== 'prospective' || ", ''],
     ['counts the promise of another epoch', 'message.newEpoch !== currentTerm || ', ''],
-    ['notes the promises of strangers', 'currentTerm || !voterIds(zab).includes(from)', 'currentTerm'],
+    ['records promises from non-voters', 'currentTerm || !voterIds(zab).includes(from)', 'currentTerm'],
     ['leads without a majority', "if (result === 'won') becomeLeader", "if (result !== 'lost') becomeLeader"],
   ]),
 ];
@@ -205,22 +205,22 @@ const electionBugs: readonly Mutant[] = [
   ]),
   ...planted('zab/election', 'election', [
     ['prefers a greater id to a longer history', '!isAhead(b, a) && ', ''],
-    ['looks as a learner', 'isEligible(zab) && ', ''],
-    ['looks while its disk hangs', '!diskStalled(zab) && ', ''],
+    ['starts an election as a learner', 'isEligible(zab) && ', ''],
+    ['starts an election while its disk is stalled', '!diskStalled(zab) && ', ''],
     ['joins a round after its removal', ' && zab.state.timers.election !== Infinity', ''],
-    ['leaves a leader that it hears', 'leaderIsAlive(zab) || ', ''],
+    ['abandons a live leader', 'leaderIsAlive(zab) || ', ''],
     ['answers votes as the leader', "state.role === 'leader' || ", ''],
     ['votes without knowing any members', ' || !mayVote(zab)', ''],
     ['keeps its tally for another vote', '{ [zab.options.id]: true }', '{ ...state.votes, [zab.options.id]: true }'],
     ['decides for a better vote when the wait for the old one ends', '  state.election.decideAt = Infinity;\n', ''],
     ['counts the votes of an earlier round', 'if (round < state.election.round) return', 'if (false) return'],
-    ['stays in its round', '  if (round > state.election.round) lookForLeader(zab, round);\n', ''],
+    ['does not advance to a later round', '  if (round > state.election.round) lookForLeader(zab, round);\n', ''],
     ['believes others about its own history', ' || leader === options.id;', ';'],
-    ['notes the votes of strangers', '  if (!voterIds(zab).includes(from)) return;\n', ''],
+    ['records votes from non-voters', '  if (!voterIds(zab).includes(from)) return;\n', ''],
     ['counts any vote as its own', '||= leader === state.election.vote!.leader', '= true'],
     ['decides without a majority', "  if (tally(majorityOf(zab), state.votes) !== 'won') return;\n", ''],
     [
-      'waits anew with each vote',
+      'restarts the finalize wait on every vote',
       'Math.min(state.election.decideAt, now + options.finalizeWaitMs)',
       'now + options.finalizeWaitMs',
     ],
@@ -229,7 +229,7 @@ const electionBugs: readonly Mutant[] = [
   ]),
   ...planted('zab/election', 'partitions.system', [
     [
-      'elects for ever a server that cannot hear',
+      'keeps electing a server that cannot receive messages',
       "state.role === 'joining' ? state.election.vote!.leader : null",
       'null',
     ],

@@ -12,7 +12,7 @@ export async function keysOf(store: CoordinationStore, prefix = '', limit?: numb
 }
 
 const extraCases: Readonly<Record<string, (store: CoordinationStore, fixture: StoreFixture) => Promise<void>>> = {
-  async 'ends all keys of one session among three, by the last write of each key'(store) {
+  async 'ending a session deletes only the keys that it wrote last'(store) {
     const first = await store.openSession(LONG_TTL);
     const second = await store.openSession(LONG_TTL);
     const third = await store.openSession(LONG_TTL);
@@ -30,7 +30,7 @@ const extraCases: Readonly<Record<string, (store: CoordinationStore, fixture: St
     expect(await keysOf(store)).toEqual(['reborn']);
   },
 
-  async 'takes only the exact revision as a condition'(store) {
+  async 'accepts only the exact revision as a condition'(store) {
     const revision = await store.put('a', 'kept');
     await expect(store.put('a', '', { ifRevision: revision + 1n })).rejects.toMatchObject({ code: 'conflict' });
     for (const ifRevision of [0n, revision + 1n])
@@ -39,7 +39,7 @@ const extraCases: Readonly<Record<string, (store: CoordinationStore, fixture: St
     expect(await store.get('a')).toMatchObject({ text: 'kept', revision });
   },
 
-  async 'takes a guard again and again, until its lock is deleted'(store) {
+  async 'accepts a guard repeatedly until its lock is deleted'(store) {
     if (!store.caps.guards) return;
     const guard = { key: 'lock', token: await store.put('lock', '') };
     for (const key of ['a', 'b']) await store.put(key, '', { guard });
@@ -50,7 +50,7 @@ const extraCases: Readonly<Record<string, (store: CoordinationStore, fixture: St
     expect(await keysOf(store)).toEqual(['b']);
   },
 
-  async 'keeps apart keys that begin with each other'(store) {
+  async 'distinguishes keys that are prefixes of each other'(store) {
     const keys = ['a', 'a-', 'a/b', 'a/b/c', 'a/c', 'ab'];
     for (const key of ['b', ...keys].reverse()) await store.put(key, '');
     for (const limit of [1, 3, 4, 7]) expect(await keysOf(store, 'a', limit)).toEqual(keys.slice(0, limit));
@@ -59,7 +59,7 @@ const extraCases: Readonly<Record<string, (store: CoordinationStore, fixture: St
     expect(await keysOf(store, 'a')).toEqual(keys.slice(1));
   },
 
-  async 'orders a queue by its revisions, beside other queues'(store) {
+  async 'orders a queue by revision, independently of other queues'(store) {
     const before: (string | undefined)[] = [];
     let last = 0n;
     for (const name of ['b', 'd', 'a', 'c']) {

@@ -2,7 +2,7 @@ import { tmpdir } from 'node:os';
 import { expect, it } from 'vitest';
 import { onDatabases } from './databases.js';
 
-onDatabases(['mariadb', 'mysql'], 'a server that tests start', (here) => {
+onDatabases(['mariadb', 'mysql'], 'a test database server', (here) => {
   it('uses a private tmpdir, so that other servers cannot delete its temporary tables', async () => {
     const [row] = await here.database.connection((query) => query('SELECT @@tmpdir AS folder'));
     expect(row!['folder']).not.toBe(tmpdir());

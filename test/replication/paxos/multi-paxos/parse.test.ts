@@ -125,20 +125,20 @@ describe('parseMultiPaxosMessage', () => {
 describe('parseMultiPaxosMessage with an invalid `accept`', () => {
   const cases: readonly [string, readonly unknown[]][] = [
     ['with a gap between entries', [command, { ...noop, index: 8 }]],
-    ['with the same place twice', [command, { ...noop, index: 6 }]],
+    ['with the same index twice', [command, { ...noop, index: 6 }]],
     ['whose entries go backwards', [noop, command]],
     ['with an entry that was proposed in a higher ballot', [{ ...command, ballot: above }]],
-    ['with an entry that was proposed in no ballot', [{ ...command, ballot: null }]],
-    ['with an entry for place 0', [{ ...command, index: 0 }]],
-    ['with an entry for the last place that a number can name', [{ ...command, index: Number.MAX_SAFE_INTEGER }]],
+    ['with an entry that has no ballot', [{ ...command, ballot: null }]],
+    ['with an entry at index 0', [{ ...command, index: 0 }]],
+    ['with an entry at index MAX_SAFE_INTEGER', [{ ...command, index: Number.MAX_SAFE_INTEGER }]],
     ['with an entry of an unknown kind', [{ ...command, type: 'commands' }]],
-    ['with a command that is no bytes', [{ ...command, data: [1, 2] }]],
-    ['with members that are none', [{ ...members, data: null }]],
-    ['with members of whom none votes', [{ ...members, data: { voters: [], learners: voters } }]],
+    ['with a command that is not bytes', [{ ...command, data: [1, 2] }]],
+    ['with a null membership', [{ ...members, data: null }]],
+    ['with a membership that has no voters', [{ ...members, data: { voters: [], learners: voters } }]],
     ['with a member that both votes and learns', [{ ...members, data: { voters, learners: [voters[0]] } }]],
-    ['with an entry that is no object', [6]],
+    ['with an entry that is not an object', [6]],
     ['with a hole in the list', Array(1)],
-    ['with more entries than any sender would put into one', new Array((1 << 20) + 1).fill(command)],
+    ['with too many entries', new Array((1 << 20) + 1).fill(command)],
   ];
 
   it.each(cases)('drops an `accept` %s', (_, list) => {
@@ -149,15 +149,15 @@ describe('parseMultiPaxosMessage with an invalid `accept`', () => {
 describe('parseMultiPaxosMessage with an invalid promise', () => {
   const [first, second] = promised.votes as [unknown, unknown];
   const cases: readonly [string, Partial<Record<keyof Promised, unknown>>][] = [
-    ['whose votes begin before it does', { from: 7 }],
+    ['with a vote before its `from` index', { from: 7 }],
     ['whose votes go backwards', { votes: [second, first] }],
-    ['with two votes for one place', { votes: [first, first] }],
+    ['with two votes for one index', { votes: [first, first] }],
     ['with a vote that was cast above the promised ballot', { votes: [{ ballot: above, entry: command }] }],
-    ['with a vote for what was proposed later', { votes: [{ ballot: older, entry: noop }] }],
-    ['with a vote in no ballot', { votes: [{ entry: command }] }],
-    ['with a vote for nothing', { votes: [{ ballot }] }],
-    ['that goes on at a vote that it has told', { next: 8 }],
-    ['that goes on without having told anything', { votes: [] }],
+    ['with a vote for an entry from a later ballot', { votes: [{ ballot: older, entry: noop }] }],
+    ['with a vote that has no ballot', { votes: [{ entry: command }] }],
+    ['with a vote that has no entry', { votes: [{ ballot }] }],
+    ['whose `next` points to a vote that it already contains', { next: 8 }],
+    ['that has `next` but no votes', { votes: [] }],
   ];
 
   it.each(cases)('drops a promise %s', (_, overrides) => {

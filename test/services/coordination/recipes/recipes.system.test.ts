@@ -52,7 +52,7 @@ const engines: Readonly<
       return { open: () => connectZooKeeper({ servers: `127.0.0.1:${server.port}` }), stop: () => server.stop() };
     },
   },
-  'Consul, which is played': {
+  'a fake Consul': {
     async start() {
       const server = new FakeConsul();
       const endpoints = await server.start();

@@ -9,7 +9,7 @@ import { jobFixtureOn } from './fixtures.js';
 const createTables = (database: Database) => sqlJobs({ database, prefix: 'refused' }).createTables();
 const refusal = (code: string, words: string) => ({ code, message: expect.stringContaining(words) as string });
 
-onDatabases(['mariadb', 'mysql'], 'the settings of jobs', (here) => {
+onDatabases(['mariadb', 'mysql'], 'database settings for jobs', (here) => {
   const administer = (text: string) => here.database.connection((query) => query(text));
   function open(options: PoolOptions, settings?: string): Database {
     const pool = createPool({ uri: here.address, ...options });
@@ -54,7 +54,7 @@ onDatabases(['mariadb', 'mysql'], 'the settings of jobs', (here) => {
   });
 });
 
-onDatabases(['postgres'], 'the settings of jobs', (here) => {
+onDatabases(['postgres'], 'database settings for jobs', (here) => {
   const administer = (text: string) => here.database.connection((query) => query(text));
   function open(options: pg.PoolConfig) {
     const pool = new pg.Pool({ host: '127.0.0.1', port: here.server!.port, user: 'postgres', ...options });

@@ -28,5 +28,5 @@ export function tableCases(fixture: DatabaseFixture): void {
       expect([at, outcome === 'failed']).toEqual([at, (await whole.get(id)) === null]);
     }
   });
-  storeConformance('as a store', () => ({ store, pass }));
+  storeConformance('store conformance', () => ({ store, pass }));
 }

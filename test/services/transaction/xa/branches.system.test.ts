@@ -5,7 +5,7 @@ import { isThorough } from '../../../support/budget.js';
 import { ALL_SERVERS, onDatabases } from '../databases.js';
 import { TestCoordinator } from '../test-coordinator.js';
 
-onDatabases(ALL_SERVERS, 'a branch by XA', (here) => {
+onDatabases(ALL_SERVERS, 'an XA branch', (here) => {
   const coordinator = new TestCoordinator();
   let xa: XaBranches;
   let credit: Required<Branch<unknown>>;

@@ -12,7 +12,7 @@ import { ALL_SERVERS, onDatabases } from '../databases.js';
 import { TestCoordinator } from '../test-coordinator.js';
 import { smallPool } from './small-pool.js';
 
-onDatabases(ALL_SERVERS, 'XA on a server as people run it', (here) => {
+onDatabases(ALL_SERVERS, 'XA on a realistically configured server', (here) => {
   const coordinator = new TestCoordinator();
   const open = (database: Database, maxKept = 0) =>
     new XaBranches(database, { coordinator: coordinator.id, maxKept, lockTimeoutMs: 40_000 });

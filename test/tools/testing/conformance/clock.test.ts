@@ -23,21 +23,21 @@ const faults: readonly {
   readonly change: (clock: Clock) => Partial<Clock>;
 }[] = [
   {
-    name: 'goes back',
+    name: 'runs backwards',
     found: 'never goes back',
     change: (clock) => {
       let reads = 0;
       return { now: () => clock.now() - (reads++ % 2) };
     },
   },
-  { name: 'stands still', found: 'moves on while time passes', change: () => ({ now: () => 7 }) },
+  { name: 'never advances', found: 'moves on while time passes', change: () => ({ now: () => 7 }) },
   {
-    name: 'has no time of the day',
+    name: 'has no valid wall-clock time',
     found: 'tells the time of the day as milliseconds',
     change: () => ({ wall: () => NaN }),
   },
   {
-    name: 'calls a timer without delay at once',
+    name: 'fires a zero-delay timer synchronously',
     found: 'never calls a timer within after(), whatever the delay',
     change: (clock) => ({ after: (ms, callback) => (ms > 0 ? clock.after(ms, callback) : (callback(), () => {})) }),
   },
@@ -52,17 +52,17 @@ const faults: readonly {
     change: (clock) => ({ after: (ms, callback) => (clock.after(ms, callback), clock.after(ms, callback)) }),
   },
   {
-    name: 'takes long delays for none, as platforms do',
+    name: 'treats very long delays as zero, as native timers do',
     found: 'takes delays beyond what platforms know, Infinity among them, for long',
     change: (clock) => ({ after: (ms, callback) => clock.after(ms > 0x7fff_ffff ? 1 : ms, callback) }),
   },
   {
-    name: 'fires in another order',
+    name: 'fires timers out of order',
     found: 'fires timers in the order of their times',
     change: (clock) => ({ after: (ms, callback) => clock.after(50 - ms, callback) }),
   },
   {
-    name: 'fires the last armed first',
+    name: 'fires timers with equal deadlines in reverse order',
     found: 'fires timers of equal times in the order in which they were armed',
     change: (clock) => {
       let armed = 0;
@@ -75,7 +75,7 @@ const faults: readonly {
     change: (clock) => ({ after: (ms, callback) => (clock.after(ms, callback), () => {}) }),
   },
   {
-    name: 'cancels by time',
+    name: 'cancels all timers with the same deadline',
     found: 'cancels one timer only',
     change: (clock) => {
       const gone = new Set<number>();
@@ -89,7 +89,7 @@ const faults: readonly {
     },
   },
   {
-    name: 'cancels the next timer when its own has fired',
+    name: 'cancels the next timer when a fired timer is cancelled',
     found: 'takes a cancel after the timer fired, and within it, for nothing',
     change: (clock) => {
       let last = (): void => {};
@@ -97,17 +97,17 @@ const faults: readonly {
     },
   },
   {
-    name: 'calls soon at once',
+    name: 'runs soon() callbacks synchronously',
     found: 'calls soon once, in order, and not within the call',
     change: () => ({ soon: (callback) => callback() }),
   },
   {
-    name: 'calls soon twice',
+    name: 'runs soon() callbacks twice',
     found: 'calls soon once, in order, and not within the call',
     change: () => ({ soon: (callback) => [callback, callback].forEach(queueMicrotask) }),
   },
   {
-    name: 'calls soon in another order',
+    name: 'runs soon() callbacks out of order',
     found: 'calls soon once, in order, and not within the call',
     change: (clock) => {
       let calls = 0;
@@ -115,7 +115,7 @@ const faults: readonly {
     },
   },
   {
-    name: 'fires what is due, cancelled or not',
+    name: 'fires due timers even if they were cancelled',
     found: 'cancels a timer that is due, from within another',
     change: (clock) => ({
       after(ms, callback) {

@@ -41,7 +41,7 @@ async function* stream<T>(items: readonly T[]): AsyncIterable<T> {
 
 const faults: readonly { readonly name: string; readonly found: string; readonly wrap: Wrap }[] = [
   {
-    name: 'forgets when it is opened again',
+    name: 'loses data when reopened',
     found: 'finds everything again after each of many openings',
     wrap(_, store) {
       store.groups.clear();
@@ -49,12 +49,12 @@ const faults: readonly { readonly name: string; readonly found: string; readonly
     },
   },
   {
-    name: 'forgets what is no entry',
+    name: 'loses records that are not log entries',
     found: 'replays records of several groups in the order of their appends',
     wrap: (journal) => ({ append: (records) => journal.append(records.filter(({ index }) => index > 0)) }),
   },
   {
-    name: 'says that it has stored before it has',
+    name: 'acknowledges an append before storing it',
     found: 'has what was appended once the append has resolved',
     wrap(journal) {
       let done = Promise.resolve();
@@ -62,7 +62,7 @@ const faults: readonly { readonly name: string; readonly found: string; readonly
     },
   },
   {
-    name: 'appends in another order than it was asked',
+    name: 'reorders appends',
     found: 'carries out concurrent appends in the order of the calls',
     wrap: (journal) => ({
       async append(records) {
@@ -72,19 +72,19 @@ const faults: readonly { readonly name: string; readonly found: string; readonly
     }),
   },
   {
-    name: 'keeps the memory of the caller beyond what a view shows',
+    name: 'stores bytes outside the bounds of a view',
     found: 'takes views of larger memory for what they show',
     wrap: (journal) => ({
       append: (records) => journal.append(records.map((one) => ({ ...one, data: new Uint8Array(one.data.buffer) }))),
     }),
   },
   {
-    name: 'takes gaps',
+    name: 'accepts gaps',
     found: 'refuses a gap, and then takes nothing of the call',
     wrap: (journal) => ({ append: (records) => journal.append(records).catch(() => {}) }),
   },
   {
-    name: 'takes the first part of a call that it refuses',
+    name: 'stores part of a rejected append',
     found: 'refuses a gap, and then takes nothing of the call',
     wrap: (journal) => ({
       async append(records) {
@@ -93,7 +93,7 @@ const faults: readonly { readonly name: string; readonly found: string; readonly
     }),
   },
   {
-    name: 'truncates without discarding what is behind',
+    name: 'keeps later entries when an entry is replaced',
     found: 'replaces an entry and discards all behind it',
     wrap(journal) {
       const all: JournalRecord[] = [];
@@ -115,7 +115,7 @@ const faults: readonly { readonly name: string; readonly found: string; readonly
     }),
   },
   {
-    name: 'does not listen to signals',
+    name: 'ignores abort signals',
     found: 'stops when its signal aborts',
     wrap: (journal) => ({ read: (group, from, to) => journal.read(group, from, to) }),
   },
@@ -131,22 +131,22 @@ const faults: readonly { readonly name: string; readonly found: string; readonly
     }),
   },
   {
-    name: 'drops what a checkpoint carries',
+    name: 'drops the carried records of a checkpoint',
     found: 'puts a checkpoint and what it carries in the place of what is below keepFrom',
     wrap: withCheckpointOptions((options) => ({ ...options, carry: [] })),
   },
   {
-    name: 'carries in another order',
+    name: 'reorders carried records',
     found: 'replays the checkpoint of each group, then what it carried, before the records of the group',
     wrap: withCheckpointOptions(({ keepFrom, carry }) => ({ keepFrom, carry: [...carry].reverse() })),
   },
   {
-    name: 'takes keepFrom for the last entry that goes',
+    name: 'treats keepFrom as the last entry to discard',
     found: 'puts a checkpoint and what it carries in the place of what is below keepFrom',
     wrap: withCheckpointOptions(({ keepFrom, carry }) => ({ keepFrom: keepFrom + 1, carry })),
   },
   {
-    name: 'takes Infinity for the entry behind the last',
+    name: 'treats keepFrom Infinity as the next index',
     found: 'takes any next entry after keepFrom Infinity',
     wrap: withCheckpointOptions(({ keepFrom, carry }) => ({ keepFrom: Math.min(keepFrom, 3), carry })),
   },
@@ -162,7 +162,7 @@ const faults: readonly { readonly name: string; readonly found: string; readonly
     }),
   },
   {
-    name: 'drops what is appended while a checkpoint is written',
+    name: 'drops records appended during a checkpoint',
     found: 'keeps what is appended while a checkpoint is written',
     wrap: (journal) => ({
       async checkpoint(group, chunks, options) {
@@ -190,7 +190,7 @@ const faults: readonly { readonly name: string; readonly found: string; readonly
     }),
   },
   {
-    name: 'has a checkpoint of no bytes for none',
+    name: 'returns an empty checkpoint when none exists',
     found: 'is empty at first',
     wrap: (journal) => ({
       readCheckpoint: async (...args) =>

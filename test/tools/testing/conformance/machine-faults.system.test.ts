@@ -96,7 +96,7 @@ const casesOf = (setup: ToySetup): ReturnType<typeof machineCases> => machineCas
 let calls = 0;
 const toys: readonly { readonly name: string; readonly found: string; readonly toy: new (state: State) => Toy }[] = [
   {
-    name: 'wants its first wake late',
+    name: 'requests its first wake-up late',
     found: 'wants its first wake at once, and arms its timers then',
     toy: class extends Toy {
       override get wakeAt(): number {
@@ -115,7 +115,7 @@ const toys: readonly { readonly name: string; readonly found: string; readonly t
     },
   },
   {
-    name: 'never comes to an end',
+    name: 'never stops producing effects',
     found: 'returns NOTHING exactly when there is nothing to do',
     toy: class extends Toy {
       override take(): ToyEffects {
@@ -125,7 +125,7 @@ const toys: readonly { readonly name: string; readonly found: string; readonly t
     },
   },
   {
-    name: 'looks at something outside',
+    name: 'depends on external state',
     found: 'does the same for the same inputs',
     toy: class extends Toy {
       protected override add(command: Command): void {
@@ -134,7 +134,7 @@ const toys: readonly { readonly name: string; readonly found: string; readonly t
     },
   },
   {
-    name: 'sorts what it is given in place',
+    name: 'sorts its input in place',
     found: 'changes nothing about its inputs',
     toy: class extends Toy {
       protected override add(command: Command): void {
@@ -143,7 +143,7 @@ const toys: readonly { readonly name: string; readonly found: string; readonly t
     },
   },
   {
-    name: 'sends what it goes on to change',
+    name: 'mutates a message after sending it',
     found: 'never touches again what it gave away',
     toy: class extends Toy {
       protected override message(): Message {
@@ -152,7 +152,7 @@ const toys: readonly { readonly name: string; readonly found: string; readonly t
     },
   },
   {
-    name: 'knows what its state does not say',
+    name: 'keeps hidden state',
     found: 'goes on alike from a copy of its state, at every step',
     toy: class extends Toy {
       #commandCount = 0;
@@ -163,7 +163,7 @@ const toys: readonly { readonly name: string; readonly found: string; readonly t
     },
   },
   {
-    name: 'has a state that is no data',
+    name: 'has a state that is not plain data',
     found: 'has plain data for a state',
     toy: class extends Toy {
       override state(): State {
@@ -172,7 +172,7 @@ const toys: readonly { readonly name: string; readonly found: string; readonly t
     },
   },
   {
-    name: 'changes when it is looked at',
+    name: 'changes when inspected',
     found: 'changes nothing when it is looked at',
     toy: class extends Toy {
       override state(): State {
@@ -204,7 +204,7 @@ const toys: readonly { readonly name: string; readonly found: string; readonly t
     },
   },
   {
-    name: 'acts at any wake',
+    name: 'acts on an early wake-up',
     found: 'does nothing at a wake that comes too early',
     toy: class extends Toy {
       override step(input: ToyInput, now: number): void {
@@ -214,7 +214,7 @@ const toys: readonly { readonly name: string; readonly found: string; readonly t
     },
   },
   {
-    name: 'sends what no message may hold',
+    name: 'sends values that are not plain data',
     found: 'sends plain data only',
     toy: class extends Toy {
       protected override message(): Message {
@@ -225,9 +225,9 @@ const toys: readonly { readonly name: string; readonly found: string; readonly t
 ];
 
 const parsers: readonly { readonly name: string; readonly found: string; readonly change: typeof parse }[] = [
-  { name: 'takes anything', found: 'drops what is no message', change: (value) => value as Message },
+  { name: 'accepts any value', found: 'drops what is no message', change: (value) => value as Message },
   {
-    name: 'refuses messages of its own',
+    name: 'rejects valid messages',
     found: 'accepts each message that the machine sends, as it is',
     change: (value) => ((parse(value)?.sum ?? 0) > 20 ? undefined : parse(value)),
   },
@@ -237,12 +237,12 @@ const parsers: readonly { readonly name: string; readonly found: string; readonl
     change: (value) => (parse(value) === undefined ? undefined : { ...(value as Message) }),
   },
   {
-    name: 'throws at what is damaged',
+    name: 'throws on a corrupt message',
     found: 'never throws at a damaged message, and is idempotent on what it accepts',
     change: (value) => ((value as { parts?: number[] } | null)?.parts?.map(Number), parse(value)),
   },
   {
-    name: 'changes what it has accepted already',
+    name: 'is not idempotent',
     found: 'never throws at a damaged message, and is idempotent on what it accepts',
     change(value) {
       const message = parse(value);

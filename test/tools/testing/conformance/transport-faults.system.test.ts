@@ -57,14 +57,14 @@ const faults: readonly { readonly name: string; readonly found: string; readonly
     })),
   },
   {
-    name: 'takes what is too large for an absent peer',
+    name: 'accepts an oversized message for an absent peer',
     found: 'says why it drops a message, and how large one may be, where it says so at all',
     wrap: wrapChannels((channel) => ({
       trySend: (to, message) => (channel.send(to, message) ? null : 'unreachable'),
     })),
   },
   {
-    name: 'says what a peer takes that is not there',
+    name: 'reports a size limit for an absent peer',
     found: 'says why it drops a message, and how large one may be, where it says so at all',
     wrap: wrapChannels(() => ({ maxBytesTo: () => 1000 })),
   },
@@ -119,7 +119,7 @@ const faults: readonly { readonly name: string; readonly found: string; readonly
     })),
   },
   {
-    name: 'takes what is too large and drops it',
+    name: 'accepts an oversized message and then drops it',
     found: 'carries a message as large as it says, and drops and counts a larger one',
     wrap: wrapChannels((channel) => ({
       supports: small,
@@ -127,7 +127,7 @@ const faults: readonly { readonly name: string; readonly found: string; readonly
     })),
   },
   {
-    name: 'does not count what is too large',
+    name: 'does not count oversized messages',
     found: 'carries a message as large as it says, and drops and counts a larger one',
     wrap: wrapChannels((channel) => ({
       supports: small,
@@ -135,7 +135,7 @@ const faults: readonly { readonly name: string; readonly found: string; readonly
     })),
   },
   {
-    name: 'throws for a peer that nobody knows',
+    name: 'throws for an unknown peer',
     found: 'returns false for peers that nobody knows, and never throws',
     wrap: wrapChannels((channel) => ({
       send(to, message) {
@@ -151,7 +151,7 @@ const faults: readonly { readonly name: string; readonly found: string; readonly
       wrapChannels(() => ({ send: (to, message) => transport.channel('one').send(to, message) }))(transport, network),
   },
   {
-    name: 'makes a channel anew each time',
+    name: 'creates a new channel object on every call',
     found: 'has one channel of a name, which says what it supports',
     wrap: (transport) => ({ channel: (name) => withOverrides(transport.channel(name), {}) }),
   },
@@ -193,12 +193,12 @@ const faults: readonly { readonly name: string; readonly found: string; readonly
     wrap: () => ({}),
   },
   {
-    name: 'takes whatever it is given',
+    name: 'accepts unsupported values',
     found: 'refuses values that messages must not hold',
     wrap: () => ({}),
   },
   {
-    name: 'has two listeners',
+    name: 'allows two listeners on a channel',
     found: 'has one listener a channel, and another one when that has stopped',
     wrap: wrapChannels((channel) => {
       let stop = (): void => {};
@@ -227,7 +227,7 @@ const faults: readonly { readonly name: string; readonly found: string; readonly
     }),
   },
   {
-    name: 'does not count what nobody listens to',
+    name: 'does not count messages that have no listener',
     found: 'drops what nobody listens to, and counts it',
     wrap: (transport) => ({ status: () => ({ ...transport.status(), refused: {} }) }),
   },
@@ -242,7 +242,7 @@ const faults: readonly { readonly name: string; readonly found: string; readonly
     }),
   },
   {
-    name: 'says that it dials a peer whose address it forgot',
+    name: 'reports dialing a peer whose address was removed',
     found: 'forgets an address when told null, whether it knew one or not',
     wrap: (transport) => ({
       status() {
@@ -257,7 +257,7 @@ const faults: readonly { readonly name: string; readonly found: string; readonly
     wrap: wrapChannels((channel) => ({ send: (to, message) => channel.send(to, message) || true })),
   },
   {
-    name: 'takes any id',
+    name: 'accepts any id',
     found: 'refuses what is no node id',
     wrap: () => ({ setAddress: () => {} }),
   },
@@ -280,12 +280,12 @@ const faults: readonly { readonly name: string; readonly found: string; readonly
     wrap: () => ({ close: () => Promise.resolve() }),
   },
   {
-    name: 'never says that a peer has gone',
+    name: 'never reports a disconnected peer',
     found: 'tells listeners of peers that come and go',
     wrap: wrapListeners((listener) => ({ peer: (id, up) => (up ? listener.peer?.(id, up) : undefined) })),
   },
   {
-    name: 'tells late listeners nothing',
+    name: 'does not report existing peers to late listeners',
     found: 'tells those who listen late of the peers that are there',
     wrap: wrapChannels((channel) => ({
       listen(listener) {
